@@ -675,6 +675,7 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/runs/*/recent/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~journal/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/estates/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/branches/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/pulls/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/caches/*"}
@@ -818,6 +819,7 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/estates/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/paths/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/edits/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/branches/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~order/graph"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~summaries/estates/*"}
   # END GENERATED

@@ -402,7 +402,7 @@ async fn a_destroyed_estate_is_not_created_again_automatically() {
     let destroy = world.submit("service", "c1", json!({"destroy": true})).await;
     world.check(&destroy).await;
     let run = world.states.read_run(&destroy.estate, &destroy.run).await.unwrap();
-    world.states.close_in_ledger(&run, Status::Applied, None).await.unwrap();
+    world.states.close_in_ledger(&run, Status::Applied, None, None).await.unwrap();
     world.end(&destroy, Status::Applied, &[]).await;
     world.end(&world.admitted("network", "c2").await, Status::Applied, &["vpc"]).await;
     world.started("c2", []).await;

@@ -109,8 +109,8 @@ async fn decide(
         let read = states.ledger(run).await?;
         let mut log = examiner.update(Some(&commit.sha)).await?;
         // The log may have begun only after the push that gives the estate its first run.
-        let first_push = run.previous_commit().filter(|_| log.start() == commit.sha);
-        if let Some(position) = read.position().or(first_push).filter(|it| log.since(it).is_none())
+        if let Some(position) =
+            read.position().or(run.previous_commit()).filter(|it| log.since(it).is_none())
         {
             log = examiner.extend(&log, position, |it| matters(&read, estate, it)).await?;
         }
@@ -159,7 +159,7 @@ async fn place(
     if let Some(place) = log.place(commit) {
         return Ok(Ok(place));
     }
-    if contains(repository, log.head(), commit).await? == Some(false) {
+    if contains(repository, log.head(), commit).await? != Some(true) {
         return Ok(Err(Unplaced::OffBranch));
     }
     let mut place = Place { later: [].into(), within: log.move_with(commit).map(str::to_owned) };

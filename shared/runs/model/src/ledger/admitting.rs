@@ -102,8 +102,10 @@ impl Ledger {
                 return Some(Skip::Duplicate);
             }
             let mut changes = self.changes.iter().filter(|it| it.impact != Impact::Unaffected);
-            let may_affect = changes.any(|it| it.has(commit) || it.push == open.commit)
-                || place.within.is_some()
+            let may_affect = changes.any(|it| {
+                // The host has not listed the commits of a move that may rewind.
+                it.has(commit) || it.push == open.commit || it.may_rewind
+            }) || place.within.is_some()
                 || contained().next().is_none();
             return Some(match (may_affect, open.is_behind) {
                 (false, _) => Skip::Untouched,
@@ -143,8 +145,7 @@ impl Ledger {
     }
 
     fn supersede_older(&mut self, newer: &OpenRun) {
-        let is_automatic = newer.trigger.is_move()
-            || matches!(newer.trigger, Trigger::NewBranch | Trigger::Upstream);
+        let is_automatic = newer.trigger.is_move() || newer.trigger == Trigger::Upstream;
         // If another run reaches a new head first, that of the push will be skipped as a duplicate.
         let mut contained = self.changes.iter().filter(|it| newer.reach.contains(it));
         let is_first = self.owes_run || contained.any(|it| it.state == State::New);

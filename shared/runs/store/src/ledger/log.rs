@@ -1,15 +1,17 @@
 //! Stores the log of each branch. A push writes nothing for the estates that it does not affect.
 
 use super::branch::Branch;
-use crate::document::Document;
 use crate::keys;
-use crate::states::{RunStateError, RunStates};
+use crate::states::{RunStateError, RunStates, retry_conflicts};
+use records::Version;
 use run_model::branch_log::{BranchLog, Delivery};
 use run_model::deployment::Deployment;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
 const FORMAT: u32 = 1;
+/// The most compare-and-swap attempts for one change.
+const ATTEMPTS: u32 = 32;
 
 /// Times are in seconds since the epoch.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
@@ -22,8 +24,6 @@ pub struct StoredLog {
     pub busy_until: i64,
 }
 
-impl Document for StoredLog {}
-
 impl StoredLog {
     fn new(log: BranchLog) -> StoredLog {
         StoredLog { format: FORMAT, log, moved: 0, busy_until: 0 }
@@ -32,14 +32,23 @@ impl StoredLog {
 
 impl RunStates {
     pub async fn stored_log(&self, branch: &Branch) -> Result<Option<StoredLog>, RunStateError> {
+        Ok(self.read_log(branch).await?.0)
+    }
+
+    async fn read_log(
+        &self,
+        branch: &Branch,
+    ) -> Result<(Option<StoredLog>, Version), RunStateError> {
         let key = keys::branch_log(branch.id().as_str())?;
-        match self.document::<StoredLog>(&key).await? {
-            Some(StoredLog { format, .. }) if format != FORMAT => {
+        match self.read_json(&key).await? {
+            Some((StoredLog { format, .. }, _)) if format != FORMAT => {
                 let problem = format!("unsupported format {format} (this version reads {FORMAT})");
                 Err(RunStateError::Unreadable { key: key.to_string(), problem })
             }
-            Some(stored) => Ok(Some(stored)),
-            None => Ok(self.log_from_progress(branch).await?.map(StoredLog::new)),
+            Some((stored, version)) => Ok((Some(stored), version)),
+            None => {
+                Ok((self.log_from_progress(branch).await?.map(StoredLog::new), Version::absent()))
+            }
         }
     }
 
@@ -56,16 +65,20 @@ impl RunStates {
         start: &str,
         change: impl Fn(&mut StoredLog) + Send + Sync,
     ) -> Result<StoredLog, RunStateError> {
-        let read = self.stored_log(branch).await?;
-        let first = read.clone().unwrap_or_else(|| StoredLog::new(BranchLog::starting_at(start)));
-        let mut changed = first.clone();
-        change(&mut changed);
-        if read.as_ref() == Some(&changed) {
-            return Ok(changed);
-        }
-        let change = |stored: &mut Option<_>| change(stored.get_or_insert_with(|| first.clone()));
-        let stored = self.change_document(&keys::branch_log(branch.id().as_str())?, change).await?;
-        Ok(stored.unwrap_or(changed))
+        let key = keys::branch_log(branch.id().as_str())?;
+        let attempt = || async {
+            let (before, version) = self.read_log(branch).await?;
+            let mut stored =
+                before.clone().unwrap_or_else(|| StoredLog::new(BranchLog::starting_at(start)));
+            change(&mut stored);
+            if before.as_ref() != Some(&stored) {
+                // Strings and numbers always have a JSON form.
+                let body = serde_json::to_vec(&stored).unwrap_or_default();
+                self.store().put_if_version(&key, body.into(), &version).await?;
+            }
+            Ok(stored)
+        };
+        Box::pin(retry_conflicts(ATTEMPTS, attempt)).await
     }
 
     /// Notes the webhook of a push. Returns whether an earlier one was lost or is late.

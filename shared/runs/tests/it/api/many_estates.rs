@@ -15,7 +15,6 @@ use run_model::state::{NewRun, RunState};
 use run_model::status::Status;
 use run_store::artifact::put_by_digest;
 use run_store::ledger::branch::Branch;
-use run_store::ledger::used_paths;
 use run_store::states::RunStates;
 use run_store::stores::DeploymentStores;
 use serde_json::{Value, json};
@@ -201,7 +200,7 @@ async fn a_thousand_estates_take_a_handful_of_requests() {
     let with_estate = fleet.get(GRACE, "/runs/new?estate=e0777", JSON).await;
     assert_eq!(fleet.get(GRACE, "/runs/new", JSON).await, (with_estate.0, with_estate.1 + 1));
     let (unknown, requests) = fleet.get(GRACE, "/runs/unknown", JSON).await;
-    assert_eq!((unknown.status, requests), (404, 201));
+    assert_eq!((unknown.status, requests), (404, 202));
 
     for estate in &fleet.estates {
         let waits = status(Status::WaitingForApproval);
@@ -427,7 +426,7 @@ async fn a_webhook_for_a_thousand_estates_starts_one_execution_and_reads_few_rec
         let api = Api::of(&scene.environment, states.clone(), &scene.asked, &Vault).await.unwrap();
         store.reset();
         let request = delivery("push", &push, Some(signature(SECRET, &push)));
-        assert!(runs(&api.handle(&request).await.unwrap()).is_empty());
+        assert_eq!(runs(&api.handle(&request).await.unwrap()).len(), 1_000);
         assert_eq!(scene.asked(), ["start runs"]);
         let requests = store.reset().total();
         assert!(requests <= 210, "{requests}");
@@ -444,10 +443,10 @@ async fn a_push_that_touches_three_estates_costs_the_same_among_a_thousand() {
             let module = if estate == "e0002" { "modules/shared" } else { "modules/other" };
             crate::planned::record(&states, estate, "0", &[module]).await;
         }
-        // Fill the cache of used paths, as an earlier push does.
+        // Fill the cache of ledgers, as an earlier push does.
         let deployment = scene.environment.deployment().await.unwrap();
         let branch = Branch { repository: "github.com/acme/infra".into(), name: "main".into() };
-        used_paths::touched_estates(&states, &deployment, &branch, Some(&["x".to_owned()])).await;
+        states.ledgers(&branch.estates(&deployment)).await.unwrap();
         let api = Api::of(&scene.environment, states, &scene.asked, &Vault).await.unwrap();
         assert!(
             runs(&api.handle(&delivery_of_push(&"a".repeat(40), &["README.md"])).await.unwrap())

@@ -4,6 +4,7 @@ use super::webhooks::delivery_of_push;
 use super::{ADA, DIGEST, GRACE, body, scene};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use engine_model::environment::identifiers::RunId;
 use run_api::LARGEST_UPLOAD;
 use run_model::source::RunSource;
 use run_store::artifact;
@@ -54,7 +55,11 @@ async fn what_may_not_be_uploaded_begins_nothing() {
 async fn who_pushed_what_was_not_applied_does_not_approve_an_upload() {
     let scene = scene().await;
     let pushed = scene.answer(&delivery_of_push(&"a".repeat(40), &["network/main.tf"])).await;
-    scene.wait(body(&pushed)["runs"][0].as_str().unwrap(), "network").await;
+    let pushed = RunId::from_stored(body(&pushed)["runs"][0].as_str().unwrap());
+    let (states, estate) =
+        (scene.environment.run_states().await.unwrap(), "network".to_owned().try_into().unwrap());
+    states.enter_in_ledger(&states.read_run(&estate, &pushed).await.unwrap()).await.unwrap();
+    scene.wait(pushed.as_str(), "network").await;
     let asked = json!({"estate": "network", "bundle": "YQ==", "apply": true});
     let begun = body(&scene.post("ci", "/runs", asked).await);
     let run = begun["run"].as_str().unwrap();

@@ -14,7 +14,8 @@ async fn each_hold_of_a_release_makes_an_automatic_run_wait_and_say_why() {
         ("stopped", "was stopped"),
         ("rolled_back", "was rolled back"),
         ("destroyed", "was destroyed"),
-        ("unconfirmed", "not known whether a push"),
+        // A person has rejected this one.
+        ("unconfirmed", "was rejected"),
         ("force_pushed", "no longer contains"),
     ] {
         let rig = rig_with(GITHUB, "[approvals]\nrequired = false").await;

@@ -7,7 +7,7 @@ use engine_model::environment::identifiers::Principal;
 use jiff::Timestamp;
 use providers::plugin::watchdog::WatchdogCommand;
 use run_control::run_log::run_log;
-use run_model::ledger::CommitOutcome;
+use run_model::hold::HoldReason;
 
 use run_model::origin::Origin;
 use run_model::reference::{Answer, Mode, Outcome, RunReference};
@@ -270,8 +270,8 @@ async fn a_stop_records_the_call_in_flight_and_starts_no_other() {
     let states = scene.environment.run_states().await.unwrap();
     let state = states.read_run(&run.estate, &run.run).await.unwrap();
     let ledger = states.ledger(&state).await.unwrap();
-    let outcome = ledger.outcome_of(&ledger.unapplied[0]);
-    assert_eq!((ledger.applied, outcome), (None, Some(CommitOutcome::PartlyApplied)));
+    assert_eq!((ledger.applied(), ledger.behind()), (None, 1));
+    assert_eq!(ledger.hold(), Some(&HoldReason::Stopped { run: run.run.clone() }));
 
     // No claim is left, and the next plan has only the rest.
     let next = scene.ready_to_apply("r2", &configuration).await;

@@ -84,7 +84,11 @@ async fn what_is_not_known_yet_or_is_missing_concerns_an_estate() {
 async fn a_push_that_is_delivered_late_does_not_undo_a_later_one() {
     for (later, outdated) in [("modules/vpc/main.tf", true), ("README.md", false)] {
         let (scene, hosted) = (planned_once().await, Hosted::with(FILES));
-        hosted.commit("later", &json!({"ahead_by": 1, "files": [{"filename": later}]}));
+        let (commits, files) = (json!([{"sha": "later"}]), json!([{"filename": later}]));
+        hosted.commit(
+            "later",
+            &json!({"ahead_by": 1, "behind_by": 0, "commits": commits, "files": files}),
+        );
         hosted.points("ref/heads/main", "commit", "later");
         match scene.fetch_from(&hosted, &scene.begin("r2", Mode::Deploy).await).await.unwrap() {
             Answer::Failed { code, .. } => assert!(outdated && code == "superseded", "{code}"),

@@ -189,7 +189,8 @@ fn no_function_can_get_its_own_plan_applied() {
     assert_eq!(writers("records/ESTATE/r/i/a"), "apply");
     assert_eq!(writers("runs/ESTATE/RUN/approval"), "api report");
     assert_eq!(writers("runs/~origins/ESTATE/RUN"), "api fetch report");
-    assert_eq!(writers("runs/~ledger/estates/ESTATE.json"), "fetch report");
+    assert_eq!(writers("runs/~ledger/estates/ESTATE.json"), "api fetch report");
+    assert_eq!(writers("runs/~ledger/branches/logs/ID.json"), "api fetch report");
     assert_eq!(writers("runs/~ledger/edits/ID.json"), "fetch");
     assert_eq!(writers("settings/deployment.toml"), "");
     for row in table("| Key | Contents | Read by | Written by |") {

@@ -2,8 +2,7 @@
 
 use super::service::{NAME, Service};
 use run_model::hold::HoldReason;
-use run_model::ledger::Ledger;
-use run_model::reference::EstateReference;
+use run_store::{approval, keys};
 
 const PROJECT: &str = "[estates.app]\ndirectory = 'app'\n[estates.db]\ndirectory = 'db'\n";
 const RESOURCE: &str = r#"resource "terraform_data" "a" {}"#;
@@ -28,14 +27,12 @@ async fn deployed(db: Option<&str>) -> Service {
 }
 
 impl Service {
-    async fn ledger_of_db(&self) -> Ledger {
-        let states = self.scene.environment.run_states().await.unwrap();
-        let estate = EstateReference::try_from("db".to_owned()).unwrap();
-        states.stored_ledger(&estate).await.unwrap().unwrap()
-    }
-
-    async fn is_db_held(&self) -> bool {
-        self.ledger_of_db().await.hold.is_some_and(|it| it.reason == HoldReason::Unconfirmed)
+    /// Whether a run of `db` waits because no push has caused it.
+    async fn is_db_unconfirmed(&self) -> bool {
+        assert_eq!(self.ledger("db").await.hold(), None);
+        self.waiting("db")
+            .await
+            .is_some_and(|run| run.request.hold == Some(HoldReason::Unconfirmed))
     }
 
     async fn assert_check_plans_db_once(&mut self) {
@@ -49,8 +46,10 @@ async fn an_added_estate_is_planned_and_waits_for_a_person() {
     let mut service = deployed(None).await;
     service.configure(&settings(Some("['db']"))).await;
     service.assert_check_plans_db_once().await;
-    let Ledger { applied, hold, .. } = service.ledger_of_db().await;
-    assert_eq!((applied, hold.map(|it| it.reason)), (None, Some(HoldReason::Unconfirmed)));
+    assert!(service.is_db_unconfirmed().await);
+    assert_eq!(service.ledger("db").await.applied(), None);
+    service.push(&[("db/main.tf", CHANGED)]).await;
+    assert!(service.ledger("db").await.applied().is_some(), "a push that changes it applies");
 }
 
 #[tokio::test]
@@ -65,7 +64,7 @@ async fn an_estate_catches_up_on_what_its_earlier_settings_have_missed() {
         assert!(service.check().await.started.is_empty());
         service.configure(&settings(Some(later))).await;
         service.assert_check_plans_db_once().await;
-        assert!(service.is_db_held().await, "{later}");
+        assert!(service.is_db_unconfirmed().await, "{later}");
     }
 }
 
@@ -78,7 +77,7 @@ async fn a_branch_that_is_followed_again_applies_nothing_by_itself() {
     assert!(service.push(&[("db/main.tf", CHANGED)]).await.started.is_empty());
     service.configure(&both).await;
     service.assert_check_plans_db_once().await;
-    assert!(service.is_db_held().await);
+    assert!(service.is_db_unconfirmed().await);
 }
 
 #[tokio::test]
@@ -88,8 +87,8 @@ async fn a_first_run_is_applied_unattended_only_if_its_push_has_changed_the_esta
     for (file, is_used) in [("README.md", false), ("size", true)] {
         let mut service = Service::new(&settings(Some("['db']")), &files).await;
         service.push(&[(file, "large")]).await;
-        let Ledger { applied, hold, .. } = service.ledger_of_db().await;
-        assert_eq!((applied.is_some(), hold.is_none()), (is_used, is_used), "{file}");
+        assert_eq!(service.ledger("db").await.applied().is_some(), is_used, "{file}");
+        assert_eq!(service.is_db_unconfirmed().await, !is_used, "{file}");
     }
 }
 
@@ -108,6 +107,44 @@ async fn a_push_that_no_webhook_could_judge_is_planned_after_an_outage_and_names
     assert!(service.work().await.unwrap_err().is_retryable());
     service.repository.lock().is_failing = false;
     service.assert_check_plans_db_once().await;
-    let unapplied = service.ledger_of_db().await.unapplied;
-    assert!(unapplied[1].authors.contains("ada"), "{unapplied:?}");
+    let states = service.scene.environment.run_states().await.unwrap();
+    let run = service.waiting("db").await.unwrap();
+    let included = service.ledger("db").await.contributions(&run.facts());
+    assert!(included[1].authors.contains("ada"), "{included:?}");
+    assert!(approval::authors(&states, &run).await.unwrap().contains("ada"));
+}
+
+#[tokio::test]
+async fn the_ledger_of_a_quiet_estate_is_written_again_before_the_bucket_would_delete_it() {
+    let without_webhooks = settings(None).replace("webhook_secret = 's'\n", "");
+    for later in [settings(Some("['db']")), settings(None), without_webhooks] {
+        let mut service = deployed(Some("['db']")).await;
+        service.configure(&later).await;
+        let key = keys::ledger(&"db".to_owned().try_into().unwrap()).unwrap();
+        let (store, ledger) = (service.scene.runs_store().await, service.ledger("db").await);
+        for (days, is_written) in [(20, false), (20, true), (20, false)] {
+            let before = store.get(&key).await.unwrap().unwrap().version;
+            service.pass_days(days);
+            assert!(service.check().await.started.is_empty());
+            assert_eq!(store.get(&key).await.unwrap().unwrap().version != before, is_written);
+        }
+        assert_eq!(service.ledger("db").await, ledger);
+    }
+}
+
+#[tokio::test]
+async fn a_quiet_estate_keeps_its_position_when_the_log_is_shortened() {
+    let mut service = deployed(Some("['db']")).await;
+    let first = service.ledger("db").await.position().unwrap().to_owned();
+    let names: Vec<String> = (0..290).map(|number| format!("docs/{number}")).collect();
+    for round in 0..30 {
+        let text = round.to_string();
+        service.advance(&Vec::from_iter(names.iter().map(|name| (&**name, &*text))));
+        let work = service.check().await;
+        assert_eq!((work.started.len(), work.requests.len()), (0, 2), "{work:?}");
+    }
+    assert_ne!(service.ledger("db").await.position(), Some(&*first));
+    let work = service.push(&[("db/main.tf", CHANGED)]).await;
+    assert_eq!(work.requests.iter().filter(|it| it.contains("compare")).count(), 1, "{work:?}");
+    assert_eq!(service.ledger("db").await.behind(), 0);
 }

@@ -4,7 +4,7 @@ use super::service::{NAME, Service};
 use crate::steps::success;
 use run_model::reference::{EstateReference, Outcome};
 use run_store::keys;
-use run_store::ledger::used_paths::own_files;
+use serde_json::json;
 
 const MAIN: &str = "app/main.tf";
 const READS_MEMBERS: &str =
@@ -198,27 +198,35 @@ async fn the_paths_of_an_earlier_release_are_not_taken_for_complete() {
         let mut service = unplanned(&[(MAIN, READS_MEMBERS)]).await;
         let stored = r#"{"app":11,"modules/vpc":11,"plumb.toml":11}"#;
         service.scene.runs_store().await.put_if_absent(&key, stored.into()).await.unwrap();
-        let states = service.scene.environment.run_states().await.unwrap();
-        let files = ["modules/vpc/main.tf", "people/members"].map(str::to_owned);
-        assert_eq!(own_files(&states, &estate, &[], &files).await.unwrap(), files[..1]);
         assert!(service.starts("people/members").await);
         assert!(!service.starts("README.md").await);
     }
 }
 
-/// Replaces the estate's paths by those that release 5fbe3a42 stores, and pushes a file that the estate does not use.
+/// Replaces the estate's ledger and paths by those that release 5fbe3a42 stores, as if it had seen
+/// the head. Then pushes a file that the estate does not use.
 async fn assert_first_push_after_upgrade_is_held(mut service: Service) {
-    let estate = EstateReference::try_from("app".to_owned()).unwrap();
-    let (key, stored) = (keys::used_paths(&estate).unwrap(), r#"{"app":11,"plumb.toml":11}"#);
+    let (estate, before) =
+        (EstateReference::try_from("app".to_owned()).unwrap(), service.ledger("app").await);
+    let head = before.position().unwrap();
+    let failed = Some(head).filter(|_| before.behind() > 0);
+    let unapplied =
+        failed.map(|it| json!({"run": "r", "source": {"commit": it}, "authors": ["ada"]}));
+    let ledger = json!({
+        "format": 1, "head": head, "planned": head, "applied": before.applied(), "failed": failed,
+        "unapplied": Vec::from_iter(unapplied), "runs": [],
+    });
     let store = service.scene.runs_store().await;
-    let version = store.get(&key).await.unwrap().unwrap().version;
-    store.put_if_version(&key, stored.into(), &version).await.unwrap();
-    let states = service.scene.environment.run_states().await.unwrap();
-    let before = states.stored_ledger(&estate).await.unwrap().unwrap();
+    for entry in store.list("~ledger/").await.unwrap() {
+        store.delete(&entry.key, &entry.version).await.unwrap();
+    }
+    let paths = json!({"app": 11, "plumb.toml": 11});
+    for (key, body) in [(keys::ledger(&estate), ledger), (keys::used_paths(&estate), paths)] {
+        store.put_if_absent(&key.unwrap(), body.to_string().into()).await.unwrap();
+    }
     assert_eq!(service.push(&[("README.md", "Words")]).await.planned, ["app"]);
-    let after = states.stored_ledger(&estate).await.unwrap().unwrap();
-    assert_eq!(after.applied_commit(), before.applied_commit());
-    assert!(after.hold.is_some());
+    assert_eq!(service.ledger("app").await.applied_commit(), before.applied_commit());
+    assert!(service.waiting("app").await.unwrap().request.hold.is_some());
 }
 
 #[tokio::test]

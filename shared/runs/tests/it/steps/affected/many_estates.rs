@@ -34,7 +34,7 @@ async fn service(count: usize, is_combined: bool) -> Service {
     let first = configuration("first");
     service.push(&[(MAIN, &first), ("other/main.tf", &first)]).await;
     let key = |number: usize| {
-        keys::used_paths(&EstateReference::try_from(format!("other{number}")).unwrap()).unwrap()
+        keys::ledger(&EstateReference::try_from(format!("other{number}")).unwrap()).unwrap()
     };
     let store = service.scene.runs_store().await;
     let learnt = store.get(&key(1)).await.unwrap().unwrap().body;

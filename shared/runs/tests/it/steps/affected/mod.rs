@@ -1,7 +1,12 @@
 //! Which estates a push or a pull request starts: what their plans have used, and what finding that out costs.
 
 mod checks;
+mod history;
 mod learning;
 mod many_estates;
+mod merges;
+mod named_runs;
+mod reader;
 mod repository;
 mod service;
+mod settings;

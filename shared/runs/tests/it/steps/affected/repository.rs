@@ -29,6 +29,8 @@ pub(super) struct Content {
     /// The state of each status, by commit and context.
     pub(super) statuses: BTreeMap<(usize, String), String>,
     pub(super) comment: Option<String>,
+    /// Responses by path, which replace the usual ones.
+    pub(super) pages: BTreeMap<String, Value>,
     /// Whether comparisons fail with a 502.
     pub(super) is_failing: bool,
 }
@@ -83,6 +85,9 @@ impl Content {
     }
 
     fn read(&self, path: &[&str]) -> Value {
+        if let Some(page) = self.pages.get(&path.join("/")) {
+            return page.clone();
+        }
         match *path {
             ["git", "ref", "heads", "main"] => {
                 json!({"object": {"type": "commit", "sha": sha(self.main)}})
@@ -141,6 +146,7 @@ impl Https for Repository {
         let path: Vec<&str> = path.split('/').collect();
         Ok(match (request.method().as_str(), &*path) {
             ("GET", ["compare", _]) if content.is_failing => response(502, &[], &json!({})),
+            ("GET", ["contents", ..] | ["commits"]) => response(404, &[], &json!({})),
             ("GET", ["tarball", commit]) => Response::new(content.archive(position(commit))),
             ("GET", path) => response(200, &[], &content.read(path)),
             (_, path) => {

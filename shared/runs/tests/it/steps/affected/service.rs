@@ -13,7 +13,9 @@ use run_api::{Api, ApiRequest};
 use run_control::dispatch::Dispatcher;
 use run_control::fetch::module_installation::ModuleNetwork;
 use run_model::host_error::RepositoryError;
+use run_model::ledger::Ledger;
 use run_model::reference::{Answer, Invocation, Mode, RunReference};
+use run_model::run::Run;
 use run_model::runner::{Compute, Runner};
 use run_step::error::StepError;
 use serde_json::{Value, json};
@@ -29,7 +31,7 @@ pub(super) const NAME: &str = "github.com/acme/infra";
 pub(super) struct Service {
     pub(super) scene: Scene,
     pub(super) repository: Arc<Repository>,
-    clock: Arc<SetClock>,
+    pub(super) clock: Arc<SetClock>,
     /// The name and input of each execution, oldest first.
     started: Mutex<Vec<(String, Value)>>,
     /// How many of them have been run.
@@ -131,6 +133,22 @@ impl Service {
         self.work().await.unwrap()
     }
 
+    pub(super) async fn ledger(&self, estate: &str) -> Ledger {
+        let states = self.scene.environment.run_states().await.unwrap();
+        states.stored_ledger(&estate.to_owned().try_into().unwrap()).await.unwrap().unwrap()
+    }
+
+    /// The estate's newest run that has not ended.
+    pub(super) async fn waiting(&self, estate: &str) -> Option<Run> {
+        let states = self.scene.environment.run_states().await.unwrap();
+        let run = self.ledger(estate).await.runs().last()?.run.clone();
+        Some(states.read_run(&estate.to_owned().try_into().unwrap(), &run).await.unwrap())
+    }
+
+    pub(super) fn pass_days(&self, days: i64) {
+        self.clock.advance(days * 24 * 60 * 60);
+    }
+
     /// The inputs of the executions that have not been run.
     pub(super) fn pending(&self) -> Vec<Value> {
         let started = self.started.lock().unwrap();
@@ -157,6 +175,19 @@ impl Service {
         Ok(work)
     }
 
+    /// Runs the executions that are not runs, and leaves the runs to the caller.
+    pub(super) async fn take_runs(&mut self) -> Vec<RunReference> {
+        let mut runs = Vec::new();
+        while let Some(input) = self.pending().into_iter().next() {
+            match input.get("run") {
+                Some(run) => runs.push(serde_json::from_value(run.clone()).unwrap()),
+                None => drop(self.dispatch(input).await.unwrap()),
+            }
+            self.finished += 1;
+        }
+        runs
+    }
+
     pub(super) async fn fetch(&self, run: &RunReference) -> Result<Answer, StepError> {
         let network = ModuleNetwork { https: self.repository.clone(), reach: Reach::Networks };
         let invocation = Invocation { run: run.clone() };
@@ -165,7 +196,7 @@ impl Service {
     }
 
     /// Takes a run to its end, or until it waits for an approval. Returns whether its commit was found to affect it.
-    async fn run(&self, run: RunReference) -> Result<bool, StepError> {
+    pub(super) async fn run(&self, run: RunReference) -> Result<bool, StepError> {
         let mut answer = self.fetch(&run).await?;
         let is_affected = !matches!(answer, Answer::NothingToDo { .. });
         if let Answer::Success { run } = answer.clone() {
@@ -209,7 +240,13 @@ impl Service {
                 answer => return Ok(answer),
             }
         };
-        Ok(match self.scene.render_response(&run, response).await {
+        let rendered = if environment.deployment().await?.approvals(&run.estate.0).by_review {
+            let answer = self.dispatch(json!({"render": run, "response": response})).await?;
+            serde_json::from_value(answer).unwrap()
+        } else {
+            self.scene.render_response(&run, response).await
+        };
+        Ok(match rendered {
             Answer::Success { run } => {
                 let end = environment.clock.now() + SignedDuration::from_mins(15);
                 run_worker::apply::apply(environment, Invocation { run }, Deadline::at(end)).await?
@@ -219,8 +256,10 @@ impl Service {
     }
 
     /// Invokes the `report` function.
-    async fn dispatch(&self, mut payload: Value) -> Result<Value, StepError> {
-        payload["machine"] = json!("machine");
+    pub(super) async fn dispatch(&self, mut payload: Value) -> Result<Value, StepError> {
+        if payload.get("render").is_none() {
+            payload["machine"] = json!("machine");
+        }
         let (environment, sdk) = (&self.scene.environment, &SdkConfig::builder().build());
         let hosts = &RepositoryHosts {
             app_tokens: Default::default(),
@@ -266,7 +305,7 @@ impl Executions for Service {
     }
 }
 
-struct OneSecret;
+pub(super) struct OneSecret;
 
 #[async_trait]
 impl Secrets for OneSecret {

@@ -88,8 +88,11 @@ fn a_change_of_a_file_that_no_plan_has_read_yet_is_applied_despite_an_outage() {
             assert!(team.step());
         }
         team.host.lock().downtime = Some(Downtime::ServerError);
-        team.work();
+        for _ in 0..4 {
+            team.step();
+        }
         team.host.lock().downtime = None;
+        team.work();
         team.clock.advance(60 * 60);
         team.schedule();
         team.work();
@@ -111,11 +114,17 @@ fn no_check_repeats_a_push_that_was_cancelled_before_it_was_fetched() {
             Next::Run(Box::new(run.clone()), Stage::Report(Outcome::Cancelled, None)),
         );
         team.work();
-        team.push_own("bob", team.tree());
         let before = team.get("/runs", OPEN);
         team.schedule();
         team.work();
         assert_eq!((team.get("/runs", OPEN), team.inputs(OPEN)), (before, [2, 2]));
+
+        // No plan has shown which files the cancelled commit uses, so the next push is planned.
+        team.push_own("bob", team.tree());
+        team.schedule();
+        team.work();
+        assert!(team.text(&team.only_waiting()).contains("rejected or cancelled"));
+        assert_eq!(team.inputs(OPEN), [2, 2]);
     });
 }
 

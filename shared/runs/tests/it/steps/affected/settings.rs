@@ -1,0 +1,76 @@
+//! Other estates' settings and variable files do not affect an estate.
+
+use super::service::{NAME, Service};
+
+const MAIN: &str = r#"
+variable "size" {}
+resource "terraform_data" "a" { input = [var.size, timestamp()] }
+"#;
+
+fn table(name: &str) -> String {
+    format!(
+        "[estates.{name}]\ndirectory = 'app'\nworkspace = '{name}'\nvar_files = ['{name}.tfvars']\n"
+    )
+}
+
+/// The estate `live` with these `paths`, in a directory that it shares with `test`.
+async fn deployed(paths: &str, more: &str) -> Service {
+    let settings = format!(
+        "[repositories.'{NAME}']\nwebhook_secret = 's'\ntoken = 't'\n[approvals]\nrequired = false\n\
+         [estates.live]\nrepository = '{NAME}'\npaths = {paths}\n"
+    );
+    let project = table("live") + &table("test");
+    let files = [
+        ("plumb.toml", &*project),
+        ("app/live.tfvars", "size = 1"),
+        ("app/test.tfvars", "size = 1"),
+    ];
+    let mut service = Service::new(&settings, &files).await;
+    service.push(&[("app/main.tf", &format!("{MAIN}{more}"))]).await;
+    assert!(service.ledger("live").await.applied().is_some());
+    service
+}
+
+#[tokio::test]
+async fn another_estate_s_variable_file_counts_only_if_it_is_read_or_named() {
+    for (paths, more, counts) in [
+        ("['app']", "", false),
+        ("['app', 'app/test.tfvars']", "", true),
+        ("['app']", r#"output "a" { value = file("test.tfvars") }"#, true),
+        (
+            "['app']",
+            r#"resource "terraform_data" "b" { input = "${path.module}/test.tfvars" }"#,
+            true,
+        ),
+        ("['app']", r#"resource "terraform_data" "b" { input = path.module }"#, true),
+    ] {
+        let mut service = deployed(paths, more).await;
+        let work = service.push(&[("app/test.tfvars", "size = 2")]).await;
+        assert_eq!(!work.started.is_empty(), counts, "{paths} {more}");
+        assert!(service.check().await.started.is_empty());
+        assert_eq!(service.push(&[("app/live.tfvars", "size = 2")]).await.planned, ["live"]);
+    }
+}
+
+#[tokio::test]
+async fn only_the_estate_s_effective_settings_count() {
+    let mut service = deployed("['app']", "").await;
+    let (live, test) = (table("live"), table("test"));
+    for (project, counts) in [
+        (format!("# A comment\n{test}{live}"), false),
+        (format!("{live}{test}depends_on = ['live']\n"), false),
+        (format!("{test}{live}refresh = 'changed'\n"), true),
+    ] {
+        let work = service.push(&[("plumb.toml", &project)]).await;
+        assert_eq!(!work.planned.is_empty(), counts, "{project}");
+    }
+}
+
+#[tokio::test]
+async fn adding_an_environment_to_a_shared_directory_applies_no_other() {
+    let mut service = deployed("['app']", "").await;
+    let before = service.ledger("live").await;
+    let project = ["live", "test", "new"].map(table).concat();
+    service.push(&[("plumb.toml", &project), ("app/new.tfvars", "size = 1")]).await;
+    assert_eq!(service.ledger("live").await.applied(), before.applied());
+}
