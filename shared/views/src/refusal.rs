@@ -77,10 +77,14 @@ fn rewritten_record(verdict: &Verdict) -> Option<&str> {
     verdict.address.as_deref().filter(|_| is_stale && verdict.planned.is_some())
 }
 
-/// The address of a remote object that differs from the planned one.
+/// The address of a remote object that differs from the planned one, and is known to match its
+/// record. Validation hides a value that does not, so someone else may have changed a hidden value.
+/// A verdict without a path is on an object that has vanished or appeared.
 fn changed_object(verdict: &Verdict) -> Option<&str> {
     let differs = verdict.stage == Stage::Resources && verdict.planned.is_some();
-    verdict.address.as_deref().filter(|_| differs)
+    let is_recorded =
+        verdict.path.is_some() && verdict.actual.as_deref() != Some("(sensitive value)");
+    verdict.address.as_deref().filter(|_| differs && is_recorded)
 }
 
 impl Cause<'_> {

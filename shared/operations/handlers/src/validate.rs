@@ -119,7 +119,10 @@ fn conceal_overtaken(
     };
     conceal_unless_recorded(replanning, is_overtaken, |address| {
         let address = saved.plan.moves.get(address).unwrap_or(address);
-        recorded?.instances.get(address)?.current.as_ref()
+        let (instance, resource) = (recorded?.instances.get(address)?, &address.resource);
+        let schema =
+            saved.plan.schemas.get(&instance.provider.provider, resource.mode, &resource.ty)?;
+        Some((instance.current.as_ref()?, &schema.block))
     });
     saved.read_again().iter().any(is_overtaken)
 }

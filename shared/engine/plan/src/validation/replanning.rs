@@ -29,7 +29,8 @@ use language::module::Configuration;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::address::{ResourceInstance, ResourceMode};
-use values::{Path, Value, json};
+use values::schema::Block;
+use values::{Path, PathStep, Value, json};
 
 /// The result of planning a saved plan's changes again.
 pub struct Replanning {
@@ -121,12 +122,12 @@ impl Replanning {
     }
 }
 
-/// Like [`Replanning::conceal`], except for the attributes that an instance's record shows
-/// to be no secret.
+/// Like [`Replanning::conceal`], except for the attributes that an instance's record and schema
+/// show to be no secret.
 pub fn conceal_unless_recorded<'r>(
     replanning: &mut Replanning,
     select: impl Fn(&ResourceInstance) -> bool,
-    record: impl Fn(&ResourceInstance) -> Option<&'r StoredObject>,
+    record: impl Fn(&ResourceInstance) -> Option<(&'r StoredObject, &'r Block)>,
 ) {
     for (address, reading) in replanning.readings.iter_mut().filter(|(address, _)| select(address))
     {
@@ -139,17 +140,21 @@ pub fn conceal_unless_recorded<'r>(
     }
 }
 
-/// Marks the attributes that differ from the record as sensitive. If the record has a sensitive
-/// path, marks the whole value, because providers repeat values in other attributes.
-fn concealed(value: &Value, record: Option<&StoredObject>) -> Value {
-    let plain = record.filter(|it| it.sensitive_paths.is_empty());
-    let Some(recorded) = plain.and_then(|it| json::decode(it.attributes.as_bytes()).ok()) else {
+/// Marks a value as sensitive, except for the arguments that have their recorded values. Providers
+/// copy secrets into blocks and computed attributes, also from other resources. If the record has a
+/// sensitive path, nothing is shown.
+fn concealed(value: &Value, record: Option<(&StoredObject, &Block)>) -> Value {
+    let (plain, schema) = record.filter(|(it, _)| it.sensitive_paths.is_empty()).unzip();
+    let recorded = plain.and_then(|it| json::decode(it.attributes.as_bytes()).ok());
+    let Some((recorded, schema)) = recorded.zip(schema) else {
         return value.clone().sensitive();
     };
     let text = |value: &Value| json::encode(&value.unmark_deep()).ok();
     value.map_children(&mut |step, attribute| {
         let recorded = Path(vec![step.clone()]).get(&recorded).and_then(|it| text(&it));
-        if recorded.is_some() && recorded == text(attribute) {
+        let is_argument = matches!(&step, PathStep::Attribute(name)
+            if schema.attributes.get(&**name).is_some_and(|it| !it.computed));
+        if is_argument && recorded.is_some() && recorded == text(attribute) {
             attribute.clone()
         } else {
             attribute.clone().sensitive()

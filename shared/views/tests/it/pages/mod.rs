@@ -456,6 +456,20 @@ fn a_refusal_shows_each_cause_and_remedy_once() {
 }
 
 #[test]
+fn a_refusal_attributes_to_a_run_only_what_that_run_recorded() {
+    let stale = Verdict::reject(Stage::Records, RejectCode::Stale, "changed by lin");
+    let stale = stale.on("vm.a").compared("revision 1f", "revision 2e");
+    for (path, now) in [(Some(".size"), "(sensitive value)"), (None, "gone")] {
+        let drifted = Verdict::reject(Stage::Resources, RejectCode::Drifted, "it has drifted");
+        let drifted = drifted.on("vm.a").compared("present", now);
+        let verdicts = [stale.clone(), Verdict { path: path.map(String::from), ..drifted }];
+        let text = views::refusal::Refusal::of(&verdicts).unwrap().text("");
+        assert!(text.starts_with("vm.a: changed by lin\n\n"), "{text}");
+        assert!(text.contains("it has drifted"), "{text}");
+    }
+}
+
+#[test]
 fn a_run_that_had_to_wait_is_not_shown_as_rejected_once_it_has_been_checked_again() {
     let busy = Verdict::reject(Stage::Records, RejectCode::Busy, "another run holds a claim");
     // A resumed apply repeats only this stage.

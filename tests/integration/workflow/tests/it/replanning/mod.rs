@@ -436,6 +436,8 @@ fn a_value_of_another_run_is_shown_only_if_that_run_recorded_it_as_plain() {
         (r#"tags = { v = sensitive("theirs") }"#, None, false),
         (r#"tags = sensitive({ theirs = "x" })"#, None, false),
         (r#"secret = "theirs""#, None, false),
+        // The provider may compute this one, so it could be the copy of a secret.
+        (r#"zone = "theirs""#, None, false),
         (r#"tags = { v = "3" }"#, Some(json!({"v": "theirs"})), false),
     ] {
         let estate = Estate::new(&thing(r#"tags = { v = "1" }"#));
