@@ -119,10 +119,10 @@ fn conceal_overtaken(
     };
     conceal_unless_recorded(replanning, is_overtaken, |address| {
         let address = saved.plan.moves.get(address).unwrap_or(address);
-        let (instance, resource) = (recorded?.instances.get(address)?, &address.resource);
-        let schema =
-            saved.plan.schemas.get(&instance.provider.provider, resource.mode, &resource.ty)?;
-        Some((instance.current.as_ref()?, &schema.block))
+        let object = recorded?.instances.get(address)?.current.as_ref()?;
+        let (provider, resource) = (&object.provider.provider, &address.resource);
+        let schema = saved.plan.schemas.get(provider, resource.mode, &resource.ty)?;
+        Some((object, &schema.block))
     });
     saved.read_again().iter().any(is_overtaken)
 }
