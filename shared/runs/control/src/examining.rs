@@ -131,7 +131,12 @@ impl Examiner<'_> {
     ) -> Result<Option<Vec<Move>>, StepError> {
         let Some(range) = self.compare(base, head).await? else { return Ok(None) };
         let boundaries = log.push_boundaries();
-        let stops = stops(range.added.as_deref().unwrap_or_default(), head, &boundaries);
+        let mut stops = stops(range.added.as_deref().unwrap_or_default(), head, &boundaries);
+        // Only a whole force push shows which of the removed changes it keeps.
+        if range.order == CommitOrder::Diverged {
+            let end = stops.iter().position(|it| it == head || boundaries.contains(it.as_str()));
+            stops.drain(..end.unwrap_or(0));
+        }
         let whole = self.describe(base, head, range).await?;
         if stops.len() < 2 || !matters(&whole) {
             return Ok(Some(vec![whole]));

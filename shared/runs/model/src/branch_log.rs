@@ -84,6 +84,8 @@ pub struct LaterHeads {
     heads: BTreeSet<String>,
     /// The commit itself, if a force push has removed it since.
     pub(crate) removed: Option<String>,
+    /// The commit itself, if it is older than the log. Some later heads are then missing.
+    pub(crate) unlogged: Option<String>,
 }
 
 impl LaterHeads {
@@ -182,10 +184,12 @@ impl BranchLog {
 
     /// The heads of the moves that come wholly after a commit. An unknown one precedes them all.
     pub fn heads_after(&self, commit: &str) -> LaterHeads {
-        let moves = self.since(self.move_with(commit).unwrap_or(commit)).unwrap_or(&self.moves);
+        let logged = self.since(self.move_with(commit).unwrap_or(commit));
+        let moves = logged.unwrap_or(&self.moves);
         let last = moves.iter().rfind(|it| it.removes(commit) || it.adds(commit));
         LaterHeads {
             heads: moves.iter().map(|it| it.after.clone()).collect(),
+            unlogged: logged.is_none().then(|| commit.to_owned()),
             removed: last.filter(|it| it.removes(commit)).map(|_| commit.to_owned()),
         }
     }

@@ -94,8 +94,9 @@ impl CommitRange {
             Ok(range) => range,
             Err(error) => return Self::without_comparison(repository, base, head, error).await,
         };
-        if range.paths.is_none() {
-            range.paths = differing_paths(repository, base, head).await?;
+        // After a rebase, both sides list files that are the same in the end.
+        if range.paths.is_none() || range.order == CommitOrder::Diverged {
+            range.paths = differing_paths(repository, base, head).await?.or(range.paths);
         }
         Ok(range)
     }

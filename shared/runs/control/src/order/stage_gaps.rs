@@ -4,13 +4,17 @@ use super::Coordinator;
 use super::following::Ledgers;
 use crate::examining::Examiner;
 use run_model::changed_paths::ChangedPaths;
-use run_model::ledger::{Doubt, Event};
+use run_model::ledger::{DoubtedFiles, Event};
 use run_model::promotion::{Gap, GapReason, Promotion};
 use run_model::reference::EstateReference;
 use run_model::run::Run;
 use run_step::error::StepError;
-use run_store::ledger::branch::Branch;
+use run_store::ledger::branch::{Branch, follower};
 use run_store::promotion::{add_missed, add_titles, behind};
+use std::collections::BTreeMap;
+
+/// The files that differ between two commits, for each pair that the host was asked about.
+type Compared = BTreeMap<[String; 2], ChangedPaths>;
 
 impl Coordinator<'_> {
     /// The ledgers of the `earlier` estates, and those that are not up to date with the run's commit.
@@ -50,10 +54,21 @@ impl Coordinator<'_> {
         let (states, facts) = (&self.states, &run.facts());
         let mut own =
             states.record_in_ledger(run, Event::StagesRead { run: facts, earlier }).await?;
+        let compared = &mut Compared::new();
         for (estate, ledger) in earlier {
             for doubt in own.doubts(facts, estate, ledger) {
-                if self.has_same_files(run, &doubt).await? {
-                    own = states.record_in_ledger(run, Event::AppliedAfterAll(&doubt)).await?;
+                let files = match &doubt.files {
+                    DoubtedFiles::Listed(files) => files.clone(),
+                    DoubtedFiles::ChangedSince(before) => {
+                        let changed = self.changed(run, [before, &doubt.base], compared).await?;
+                        ledger.own_files(follower(&self.deployment, estate).paths, &changed)
+                    }
+                };
+                if files.is_empty()
+                    || !files
+                        .overlaps(&self.changed(run, [&doubt.base, &doubt.head], compared).await?)
+                {
+                    own = states.record_in_ledger(run, Event::DoubtResolved(&doubt)).await?;
                 }
             }
         }
@@ -64,14 +79,23 @@ impl Coordinator<'_> {
         Ok(promotion)
     }
 
-    /// The log has only the names of files, so the host is asked whether a revert was reverted.
-    async fn has_same_files(&self, run: &Run, doubt: &Doubt) -> Result<bool, StepError> {
-        let Some((repositories, commit)) = self.repositories.zip(run.commit()) else {
-            return Ok(false);
-        };
-        let repository = &*repositories.open(&commit.repository).await?;
-        let examiner = Examiner { states: &self.states, repository, branch: &Branch::of(commit) };
-        let changed = examiner.compare(&doubt.push, &doubt.applied).await?.and_then(|it| it.paths);
-        Ok(changed.is_some_and(|changed| !doubt.files.overlaps(&ChangedPaths::from_iter(changed))))
+    /// The files that differ between two commits. The log cannot show that an edit was reverted.
+    async fn changed(
+        &self,
+        run: &Run,
+        commits: [&str; 2],
+        compared: &mut Compared,
+    ) -> Result<ChangedPaths, StepError> {
+        let key = commits.map(str::to_owned);
+        if !compared.contains_key(&key)
+            && let Some((repositories, commit)) = self.repositories.zip(run.commit())
+        {
+            let repository = &*repositories.open(&commit.repository).await?;
+            let examiner =
+                Examiner { states: &self.states, repository, branch: &Branch::of(commit) };
+            let paths = examiner.compare(commits[0], commits[1]).await?.and_then(|it| it.paths);
+            compared.extend(paths.map(|paths| (key.clone(), ChangedPaths::from_iter(paths))));
+        }
+        Ok(compared.get(&key).cloned().unwrap_or_else(ChangedPaths::everything))
     }
 }

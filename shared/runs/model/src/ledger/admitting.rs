@@ -124,11 +124,11 @@ impl Ledger {
             // The later commits may have been applied from the CLI.
             None => self.position.clone().filter(|_| open.is_behind),
         }
-        .or_else(|| self.undone_by(open.reach, open.scope).map(str::to_owned))
+        .or_else(|| self.undone_by(open.reach).map(str::to_owned))
     }
 
     /// The commit whose changes would be undone by applying another one now.
-    pub(super) fn undone_by(&self, reach: Reach, scope: Scope) -> Option<&str> {
+    pub(super) fn undone_by(&self, reach: Reach) -> Option<&str> {
         let contained = || self.changes.iter().filter(|it| reach.contains(it));
         // A branch that is restored after a force push has the removed commits again.
         let is_restored =
@@ -136,9 +136,13 @@ impl Ledger {
         let lacked = || self.changes.iter().filter(|it| !reach.contains(it) && !is_restored(it));
         let goes_back = lacked().any(|it| it.state == State::Applied)
             || contained().any(|it| it.may_rewind && it.state != State::Applied);
+        // Until the estate has applied a commit, any may have been applied from the CLI.
+        let is_forced_out = |it: &Change| {
+            contained().any(|by| Some(by.number) == it.removed_by && by.is_confirmed())
+        };
         let may_be_applied = |it: &&Change| match self.applied {
-            None if reach.has_lost(it) => true,
-            _ => it.is_in_place() && scope.is_full() && !reach.touches(it),
+            None if reach.has_lost(it) && is_forced_out(it) => true,
+            _ => it.is_in_place() && !reach.touches(it),
         };
         let applied = self.applied_commit().filter(|_| goes_back);
         applied.or_else(|| Some(&lacked().rfind(may_be_applied)?.commit))
@@ -153,7 +157,7 @@ impl Ledger {
             return;
         }
         for older in self.runs.iter_mut().filter(|older| older.commit.is_some()) {
-            // Only the automatic run of another commit replaces a person's run, or one with options.
+            // Only another commit's automatic run replaces a person's run, or one with options.
             let is_chosen = older.scope != Scope::Full || older.trigger.is_request();
             if !is_chosen || (is_automatic && older.commit != newer.commit) {
                 older.superseded_by.get_or_insert_with(|| newer.run.clone());

@@ -68,6 +68,9 @@ pub(super) struct Change {
     /// Its other files, until a complete plan covers it.
     #[serde(skip_serializing_if = "ChangedPaths::is_empty")]
     pub(super) other_files: ChangedPaths,
+    /// Whether directories have taken the place of some of those.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_shortened: bool,
     pub(super) added: Vec<LoggedCommit>,
     /// The authors of the commits that `added` has no room for.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
@@ -82,6 +85,16 @@ pub(super) struct Change {
     /// The estates of earlier stages that have missed its push.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) missed_by: BTreeMap<EstateReference, StageVerdict>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) converted: Option<Converted>,
+}
+
+/// A push that an earlier release has listed, without its files.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(super) struct Converted {
+    pub(super) before: String,
+    /// Whether that release has checked it against the earlier stages.
+    pub(super) is_judged: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -91,6 +104,10 @@ pub(super) enum StageVerdict {
     /// This holds until the estate rolls back the push's files once more.
     AppliedAfterAll {
         rollbacks: u32,
+    },
+    /// This estate's files of the push are as before it, in a commit that reaches so far.
+    Reverted {
+        at: Number,
     },
 }
 
@@ -197,6 +214,7 @@ impl Change {
         self.other_authors.extend(unlisted.flat_map(|it| it.authors));
         self.added.extend(newest);
         self.files = std::mem::take(&mut self.files).shortened(MOST_PATHS);
+        self.is_shortened |= self.other_files.len() > MOST_PATHS;
         self.other_files = std::mem::take(&mut self.other_files).shortened(MOST_PATHS);
     }
 
@@ -211,11 +229,21 @@ impl Change {
         self.may_rewind |= older.may_rewind || (older.removed_by.is_some() && older.is_in_place());
         self.files.add(&older.files);
         self.other_files.add(&older.other_files);
-        let authors = older.added.into_iter().flat_map(|it| it.authors);
-        self.other_authors.extend(authors.chain(older.other_authors).chain(older.pushers));
-        let missed_by = older.missed_by.into_iter();
-        self.missed_by.extend(missed_by.filter(|(_, it)| *it == StageVerdict::NeedsOverride));
+        self.is_shortened |= older.is_shortened;
+        self.inherit(&older);
         self.shorten();
+    }
+
+    /// Takes over the authors of a change whose content it may have, and its need for an override.
+    pub(super) fn inherit(&mut self, other: &Change) {
+        self.other_authors.extend(other.contributions().flat_map(|it| it.authors));
+        let missed_by = other.missed_by.clone().into_iter();
+        self.missed_by.extend(missed_by.filter(|(_, it)| *it == StageVerdict::NeedsOverride));
+    }
+
+    /// Whether a push is known to have changed the estate with it.
+    pub(super) fn is_confirmed(&self) -> bool {
+        self.impact == Impact::Affected && self.is_expected
     }
 
     pub(super) fn contributions(&self) -> impl Iterator<Item = Contribution> {

@@ -1,6 +1,7 @@
 //! What can happen to a ledger, and what follows from it. Times are in seconds since the epoch.
 
 use super::Ledger;
+use super::change::StageVerdict;
 use super::uses::Configuration;
 use crate::branch_log::{BranchLog, Move, Place};
 use crate::changed_paths::ChangedPaths;
@@ -50,7 +51,7 @@ pub enum Event<'e> {
         earlier: &'e BTreeMap<EstateReference, Ledger>,
     },
     /// The files of a doubt are the same in its two commits.
-    AppliedAfterAll(&'e Doubt),
+    DoubtResolved(&'e Doubt),
     /// Another estate's run has not succeeded. `stopped` names it if a person has stopped it.
     Blocked {
         run: &'e RunId,
@@ -65,6 +66,7 @@ pub enum Event<'e> {
         run: &'e RunFacts,
         now: i64,
     },
+    /// Unlike the other events, this one must not be repeated for a run that was admitted.
     Ended {
         run: &'e RunFacts,
         ending: Ending,
@@ -144,16 +146,24 @@ pub enum Outcome {
     Skipped,
 }
 
-/// A push that an earlier stage's estate has missed. It has applied the push after all if `files`
-/// are the same in the commits `push` and `applied`.
+/// A push that an earlier stage's estate has missed. It needs no override if `files` are the same in
+/// the commits `base` and `head`: that estate has applied it after all, or this one has reverted it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Doubt {
-    pub estate: EstateReference,
-    pub push: String,
-    pub applied: String,
-    pub files: ChangedPaths,
-    /// How often the estate has rolled back these files since it missed the push.
-    pub(super) rollbacks: u32,
+    pub base: String,
+    pub head: String,
+    pub files: DoubtedFiles,
+    pub(super) estate: EstateReference,
+    pub(super) push: String,
+    pub(super) verdict: StageVerdict,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum DoubtedFiles {
+    Listed(ChangedPaths),
+    /// The earlier estate's [own files](Ledger::own_files) that differ between this commit and
+    /// `base`. An earlier release has not stored them.
+    ChangedSince(String),
 }
 
 impl Outcome {

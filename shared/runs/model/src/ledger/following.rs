@@ -1,7 +1,8 @@
 //! Judges whether each move of the branch affects the estate.
 //!
 //! A move is unrelated only if a complete plan covers every earlier move that affects the estate,
-//! because any of those could make it use another file. Until then the move is kept with its files.
+//! and the rest of its own push, because any of those could make it use another file. Until then
+//! the move is kept with its files.
 
 use super::Ledger;
 use super::change::{Change, Impact, Number, Reach, State};
@@ -43,9 +44,13 @@ impl Ledger {
         self.impact(estate.paths, &files_for(estate, step))
     }
 
-    /// Whether the estate has used one of these files, other than `plumb.toml`.
+    /// Those of these files that the estate is known to use, other than `plumb.toml`.
+    pub fn own_files(&self, paths: &[String], changed: &ChangedPaths) -> ChangedPaths {
+        self.uses.own(paths, changed).without(&ChangedPaths::from_iter([project_settings::FILE]))
+    }
+
     pub fn has_used(&self, changed: &ChangedPaths) -> bool {
-        self.uses.own(&[], changed).iter().any(|file| file != project_settings::FILE)
+        !self.own_files(&[], changed).is_empty()
     }
 
     fn knows_all_files(&self) -> bool {
@@ -72,9 +77,14 @@ impl Ledger {
             self.append(Change { commit: log.start().to_owned(), impact, ..Change::default() });
             self.arrive_at(log.start());
         }
-        for step in moves {
-            self.take(estate, step, is_expected);
-            self.arrive_at(&step.after);
+        for push in moves.chunk_by(|one, next| one.push == next.push) {
+            let is_related = push.iter().any(|it| self.impact_of(estate, it) != Impact::Unaffected);
+            for step in push {
+                let is_expected = is_expected && (!step.is_earlier || !step.pushers.is_empty());
+                let change = is_related.then(|| self.change_of(estate, step)).flatten();
+                self.take(step, change.map(|change| Change { is_expected, ..change }));
+                self.arrive_at(&step.after);
+            }
         }
         self.add_pushers(log);
     }
@@ -86,28 +96,30 @@ impl Ledger {
         }
     }
 
-    fn take(&mut self, estate: Follower<'_>, step: &Move, is_expected: bool) {
+    fn take(&mut self, step: &Move, change: Option<Change>) {
         // The run of a removed commit cannot stand in for the head's.
         let mut live = self.runs.iter().filter(|open| open.applies_branch());
         self.owes_run |= live.any(|open| open.commit.as_deref().is_some_and(|it| step.removes(it)));
         let is_removed = |it: &Change| it.removed_by.is_none() && step.removes(&it.commit);
-        let Some(mut change) = self.change_of(estate, step) else {
+        let Some(mut change) = change else {
             // The estate's files are as before, so what it has stays on the branch.
             let removed = self.changes.iter_mut().filter(|it| is_removed(it));
             return removed.for_each(|change| change.commit.clone_from(&step.after));
         };
-        let was_seen = !step.is_earlier || !step.pushers.is_empty();
-        change.is_expected = is_expected && was_seen;
         let number = Number(self.last.0 + 1);
         let mut lost = None;
         for removed in self.changes.iter_mut().filter(|it| is_removed(it)) {
-            if removed.is_in_place() || self.applied.is_none() {
+            if removed.is_in_place() || (self.applied.is_none() && change.is_confirmed()) {
                 lost = Some(removed.commit.clone());
             }
             if removed.outlasts(&step.files) {
                 removed.move_to(&step.after);
             } else {
                 removed.removed_by = Some(number);
+                // An amended or squashed commit may keep any part of it.
+                if removed.is_pending() && !removed.files.is_empty() && !step.added.is_empty() {
+                    change.inherit(removed);
+                }
             }
         }
         self.append(change);
@@ -116,13 +128,14 @@ impl Ledger {
         }
     }
 
-    /// `None` if the move is known to be unrelated.
+    /// `None` if the move changes nothing that the estate could use.
     fn change_of(&self, estate: Follower<'_>, step: &Move) -> Option<Change> {
         let changed = files_for(estate, step);
-        let impact = self.impact(estate.paths, &changed);
-        if impact == Impact::Unaffected {
-            return None;
-        }
+        let impact = match self.impact(estate.paths, &changed) {
+            Impact::Affected => Impact::Affected,
+            _ if changed.is_empty() => return None,
+            _ => Impact::Unknown,
+        };
         let files = self.uses.own(estate.paths, &changed);
         let mut change = Change {
             commit: step.after.clone(),
@@ -173,6 +186,7 @@ impl Ledger {
         }
         let start = Change { commit: first.before.clone(), ..Change::default() };
         let moves = moves.iter().filter(|it| oldest.push.is_none() || it.after != oldest.commit);
+        let moves = moves.filter(|it| self.impact_of(estate, it) != Impact::Unaffected);
         let mut earlier = vec![start];
         earlier.extend(moves.filter_map(|step| self.change_of(estate, step)));
         // If the estate has applied no commit here, it may have done so from the CLI.
@@ -222,6 +236,9 @@ impl Ledger {
         self.uses.covered = judged.max(planned);
         let force_pushes: Vec<Number> =
             self.changes.iter().filter_map(|it| it.removed_by).collect();
+        let mut uncovered = self.changes.iter().filter(|it| Some(it.number) > self.uses.covered);
+        let unplanned =
+            uncovered.find(|it| it.impact == Impact::Affected).map(|it| it.push.clone());
         let mut knows_all_files = self.uses.covered.is_some();
         self.changes.retain_mut(|change| {
             if Some(change.number) <= judged || change.state == State::Applied {
@@ -229,11 +246,16 @@ impl Ledger {
             }
             let mut changed = std::mem::take(&mut change.other_files);
             changed.add(&change.files);
-            change.files = self.uses.own(&self.paths, &changed);
+            let used = self.uses.own(&self.paths, &changed);
+            // A directory in a shortened list shows only that a used file may have changed.
+            let is_vague = change.is_shortened && change.files.is_empty() && !used.is_empty();
+            change.files = if change.is_shortened { change.files.within(&used) } else { used };
             if !change.files.is_empty() {
                 change.impact = Impact::Affected;
             } else if !changed.is_empty() && !self.paths.is_empty() {
-                if knows_all_files {
+                let is_covered = Some(change.number) <= self.uses.covered;
+                let is_push_known = is_covered || unplanned.as_ref() != Some(&change.push);
+                if knows_all_files && is_push_known && !is_vague {
                     change.impact = Impact::Unaffected;
                     return force_pushes.contains(&change.number);
                 }

@@ -1,9 +1,9 @@
 //! The ledger of an estate: the pushes that have changed it, which of them are applied, its runs in
 //! flight, and whether it is held.
 //!
-//! It is a pure state machine. Only [`Ledger::handle`] changes it, and repeating an [`Event`]
-//! changes nothing. It learns about its branch only from the [log](crate::branch_log), so lost,
-//! late and repeated webhooks lead to the same result. Commits are named by their full hashes.
+//! It is a pure state machine: only [`Ledger::handle`] changes it. It learns about its branch only
+//! from the [log](crate::branch_log), so lost, late and repeated webhooks lead to the same result.
+//! Commits are named by their full hashes.
 
 mod admitting;
 mod change;
@@ -18,7 +18,7 @@ mod stages;
 mod uses;
 
 pub use change::{Contribution, Impact};
-pub use event::{Doubt, Effect, Ending, Event, Follower, Outcome, Proposal, Skip};
+pub use event::{Doubt, DoubtedFiles, Effect, Ending, Event, Follower, Outcome, Proposal, Skip};
 pub use open_run::OpenRun;
 pub use uses::Configuration;
 
@@ -85,7 +85,7 @@ impl Ledger {
             Event::PredecessorFound(predecessor) => self.predecessor = Some(predecessor.clone()),
             Event::PlannedFromNothing { now } => self.hold_if_renamed(now),
             Event::StagesRead { run, earlier } => self.judge_stages(run, earlier),
-            Event::AppliedAfterAll(doubt) => self.resolve(doubt),
+            Event::DoubtResolved(doubt) => self.resolve(doubt),
             Event::Blocked { run, by, stopped, now } => {
                 if self.open_run(run).is_some_and(|open| !open.is_behind) {
                     self.blocked_by = Some(by.clone());

@@ -10,6 +10,9 @@ use crate::run_facts::{RunFacts, Trigger};
 use engine_model::environment::identifiers::RunId;
 use std::collections::BTreeSet;
 
+/// The most commits of runs that an abridged ledger keeps.
+const ABRIDGED_COMMITS: usize = 10;
+
 impl Ledger {
     /// Its position in the branch's log.
     pub fn position(&self) -> Option<&str> {
@@ -137,7 +140,7 @@ impl Ledger {
     pub fn rollback_of(&self, run: &RunFacts) -> Option<String> {
         let known = self.open_run(&run.id).and_then(|open| open.rollback.clone());
         let is_checked = run.commit.is_some() && run.scope.is_full();
-        let undone = || self.undone_by(self.reach_of(run), run.scope).filter(|_| is_checked);
+        let undone = || self.undone_by(self.reach_of(run)).filter(|_| is_checked);
         known.or_else(|| undone().map(str::to_owned))
     }
 
@@ -172,8 +175,7 @@ impl Ledger {
     pub fn abridged(mut self) -> Ledger {
         let applied = self.changes.iter().take_while(|it| it.state == State::Applied).count();
         self.changes.drain(..applied.saturating_sub(1));
-        let first = self.changes.first().map(|it| it.number);
-        self.commits.retain(|it| Some(it.reach.last) >= first || it.state == State::Undone);
+        self.commits.drain(..self.commits.len().saturating_sub(ABRIDGED_COMMITS));
         self.runs.iter_mut().for_each(|open| open.files = Files::default());
         self
     }

@@ -1,6 +1,6 @@
 //! Converts the ledgers of formats 1 and 2, which listed commits instead of moves.
 
-use super::change::{Change, Impact, Input, KnownCommit, Reach, StageVerdict, State};
+use super::change::{Change, Converted, Impact, Input, KnownCommit, Reach, StageVerdict, State};
 use super::open_run::OpenRun;
 use super::stages::MissedPush;
 use super::{Applied, Ledger};
@@ -71,6 +71,12 @@ struct ReleasedChange {
     source: Source,
     authors: BTreeSet<String>,
     setback: Option<CommitOutcome>,
+    landing: Option<Landing>,
+}
+
+#[derive(Deserialize)]
+struct Landing {
+    before: String,
 }
 
 #[derive(Deserialize)]
@@ -187,6 +193,18 @@ impl ReleasedLedger {
         if let Some(commit) = start.or(self.head.as_ref().filter(|_| !has_commits)).cloned() {
             ledger.append(Change { commit, state: State::Applied, ..Change::default() });
         }
+        let is_judged = |it: &ReleasedChange| {
+            related.origins.get(&it.run).is_some_and(|it| it.promotion.is_some())
+        };
+        let has_passed = |it: &ReleasedRun| {
+            it.commit == self.head
+                && related.origins.get(&it.run).is_some_and(|it| it.promotion.is_some())
+        };
+        let judged = if self.runs.iter().any(has_passed) {
+            Some(usize::MAX)
+        } else {
+            self.unapplied.iter().rposition(is_judged)
+        };
         let planned = self.unapplied.iter().rposition(|it| it.commit() == self.planned.as_ref());
         for (index, old) in self.unapplied.iter().enumerate() {
             let state = match self.outcome(old) {
@@ -209,6 +227,10 @@ impl ReleasedLedger {
                 // A late webhook has named its pusher only there.
                 (change.push, change.pushers) = (push.commit, push.authors);
             }
+            let before = old.landing.as_ref().map(|it| &it.before);
+            let before = before.or(ledger.changes.last().map(|it| &it.commit)).cloned();
+            change.converted =
+                before.map(|before| Converted { before, is_judged: Some(index) <= judged });
             // The first plan after an upgrade from format 1 must not apply what has failed before.
             change.is_expected = related.is_complete.is_some() || !self.runs.is_empty();
             ledger.append(change);

@@ -6,7 +6,7 @@
 
 use super::Ledger;
 use super::change::{Change, MOST_PATHS, Reach, StageVerdict, State};
-use super::event::Doubt;
+use super::event::{Doubt, DoubtedFiles};
 use super::open_run::OpenRun;
 use crate::branch_log::LaterHeads;
 use crate::changed_paths::ChangedPaths;
@@ -140,12 +140,24 @@ impl Ledger {
             (self.reach_of(run), self.included(run).cloned().collect::<Vec<_>>());
         let plan: BTreeMap<_, _> = pushes(included.iter()).into_iter().collect();
         for (estate, ledger) in earlier {
+            // Earlier releases noted no missed pushes, so only an apply shows that one has passed.
+            for change in self.changes.iter_mut().filter(|it| it.is_pending()) {
+                let is_unjudged = change.converted.as_ref().is_some_and(|it| !it.is_judged);
+                let Some(push) = change.push.as_ref().filter(|_| is_unjudged) else { continue };
+                let mut applied = ledger.commits.iter().filter(|it| it.state == State::Applied);
+                if !applied.any(|it| it.commit == *push) && !ledger.is_unapplied(push) {
+                    change.missed_by.entry(estate.clone()).or_insert(StageVerdict::NeedsOverride);
+                }
+            }
             for missed in ledger.missed.iter().filter(|it| plan.contains_key(&*it.push)) {
                 let made_up = StageVerdict::AppliedAfterAll { rollbacks: missed.rollbacks };
                 for change in self.changes_of(&missed.push).filter(|it| reach.touches(it)) {
+                    let is_resolved = change.missed_by.get(estate).is_some_and(|it| {
+                        *it == made_up || matches!(it, StageVerdict::Reverted { .. })
+                    });
                     if missed.passes(&plan) {
                         change.missed_by.remove(estate);
-                    } else if change.missed_by.get(estate) != Some(&made_up) {
+                    } else if !is_resolved {
                         change.missed_by.insert(estate.clone(), StageVerdict::NeedsOverride);
                     }
                 }
@@ -153,10 +165,9 @@ impl Ledger {
         }
     }
 
-    pub(super) fn resolve(&mut self, Doubt { estate, push, rollbacks, .. }: &Doubt) {
+    pub(super) fn resolve(&mut self, Doubt { estate, push, verdict, .. }: &Doubt) {
         for change in self.changes_of(push) {
-            let verdict = StageVerdict::AppliedAfterAll { rollbacks: *rollbacks };
-            change.missed_by.insert(estate.clone(), verdict);
+            change.missed_by.insert(estate.clone(), *verdict);
         }
     }
 
@@ -168,23 +179,57 @@ impl Ledger {
 
     /// The pushes in a run's plan that need an override, because an earlier estate has missed them.
     pub fn missed_by(&self, run: &RunFacts, earlier: &EstateReference) -> Vec<String> {
-        let needs = |it: &&Change| it.missed_by.get(earlier) == Some(&StageVerdict::NeedsOverride);
+        let reach = self.reach_of(run);
+        let needs = |it: &&Change| match it.missed_by.get(earlier) {
+            Some(StageVerdict::NeedsOverride) => true,
+            Some(StageVerdict::Reverted { at }) => *at > reach.last,
+            Some(StageVerdict::AppliedAfterAll { .. }) | None => false,
+        };
         let mut pushes: Vec<_> = self.included(run).filter(needs).flat_map(|it| &it.push).collect();
         pushes.dedup();
         pushes.into_iter().cloned().collect()
     }
 
-    /// Those of [these pushes](Self::missed_by) that the earlier estate may have applied after all.
+    /// The ways in which [these pushes](Self::missed_by) may need no override after all.
     pub fn doubts(&self, run: &RunFacts, earlier: &EstateReference, ledger: &Ledger) -> Vec<Doubt> {
-        let (pushes, mut doubts) = (self.missed_by(run, earlier), Vec::new());
-        for missed in ledger.missed.iter().filter(|it| pushes.contains(&it.push)) {
-            doubts.extend(missed.retried_at.iter().map(|applied| Doubt {
+        let (plan, mut doubts) = (pushes(self.included(run)), Vec::new());
+        for push in self.missed_by(run, earlier) {
+            let doubt = |base: &str, head: &str, files: &ChangedPaths, verdict| Doubt {
+                base: base.to_owned(),
+                head: head.to_owned(),
+                files: DoubtedFiles::Listed(files.clone()),
                 estate: earlier.clone(),
-                push: missed.push.clone(),
-                applied: applied.clone(),
-                files: missed.files.clone(),
-                rollbacks: missed.rollbacks,
-            }));
+                push: push.clone(),
+                verdict,
+            };
+            let mut since = plan.iter().skip_while(|(other, _)| *other != push);
+            let before =
+                self.changes.iter().take_while(|it| it.push.as_ref() != Some(&push)).last();
+            if let (Some((_, files)), Some(before), Some(head)) =
+                (since.next(), before, &run.commit)
+                && since.any(|(_, later)| later.overlaps(files))
+                && before.removed_by.is_none()
+            {
+                let verdict = StageVerdict::Reverted { at: self.reach_of(run).last };
+                doubts.push(doubt(&before.commit, head, files, verdict));
+            }
+            let missed = ledger.missed.iter().find(|it| it.push == push);
+            let verdict =
+                StageVerdict::AppliedAfterAll { rollbacks: missed.map_or(0, |it| it.rollbacks) };
+            let mut own = self.changes.iter().filter(|it| it.push.as_ref() == Some(&push));
+            if let Some(converted) = own.find_map(|it| it.converted.as_ref())
+                && let Some(applied) = ledger.applied_commit()
+            {
+                let files = DoubtedFiles::ChangedSince(converted.before.clone());
+                doubts.push(Doubt {
+                    files,
+                    ..doubt(&push, applied, &ChangedPaths::default(), verdict)
+                });
+            } else if let Some(missed) = missed {
+                doubts.extend(
+                    missed.retried_at.iter().map(|it| doubt(&push, it, &missed.files, verdict)),
+                );
+            }
         }
         doubts
     }
@@ -194,6 +239,8 @@ impl Ledger {
     pub fn lacks(&self, later: &LaterHeads) -> Option<(GapReason, Vec<String>)> {
         let last = self.changes.iter().rfind(|it| !later.contains(&it.commit));
         let reach = last.map_or(Reach::NOTHING, |change| Reach::until(change.number));
+        let known = later.unlogged.as_ref().and_then(|commit| self.reach_of_commit(commit));
+        let reach = known.unwrap_or(reach);
         let lacked = || self.changes.iter().filter(|it| reach.contains(it) && it.is_pending());
         let is_rolled_back = matches!(self.hold(), Some(HoldReason::RolledBack { .. }));
         let is_undone =

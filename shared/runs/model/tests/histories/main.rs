@@ -1,6 +1,7 @@
 //! Searches all short histories of a branch with two stages. See `docs/internals/testing.md`.
 
 mod families;
+mod first_runs;
 mod oracle;
 mod repository;
 mod search;
@@ -8,3 +9,4 @@ mod service;
 mod settings;
 mod shortening;
 mod stage_table;
+mod upgrade;

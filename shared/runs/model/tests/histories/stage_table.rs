@@ -121,6 +121,13 @@ impl StageTable {
         if own.is_empty() || touched.iter().any(|it| !files.contains(it)) {
             return Need::Either;
         }
+        let left = git.diff(push.before, planned);
+        if !overlap(&left, &push.touched(git, Production)) {
+            return Need::Continues;
+        }
+        if !overlap(&left, &own) {
+            return Need::Either;
+        }
         let uses_all = |commit| files.iter().all(|file| git.uses(Staging, commit, *file));
         // No plan may ever have shown that staging used the files.
         if !uses_all(first.commit) && !uses_all(self.successes[lacking.unwrap_or(0)].commit) {

@@ -68,6 +68,9 @@ impl Service {
         let ends_push = |it: &&Commit| {
             boundaries.contains(&*it.to_string()) || self.fault == Some(Fault::EachCommitIsPush)
         };
+        if !git.added(git.head, before).is_empty() {
+            stops.drain(..stops.iter().position(|it| ends_push(&it)).unwrap_or(stops.len() - 1));
+        }
         let logged = |it: &Commit| LoggedCommit {
             sha: it.to_string(),
             authors: [it.to_string()].into(),

@@ -3,6 +3,7 @@
 use super::{Phase, Run, Service, number};
 use crate::repository::Stage::{Production, Staging};
 use run_model::hold::HoldReason;
+use run_model::ledger::DoubtedFiles;
 use run_model::ledger::{Event, Ledger};
 use run_model::promotion::GapReason;
 use run_model::reference::EstateReference;
@@ -59,9 +60,10 @@ impl Service {
         let earlier = &[(staging(), ledger)].into();
         self.record(Production, Event::StagesRead { run: &run.facts, earlier });
         for doubt in self.ledger(Production).doubts(&run.facts, &staging(), &earlier[&staging()]) {
-            let changed = self.oracle.git.diff(number(&doubt.push), number(&doubt.applied));
-            if !doubt.files.overlaps(&changed.iter().map(|it| it.path()).collect()) {
-                self.record(Production, Event::AppliedAfterAll(&doubt));
+            let changed = self.oracle.git.diff(number(&doubt.base), number(&doubt.head));
+            let DoubtedFiles::Listed(files) = &doubt.files else { panic!("{doubt:?}") };
+            if !files.overlaps(&changed.iter().map(|it| it.path()).collect()) {
+                self.record(Production, Event::DoubtResolved(&doubt));
             }
         }
         Verdict::Pass

@@ -148,3 +148,16 @@ async fn a_quiet_estate_keeps_its_position_when_the_log_is_shortened() {
     assert_eq!(work.requests.iter().filter(|it| it.contains("compare")).count(), 1, "{work:?}");
     assert_eq!(service.ledger("db").await.behind(), 0);
 }
+
+#[tokio::test]
+async fn a_commit_counts_if_a_later_one_of_its_push_begins_to_use_its_file() {
+    let mut service = deployed(Some("['db']")).await;
+    service.configure(&settings(Some("['db']")).replace("= false", "= true")).await;
+    let reads = r#"resource "terraform_data" "a" { input = file("../size") }"#;
+    let commits = [("README.md", "Words"), ("size", "large"), ("db/main.tf", reads)];
+    let commits = commits.map(|change| service.advance(&[change]).1);
+    service.assert_check_plans_db_once().await;
+    let run = service.waiting("db").await.unwrap();
+    let included = service.ledger("db").await.contributions(&run.facts());
+    assert_eq!(Vec::from_iter(included.into_iter().filter_map(|it| it.commit)), commits[1..]);
+}

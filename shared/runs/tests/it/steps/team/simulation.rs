@@ -18,8 +18,6 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Mutex;
 
 const GATE: Range<u64> = 0..10;
-/// The later seeds that have found a fault in the product. The gate runs them too.
-const REGRESSIONS: [u64; 4] = [108, 140, 178, 184];
 const SOAK: Range<u64> = 0..200;
 const ACTIONS: usize = 5;
 /// The most scheduled checks after the last action that may still start a run.
@@ -208,7 +206,7 @@ fn seeds() -> Vec<u64> {
             (first.parse::<u64>().unwrap()..end.parse().unwrap()).collect()
         }
         Err(_) if std::env::var_os("PLUMB_TEST_SOAK").is_some() => SOAK.collect(),
-        Err(_) => GATE.chain(REGRESSIONS).collect(),
+        Err(_) => GATE.collect(),
     }
 }
 

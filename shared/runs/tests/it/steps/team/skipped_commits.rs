@@ -214,3 +214,35 @@ fn a_removed_estate_no_longer_blocks_a_later_stage() {
         team.check_continued();
     });
 }
+
+#[test]
+fn the_need_for_an_override_and_the_authors_outlast_a_rebase_and_a_squash() {
+    for (is_squashed, second_input) in [(false, 2), (true, 2), (true, 4)] {
+        scenario(TWO_STAGES, |team| {
+            let (mut parent, both) = (team.head(), team.changing(&[GUARDED, OPEN], 3));
+            team.skip_change();
+            if !is_squashed {
+                parent = team.commit(Commit::new(parent, both, "bob"));
+            }
+            let head = team.commit(Commit::new(parent, team.with(OPEN, 1, second_input), "bob"));
+            let push = team.move_branch("bob", head);
+            team.handle(push);
+            assert!(!team.approve_overriding(&team.only_waiting(), "ada"));
+            team.override_skipped();
+        });
+    }
+}
+
+#[test]
+fn a_push_that_is_reverted_in_both_stages_does_not_hold_up_an_earlier_one() {
+    scenario(Stages { own_approval: true, ..TWO_STAGES }, |team| {
+        team.change("ada", &[GUARDED, OPEN], 3);
+        assert!(team.approve(&team.waiting_of(GUARDED), APPROVER));
+        team.work();
+        team.change("ada", &[GUARDED, OPEN], 4);
+        team.change("ada", &[GUARDED, OPEN], 3);
+        assert!(team.approve(&team.only_waiting(), APPROVER));
+        team.work();
+        team.check_continued();
+    });
+}

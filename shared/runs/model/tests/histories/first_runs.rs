@@ -1,0 +1,62 @@
+//! An estate's first run judges moves that no plan has covered.
+
+use engine_model::environment::identifiers::RunId;
+use run_model::branch_log::{BranchLog, Move, Place};
+use run_model::hold::HoldReason;
+use run_model::ledger::{Event, Follower, Ledger, Proposal};
+use run_model::run_facts::{RunFacts, Scope, Trigger};
+use run_model::used_paths::PlanUsage;
+
+const DIRECTORY: &str = "services/pay/infra";
+
+fn step(before: &str, after: &str, files: impl IntoIterator<Item = String>) -> Move {
+    Move {
+        files: files.into_iter().collect(),
+        removed: Some([].into()),
+        ..Move::unknown(before, after)
+    }
+}
+
+/// The hold and the rollback of the first plan, after these moves from the commit `a`.
+fn first_plan(moves: Vec<Move>) -> (Option<HoldReason>, Option<String>) {
+    let (mut log, mut ledger) = (BranchLog::starting_at("a"), Ledger::default());
+    log.append(moves);
+    let estate = Follower { name: "pay", paths: &[DIRECTORY.to_owned()], has_authors: true };
+    let run = RunFacts {
+        id: RunId::from_stored("r"),
+        commit: Some(log.head().to_owned()),
+        scope: Scope::Full,
+        trigger: Trigger::Push,
+        authors: [].into(),
+        rollback: None,
+        requested: 0,
+    };
+    let paths = [DIRECTORY.into()].into_iter().collect();
+    ledger.handle(&Event::BranchMoved { estate, log: &log });
+    ledger.handle(&Event::Proposed(&Proposal { run: run.clone(), place: Place::default() }));
+    ledger.handle(&Event::Planned {
+        run: &run.id,
+        usage: &PlanUsage { paths, read: None, is_complete: true },
+    });
+    (ledger.hold_on(&run), ledger.rollback_of(&run))
+}
+
+#[test]
+fn files_beside_the_estate_do_not_confirm_its_run_however_many_they_are() {
+    for count in [3, 1_000] {
+        let files = (0..count).map(|number| format!("services/pay/{number}.js"));
+        assert_eq!(first_plan(vec![step("a", "b", files)]).0, Some(HoldReason::Unconfirmed));
+    }
+}
+
+#[test]
+fn only_a_force_push_of_its_own_files_holds_an_estate() {
+    let own = format!("{DIRECTORY}/main.tf");
+    for (amended, is_held) in [("other/main.tf", false), (&own, true)] {
+        let files = || [amended.to_owned()];
+        let forced = Move { removed: Some(["b".to_owned()].into()), ..step("b", "c", files()) };
+        let (hold, rollback) =
+            first_plan(vec![step("a", "b", files()), forced, step("c", "d", [own.clone()])]);
+        assert_eq!((hold.is_some(), rollback.is_some()), (is_held, is_held), "{amended}");
+    }
+}
