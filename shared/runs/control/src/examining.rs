@@ -131,7 +131,7 @@ impl Examiner<'_> {
     ) -> Result<Option<Vec<Move>>, StepError> {
         let Some(range) = self.compare(base, head).await? else { return Ok(None) };
         let boundaries = log.push_boundaries();
-        let mut stops = stops(range.added.as_deref().unwrap_or_default(), head, &boundaries);
+        let mut stops = stops(range.added.as_deref().unwrap_or_default(), head, log);
         // Only a whole force push shows which of the removed changes it keeps.
         if range.order == CommitOrder::Diverged {
             let end = stops.iter().position(|it| it == head || boundaries.contains(it.as_str()));
@@ -227,13 +227,20 @@ fn removed_by(range: &CommitRange) -> Option<BTreeSet<String>> {
 
 /// The commits at which a stretch is split, oldest first: the newest first parents of `head`, and
 /// the ends of pushes.
-fn stops(added: &[RangeCommit], head: &str, boundaries: &BTreeSet<&str>) -> Vec<String> {
+fn stops(added: &[RangeCommit], head: &str, log: &BranchLog) -> Vec<String> {
+    let boundaries = log.push_boundaries();
     let positions: BTreeMap<&str, usize> = added.iter().map(|it| &*it.sha).zip(0..).collect();
     let parent = |index: &usize| match &added[*index].parent {
         Some(parent) => positions.get(&**parent).copied(),
         None => index.checked_sub(1),
     };
-    let line = std::iter::successors(positions.get(head).copied(), parent).take(added.len());
+    // After `git pull`, the branch's last head is the second parent of the merge.
+    let previous = |index: &usize| {
+        let before = log.pushed_onto(&added[*index].sha).and_then(|it| positions.get(it).copied());
+        let mut parents = std::iter::successors(Some(*index), parent).take(added.len());
+        before.filter(|before| !parents.any(|it| it == *before)).or_else(|| parent(index))
+    };
+    let line = std::iter::successors(positions.get(head).copied(), previous).take(added.len());
     let line = line.map(|index| &added[index].sha).enumerate();
     let stops = line.filter(|(age, sha)| *age <= MOST_SPLIT || boundaries.contains(sha.as_str()));
     let mut stops: Vec<String> = stops.map(|(_, sha)| sha.clone()).collect();

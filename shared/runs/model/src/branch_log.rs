@@ -203,6 +203,11 @@ impl BranchLog {
             .collect()
     }
 
+    /// The head before the push of a commit, if its webhook has arrived.
+    pub fn pushed_onto(&self, commit: &str) -> Option<&str> {
+        self.deliveries.iter().find(|it| it.after == commit)?.before.as_deref()
+    }
+
     /// Whether the last webhook has reported a commit that is not examined yet.
     pub fn is_outdated(&self) -> bool {
         self.deliveries.last().is_some_and(|last| self.since(&last.after).is_none())

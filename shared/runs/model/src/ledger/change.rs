@@ -54,7 +54,9 @@ pub(super) enum State {
 #[serde(default)]
 pub(super) struct Change {
     pub(super) number: Number,
-    /// The head after the move.
+    /// The head before the move.
+    pub(super) before: Option<String>,
+    /// The head after the move, or a rewritten commit that has its content.
     pub(super) commit: String,
     /// The last commit of its push. `None` for the commit at which the ledger begins.
     pub(super) push: Option<String>,
@@ -90,11 +92,12 @@ pub(super) struct Change {
 }
 
 /// A push that an earlier release has listed, without its files.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(super) struct Converted {
-    pub(super) before: String,
-    /// Whether that release has checked it against the earlier stages.
-    pub(super) is_judged: bool,
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Converted {
+    /// That release has checked it against the earlier stages.
+    Judged,
+    Unjudged,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -105,7 +108,7 @@ pub(super) enum StageVerdict {
     AppliedAfterAll {
         rollbacks: u32,
     },
-    /// This estate's files of the push are as before it, in a commit that reaches so far.
+    /// This estate's files of the push are as before it, in a commit with exactly this reach.
     Reverted {
         at: Number,
     },
@@ -231,6 +234,7 @@ impl Change {
         self.other_files.add(&older.other_files);
         self.is_shortened |= older.is_shortened;
         self.inherit(&older);
+        self.before = older.before;
         self.shorten();
     }
 

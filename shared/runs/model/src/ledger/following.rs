@@ -119,6 +119,8 @@ impl Ledger {
                 // An amended or squashed commit may keep any part of it.
                 if removed.is_pending() && !removed.files.is_empty() && !step.added.is_empty() {
                     change.inherit(removed);
+                    // Reverting the force push would not revert that part.
+                    change.before = None;
                 }
             }
         }
@@ -138,6 +140,7 @@ impl Ledger {
         };
         let files = self.uses.own(estate.paths, &changed);
         let mut change = Change {
+            before: Some(step.before.clone()),
             commit: step.after.clone(),
             push: Some(step.push.clone()),
             impact,

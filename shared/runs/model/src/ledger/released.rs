@@ -228,9 +228,10 @@ impl ReleasedLedger {
                 (change.push, change.pushers) = (push.commit, push.authors);
             }
             let before = old.landing.as_ref().map(|it| &it.before);
-            let before = before.or(ledger.changes.last().map(|it| &it.commit)).cloned();
-            change.converted =
-                before.map(|before| Converted { before, is_judged: Some(index) <= judged });
+            change.before = before.or(ledger.changes.last().map(|it| &it.commit)).cloned();
+            let converted =
+                if Some(index) <= judged { Converted::Judged } else { Converted::Unjudged };
+            change.converted = change.before.is_some().then_some(converted);
             // The first plan after an upgrade from format 1 must not apply what has failed before.
             change.is_expected = related.is_complete.is_some() || !self.runs.is_empty();
             ledger.append(change);

@@ -5,7 +5,7 @@
 //! changes, and stores which of them need an override.
 
 use super::Ledger;
-use super::change::{Change, MOST_PATHS, Reach, StageVerdict, State};
+use super::change::{Change, Converted, MOST_PATHS, Reach, StageVerdict, State};
 use super::event::{Doubt, DoubtedFiles};
 use super::open_run::OpenRun;
 use crate::branch_log::LaterHeads;
@@ -29,8 +29,7 @@ pub(super) struct MissedPush {
     pub(super) push: String,
     /// The estate's files that it changed.
     pub(super) files: ChangedPaths,
-    /// Whether the estate then had an empty plan, stopped using one of the files, or lost the push
-    /// to a force push.
+    /// Whether the estate then had an empty plan, or stopped using one of the files.
     pub(super) is_dropped: bool,
     /// The later pushes that changed those files before the estate applied them, with the files.
     pub(super) fixes: Vec<(String, ChangedPaths)>,
@@ -53,6 +52,12 @@ fn pushes<'c>(changes: impl Iterator<Item = &'c Change>) -> Vec<(&'c str, Change
         }
     }
     pushes
+}
+
+/// Those of these pushes that change some of `files`, with which of them.
+fn fixes_of(files: &ChangedPaths, pushes: &[(&str, ChangedPaths)]) -> Vec<(String, ChangedPaths)> {
+    let fixes = pushes.iter().map(|(push, changed)| ((*push).to_owned(), changed.within(files)));
+    fixes.filter(|(_, fixed)| !fixed.is_empty()).collect()
 }
 
 impl MissedPush {
@@ -107,13 +112,14 @@ impl Ledger {
         };
         for (push, files) in pushes(self.changes.iter().filter(|it| reach.has_lost(it))) {
             if !contained().any(|it| it.has(push)) {
-                note(push, &files, MissedPush { is_dropped: true, ..MissedPush::default() });
+                // An amended commit is a fix like any other.
+                let fixes = fixes_of(&files, &brought);
+                let is_dropped = is_empty || fixes.is_empty() || !unused(&files).is_empty();
+                note(push, &files, MissedPush { is_dropped, fixes, ..MissedPush::default() });
             }
         }
         for (index, (push, files)) in brought.iter().enumerate().rev().skip(1).rev() {
-            let later = brought[index + 1..].iter();
-            let later = later.map(|(fix, changed)| ((*fix).to_owned(), changed.within(files)));
-            let fixes: Vec<_> = later.filter(|(_, fixed)| !fixed.is_empty()).collect();
+            let fixes = fixes_of(files, &brought[index + 1..]);
             let unused = unused(files);
             let is_dropped = is_empty || !unused.is_empty();
             // The fixes may have changed a file and restored it.
@@ -142,7 +148,7 @@ impl Ledger {
         for (estate, ledger) in earlier {
             // Earlier releases noted no missed pushes, so only an apply shows that one has passed.
             for change in self.changes.iter_mut().filter(|it| it.is_pending()) {
-                let is_unjudged = change.converted.as_ref().is_some_and(|it| !it.is_judged);
+                let is_unjudged = change.converted == Some(Converted::Unjudged);
                 let Some(push) = change.push.as_ref().filter(|_| is_unjudged) else { continue };
                 let mut applied = ledger.commits.iter().filter(|it| it.state == State::Applied);
                 if !applied.any(|it| it.commit == *push) && !ledger.is_unapplied(push) {
@@ -182,7 +188,7 @@ impl Ledger {
         let reach = self.reach_of(run);
         let needs = |it: &&Change| match it.missed_by.get(earlier) {
             Some(StageVerdict::NeedsOverride) => true,
-            Some(StageVerdict::Reverted { at }) => *at > reach.last,
+            Some(StageVerdict::Reverted { at }) => *at != reach.last,
             Some(StageVerdict::AppliedAfterAll { .. }) | None => false,
         };
         let mut pushes: Vec<_> = self.included(run).filter(needs).flat_map(|it| &it.push).collect();
@@ -203,24 +209,26 @@ impl Ledger {
                 verdict,
             };
             let mut since = plan.iter().skip_while(|(other, _)| *other != push);
-            let before =
-                self.changes.iter().take_while(|it| it.push.as_ref() != Some(&push)).last();
-            if let (Some((_, files)), Some(before), Some(head)) =
-                (since.next(), before, &run.commit)
-                && since.any(|(_, later)| later.overlaps(files))
-                && before.removed_by.is_none()
+            let first = self.changes.iter().find(|it| it.push.as_ref() == Some(&push));
+            let before = first.and_then(|change| change.before.as_ref());
+            if let (Some((_, own)), Some(before), Some(head)) = (since.next(), before, &run.commit)
             {
-                let verdict = StageVerdict::Reverted { at: self.reach_of(run).last };
-                doubts.push(doubt(&before.commit, head, files, verdict));
+                // A push that seems to revert it may only have moved its content to another file.
+                let mut files = ChangedPaths::default();
+                since.filter(|(_, later)| later.overlaps(own)).for_each(|(_, it)| files.add(it));
+                if own.within(&files) == *own {
+                    let verdict = StageVerdict::Reverted { at: self.reach_of(run).last };
+                    files.add(own);
+                    doubts.push(doubt(before, head, &files, verdict));
+                }
             }
             let missed = ledger.missed.iter().find(|it| it.push == push);
             let verdict =
                 StageVerdict::AppliedAfterAll { rollbacks: missed.map_or(0, |it| it.rollbacks) };
-            let mut own = self.changes.iter().filter(|it| it.push.as_ref() == Some(&push));
-            if let Some(converted) = own.find_map(|it| it.converted.as_ref())
+            if let Some(before) = before.filter(|_| first.is_some_and(|it| it.converted.is_some()))
                 && let Some(applied) = ledger.applied_commit()
             {
-                let files = DoubtedFiles::ChangedSince(converted.before.clone());
+                let files = DoubtedFiles::ChangedSince(before.clone());
                 doubts.push(Doubt {
                     files,
                     ..doubt(&push, applied, &ChangedPaths::default(), verdict)

@@ -122,7 +122,9 @@ impl StageTable {
             return Need::Either;
         }
         let left = git.diff(push.before, planned);
-        if !overlap(&left, &push.touched(git, Production)) {
+        let mut reverts = self.pushes(git, push.before, planned);
+        reverts.retain(|it| overlap(&it.touched(git, Production), &push.touched(git, Production)));
+        if reverts.iter().all(|it| !overlap(&left, &it.touched(git, Production))) {
             return Need::Continues;
         }
         if !overlap(&left, &own) {

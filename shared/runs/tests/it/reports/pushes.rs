@@ -3,9 +3,13 @@
 use super::fake_host::response;
 use super::rig::{FILES, GITHUB, GITLAB, rig, sha};
 use crate::steps::success;
+use run_model::branch_log::Delivery;
 use run_model::codes::UNTOUCHED;
-use run_model::reference::{Answer, Mode};
+use run_model::reference::{Answer, Mode, Outcome};
+use run_store::approval;
+use run_store::ledger::branch::Branch;
 use serde_json::json;
+use std::collections::BTreeSet;
 
 const NETWORK: &[(&str, &str)] = &[("network/main.tf", "network/main.tf")];
 const README: &[(&str, &str)] = &[("README.md", "README.md")];
@@ -135,4 +139,39 @@ async fn the_subject_of_a_commit_is_read_once_if_no_delivery_has_named_it() {
         }
         assert_eq!(rig.host.count(&commit), 1);
     }
+}
+
+#[tokio::test]
+async fn a_commit_that_arrives_with_the_merge_of_a_pull_belongs_to_that_push() {
+    let rig = rig(GITHUB).await;
+    rig.scene.report(&rig.fetched_push("network", '0', 'a').await, Outcome::Applied, None).await;
+    // Grace pushes b. Ada has c, merges b into it, and pushes that as d.
+    let commit = |digit| {
+        let parents =
+            if digit == 'd' { "cb" } else { "a" }.chars().map(|it| json!({"sha": sha(it)}));
+        json!({"sha": sha(digit), "parents": parents.collect::<Vec<_>>()})
+    };
+    for (base, head, added) in
+        [('a', 'd', "bcd"), ('a', 'b', "b"), ('a', 'c', "c"), ('b', 'd', "cd"), ('c', 'd', "bd")]
+    {
+        let files = [('b', README), ('c', NETWORK)].into_iter().filter(|it| added.contains(it.0));
+        let files: Vec<_> = files.map(|(_, files)| json!({"filename": files[0].0})).collect();
+        let commits: Vec<_> = added.chars().map(commit).collect();
+        let compared =
+            json!({"ahead_by": added.len(), "behind_by": 0, "commits": commits, "files": files});
+        rig.host.json(&format!("compare/{}...{}", sha(base), sha(head)), &compared);
+    }
+    let states = rig.scene.environment.run_states().await.unwrap();
+    let deployment = rig.scene.environment.deployment().await.unwrap();
+    let hers = Delivery {
+        before: Some(sha('a')),
+        after: sha('b'),
+        pusher: "grace".into(),
+        authors: [].into(),
+    };
+    states.note_delivery(&deployment, &Branch::of(&rig.commit('b', None)), &hers).await.unwrap();
+    let run = rig.fetched_push("network", 'b', 'd').await;
+    let run = states.read_run(&run.estate, &run.run).await.unwrap();
+    let authors = approval::authors_with(&states, &run, Some(Default::default())).await.unwrap();
+    assert_eq!(authors, BTreeSet::from(["ada".to_owned()]));
 }

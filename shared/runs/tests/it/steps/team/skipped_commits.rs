@@ -246,3 +246,17 @@ fn a_push_that_is_reverted_in_both_stages_does_not_hold_up_an_earlier_one() {
         team.check_continued();
     });
 }
+
+#[test]
+fn the_need_for_an_override_returns_if_a_force_push_removes_the_revert() {
+    scenario(Stages { own_approval: true, ..TWO_STAGES }, |team| {
+        team.push_own("bob", team.with(OPEN, 1, 4));
+        team.change("ada", &[GUARDED, OPEN], 3);
+        let skipped = team.change("ada", &[GUARDED], 2);
+        team.change("ada", &[OPEN], 2);
+        assert!(!team.text(&team.only_waiting()).contains("override"));
+        let reset = team.move_branch("ada", skipped);
+        team.handle(reset);
+        team.override_skipped();
+    });
+}
