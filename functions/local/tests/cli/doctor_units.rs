@@ -30,7 +30,7 @@ fn check(scene: &Scene, units: &[(&str, String)]) -> Report {
         units.iter().map(|(name, _)| (*name, "", "environment.STAGE = 'dev'")).collect();
     let api = format!("file://{}", scene.path().display());
     scene.write(SETTINGS, settings(&api, &estates, "").as_bytes());
-    doctor(scene, &[("PATH", &format!("{}/bin:{}", scene.path().display(), env!("PATH")))])
+    doctor(scene, &[("PATH", &format!("{}/bin:{}", scene.path().display(), crate::search_path()))])
 }
 
 fn unit(source: &str, terraform: &str) -> String {

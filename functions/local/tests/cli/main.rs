@@ -73,3 +73,9 @@ mod verdicts;
 mod warnings;
 mod workspaces;
 mod wrong_directory;
+
+/// The `PATH` of the tests. With `env!`, every change of it would recompile them.
+fn search_path() -> &'static str {
+    static PATH: std::sync::OnceLock<String> = std::sync::OnceLock::new();
+    PATH.get_or_init(|| std::env::var("PATH").expect("PATH is set"))
+}

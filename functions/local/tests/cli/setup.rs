@@ -45,7 +45,7 @@ const SETTINGS: &str = ".plumb/serve/deployment.toml";
 
 /// The environment of the user ada, with a `PATH` that has git.
 pub(crate) fn ada() -> [(&'static str, &'static str); 2] {
-    [("USER", "ada"), ("PATH", env!("PATH"))]
+    [("USER", "ada"), ("PATH", crate::search_path())]
 }
 
 #[track_caller]

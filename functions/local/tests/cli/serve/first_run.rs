@@ -63,7 +63,7 @@ fn common_mistakes_are_explained() {
     let scene = repository(&CHAIN);
     // Without USER, as in a container.
     let run = |line: &str| {
-        scene.run_with(&line.split(' ').collect::<Vec<_>>(), &[("PATH", env!("PATH"))], "")
+        scene.run_with(&line.split(' ').collect::<Vec<_>>(), &[("PATH", crate::search_path())], "")
     };
     assert_eq!(run("setup -commit").code, 0);
     let path = ".plumb/serve/deployment.toml";

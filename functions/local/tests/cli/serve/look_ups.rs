@@ -8,7 +8,11 @@ const TWO: &str = "resource \"terraform_data\" \"a\" {}\nresource \"terraform_da
 
 /// Runs `plumb` at the top of the repository, without naming the server.
 fn plumb(team: &Team, user: &str, arguments: &[&str]) -> Ran {
-    team.laptop.scene.run_with(arguments, &[("USER", user), ("PATH", env!("PATH"))], "yes\n")
+    team.laptop.scene.run_with(
+        arguments,
+        &[("USER", user), ("PATH", crate::search_path())],
+        "yes\n",
+    )
 }
 
 #[track_caller]

@@ -28,7 +28,7 @@ fn team() -> Team {
 }
 
 fn plumb(team: &Team, user: &str, arguments: &[&str], answer: &str) -> Ran {
-    team.laptop.scene.run_with(arguments, &[("USER", user), ("PATH", env!("PATH"))], answer)
+    team.laptop.scene.run_with(arguments, &[("USER", user), ("PATH", crate::search_path())], answer)
 }
 
 fn wait_for_early_plan(team: &Team, estate: &str) {

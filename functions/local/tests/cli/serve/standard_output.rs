@@ -38,7 +38,7 @@ impl Checklist<'_> {
     fn run(&mut self, line: &str) -> Ran {
         self.remaining.retain(|option| !line.starts_with(option));
         let arguments: Vec<&str> = ["-chdir=app"].into_iter().chain(line.split(' ')).collect();
-        let environment = [("USER", "grace"), ("PATH", env!("PATH"))];
+        let environment = [("USER", "grace"), ("PATH", crate::search_path())];
         let input = if line == "console" { "1 + 1\n" } else { "yes\n" };
         self.team.laptop.scene.run_with(&arguments, &environment, input)
     }

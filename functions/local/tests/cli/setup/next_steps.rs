@@ -128,7 +128,7 @@ fn a_unit_is_migrated_with_the_environment_of_its_runs() {
     as_ada(&scene, &["setup"]);
     let environment = "[estates.prod.environment]\nSTAGE = 'prod'\nAWS_PROFILE = 'runs'\n";
     scene.write(SETTINGS, &[&scene.read(SETTINGS)[..], environment.as_bytes()].concat());
-    let path = format!("{}/bin:{}", scene.path().display(), env!("PATH"));
+    let path = format!("{}/bin:{}", scene.path().display(), crate::search_path());
     let ran = scene.run_with(&["migrate", "-all"], &[("PATH", &path), ("STAGE", "dev")], "");
     assert_has(&ran.stderr, &["stage=prod profile=."]);
 }

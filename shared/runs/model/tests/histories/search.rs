@@ -18,6 +18,7 @@ pub(crate) struct Family {
 
 impl Family {
     /// The shortest history that breaks each rule. A history ends at its first violation.
+    #[expect(clippy::print_stdout, reason = "shown with --nocapture")]
     pub(crate) fn search(&self, fault: Option<Fault>) -> BTreeMap<Violation, Vec<Action>> {
         let mut start = Service::new(self.approvals, fault);
         for action in self.opening {
