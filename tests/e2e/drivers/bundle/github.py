@@ -98,7 +98,9 @@ class GitHub:
         known = self.history(base)
         ahead = [sha for sha in self.history(head) if sha not in known]
         shared = self.commits.get(self.parents[ahead[-1]] if ahead else head, {})
-        return {"ahead_by": len(ahead), "files": [{"filename": name} for name, text in self.commits[head].items() if shared.get(name) != text]}
+        files = [{"filename": name} for name, text in self.commits[head].items() if shared.get(name) != text]
+        behind = set(known) - set(self.history(head))
+        return {"ahead_by": len(ahead), "behind_by": len(behind), "commits": [{"sha": sha} for sha in reversed(ahead)], "files": files}
 
     def tree(self, sha):
         """The recursive tree of a commit. Directories are left out."""
@@ -199,6 +201,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if blob := re.fullmatch("/repos/acme/infra/git/blobs/([0-9a-f]{40})", path):
             found = self.github.blob(blob[1])
             return self.answer(200, found) if found else self.refuse(404, "Not Found")
+        if file := re.fullmatch("/repos/acme/infra/contents/(.+)", path):
+            text = self.github.commits.get(query.removeprefix("ref="), {}).get(urllib.parse.unquote(file[1]))
+            return self.answer(404, {"message": "Not Found"}) if text is None else self.answer(200, self.github.blob(blob_id(text)))
         if ref := re.fullmatch("/repos/acme/infra/git/ref/(heads|tags)/(.+)", path):
             sha = ref[1] == "heads" and self.github.branches.get(urllib.parse.unquote(ref[2]))
             return self.answer(200, {"object": {"type": "commit", "sha": sha}}) if sha else self.answer(404, {"message": "Not Found"})

@@ -101,7 +101,10 @@ impl Ledger {
             if self.commits.iter().any(|known| known.commit == commit) {
                 return Some(Skip::Duplicate);
             }
-            let mut changes = self.changes.iter().filter(|it| it.impact != Impact::Unaffected);
+            // The push of the commit at which the ledger begins was never judged.
+            let is_start = |it: &Change| it.push.is_none() && it.state != State::Applied;
+            let mut changes =
+                self.changes.iter().filter(|it| it.impact != Impact::Unaffected || is_start(it));
             let may_affect = changes.any(|it| {
                 // The host has not listed the commits of a move that may rewind.
                 it.has(commit) || it.push == open.commit || it.may_rewind
