@@ -71,8 +71,6 @@ impl Laptop {
         let github = Site::start_plain();
         github.put("/", Page::file("{}"));
         github.put("/repos/acme/infra/tarball/", Page::file(archive(configuration)));
-        let head = json!({"object": {"type": "commit", "sha": sha("b")}});
-        github.put("/repos/acme/infra/git/ref/heads/main", Page::json(head.to_string()));
         github.put("/repos/acme/infra/commits/", Page::file("[]"));
         github.put("/repos/acme/infra/git/trees/", Page::status(404));
         let scene = Scene::new(&[("plumb.toml", PLUMB)]);
@@ -101,7 +99,13 @@ git_logins = ["ada"]
         let laptop = Laptop { scene, github };
         laptop.secret("github/webhook", SECRET);
         laptop.secret("github/token", "github_pat_1");
+        laptop.move_branch(&sha("b"));
         laptop
+    }
+
+    fn move_branch(&self, sha: &str) {
+        let head = json!({"object": {"type": "commit", "sha": sha}});
+        self.github.put("/repos/acme/infra/git/ref/heads/main", Page::json(head.to_string()));
     }
 
     fn secret(&self, name: &str, text: &str) {
@@ -229,15 +233,6 @@ impl Serving {
 
     /// Sends a push webhook, and returns the ID of the run that it starts.
     fn pushed(&self, sha: &str) -> String {
-        // The mock's head does not move. If the server's first check came after this push, it would take that head for a newer one.
-        let (branches, deadline) = (
-            self.root.join(".plumb/serve/runs/records/~ledger/branches"),
-            Instant::now() + PATIENCE,
-        );
-        while !branches.exists() {
-            assert!(Instant::now() < deadline, "the server has not checked its branch");
-            std::thread::sleep(Duration::from_millis(20));
-        }
         let (status, found) = self.push(sha, SECRET);
         assert_eq!(status, 202, "{found}");
         found["runs"][0].as_str().unwrap().to_owned()
@@ -322,8 +317,8 @@ fn a_push_is_planned_approved_and_applied_and_github_is_told() {
     let laptop = Laptop::new(CONFIGURATION);
     let serving = laptop.serve();
     let (grace, ada) = (laptop.token("grace"), laptop.token("ada"));
-    let run = serving.pushed(&sha("a"));
-    assert_eq!(serving.pushed(&sha("a")), run, "a repeated delivery is the same run");
+    let run = serving.pushed(&sha("b"));
+    assert_eq!(serving.pushed(&sha("b")), run, "a repeated delivery is the same run");
     serving.says("waiting for approval");
     let waiting = serving.reaches(&run, &grace, "waiting_for_approval");
     assert!(waiting["text"].as_str().unwrap().contains("terraform_data.a"), "{waiting:#}");
@@ -387,7 +382,7 @@ module "m" { source = "./${var.folder}" }
     let laptop = Laptop::new("");
     laptop.github.put("/repos/acme/infra/tarball/", Page::file(tar.unwrap().stdout));
     let serving = laptop.serve();
-    let (run, grace) = (serving.pushed(&sha("a")), laptop.token("grace"));
+    let (run, grace) = (serving.pushed(&sha("b")), laptop.token("grace"));
     let waiting = serving.reaches(&run, &grace, "waiting_for_approval");
     serving.approve(&run, &grace, &waiting);
     serving.reaches(&run, &grace, "applied");
@@ -400,7 +395,7 @@ module "m" { source = "./${var.folder}" }
 fn what_proves_nothing_is_refused() {
     let laptop = Laptop::new(CONFIGURATION);
     let serving = laptop.serve();
-    assert_eq!(serving.push(&sha("a"), "another secret").0, 401);
+    assert_eq!(serving.push(&sha("b"), "another secret").0, 401);
     let grace = format!("Bearer {}", laptop.token("grace"));
     for (method, path) in [
         ("GET", "/runs?estate=network"),
@@ -430,7 +425,7 @@ fn the_limits_in_the_commit_hold_for_its_apply() {
     let commit = archive_with(&project, crate::call_limits::EXCLUSIVE);
     laptop.github.put("/repos/acme/infra/tarball/", Page::file(commit));
     let serving = laptop.serve();
-    let (run, grace) = (serving.pushed(&sha("a")), laptop.token("grace"));
+    let (run, grace) = (serving.pushed(&sha("b")), laptop.token("grace"));
     serving.approve(&run, &grace, &serving.reaches(&run, &grace, "waiting_for_approval"));
     serving.reaches(&run, &grace, "applied");
 }

@@ -11,7 +11,7 @@ fn a_browser_decides_on_the_runs_page_and_from_nowhere_else() {
     let laptop = Laptop::new(CONFIGURATION);
     let serving = laptop.serve();
     let (grace, ada) = (laptop.token("grace"), laptop.token("ada"));
-    let run = serving.pushed(&sha("a"));
+    let run = serving.pushed(&sha("b"));
     let waiting = serving.reaches(&run, &grace, "waiting_for_approval");
     let page = format!("/runs/{run}?estate=network");
 
@@ -79,12 +79,12 @@ fn a_browser_decides_on_the_runs_page_and_from_nowhere_else() {
 fn from_the_comment_to_an_approval_it_is_two_clicks() {
     let laptop = Laptop::new(CONFIGURATION);
     let merged = r#"[{"number": 7, "merged_at": "2026-01-20T09:14:00Z", "base": {"ref": "main"}}]"#;
-    laptop.github.put(format!("/repos/acme/infra/commits/{}/pulls", sha("a")), Page::file(merged));
+    laptop.github.put(format!("/repos/acme/infra/commits/{}/pulls", sha("b")), Page::file(merged));
     let comments = "/repos/acme/infra/issues/7/comments";
     laptop.github.put(comments, Page::file("[]"));
     let serving = laptop.serve();
     let grace = laptop.token("grace");
-    let run = serving.pushed(&sha("a"));
+    let run = serving.pushed(&sha("b"));
     serving.says("waiting for approval");
     let visits = laptop.github.take_visits();
     let is_comment = |visit: &&Visit| visit.method == "POST" && visit.path == comments;
@@ -117,7 +117,7 @@ fn from_the_comment_to_an_approval_it_is_two_clicks() {
 fn a_page_that_is_kept_has_no_form() {
     let laptop = Laptop::new(CONFIGURATION);
     let serving = laptop.serve();
-    let run = serving.pushed(&sha("a"));
+    let run = serving.pushed(&sha("b"));
     serving.reaches(&run, &laptop.token("grace"), "waiting_for_approval");
     let remote = format!("-remote=http://{}", serving.address);
     let kept = laptop.client(&serving, "grace", &["runs", "show", "-html", &remote, &run]);

@@ -9,7 +9,7 @@ fn a_run_waits_across_the_end_of_the_process() {
     let laptop = Laptop::new(CONFIGURATION);
     let serving = laptop.serve();
     let token = laptop.token("grace");
-    let (first, second) = (serving.pushed(&sha("a")), sha("b"));
+    let (first, second) = (serving.pushed(&sha("b")), sha("c"));
     serving.says("waiting for approval");
     let waiting = serving.reaches(&first, &token, "waiting_for_approval");
     serving.kill();
@@ -18,9 +18,10 @@ fn a_run_waits_across_the_end_of_the_process() {
     assert_eq!(serving.look(&first, &token)["status"], "waiting_for_approval");
     serving.approve(&first, &token, &waiting);
     serving.reaches(&first, &token, "applied");
-    assert_eq!(serving.pushed(&sha("a")), first, "what is over is not begun again");
+    assert_eq!(serving.pushed(&sha("b")), first, "what is over is not begun again");
 
     // The restarted server also handles new pushes.
+    laptop.move_branch(&second);
     let second = serving.pushed(&second);
     serving.reaches(&second, &token, "nothing_to_do");
     assert_eq!(serving.stop(), Some(0));
@@ -34,7 +35,7 @@ fn a_run_whose_execution_was_not_begun_is_begun_by_the_next_process() {
     let away = executions.with_extension("away");
     std::fs::rename(&executions, &away).unwrap();
     std::fs::write(&executions, "").unwrap();
-    assert_eq!(serving.push(&sha("a"), SECRET).0, 503, "it is written down, and cannot be begun");
+    assert_eq!(serving.push(&sha("b"), SECRET).0, 503, "it is written down, and cannot be begun");
     serving.kill();
     std::fs::remove_file(&executions).unwrap();
     std::fs::rename(&away, &executions).unwrap();
@@ -45,7 +46,7 @@ fn a_run_whose_execution_was_not_begun_is_begun_by_the_next_process() {
     let (_, listed) = serving.ask("GET", "/runs?estate=network", &[("authorization", &bearer)], "");
     let run = listed["runs"][0]["run"].as_str().unwrap().to_owned();
     let waiting = serving.reaches(&run, &token, "waiting_for_approval");
-    assert_eq!(serving.pushed(&sha("a")), run, "the same delivery again");
+    assert_eq!(serving.pushed(&sha("b")), run, "the same delivery again");
     serving.approve(&run, &token, &waiting);
     serving.reaches(&run, &token, "applied");
 }
@@ -78,7 +79,7 @@ fn an_apply_ends_what_it_has_in_flight_and_the_next_process_does_the_rest() {
     let laptop = Laptop::new(&slow(folder.path()));
     let serving = laptop.serve();
     let token = laptop.token("grace");
-    let run = serving.pushed(&sha("a"));
+    let run = serving.pushed(&sha("b"));
     let waiting = serving.reaches(&run, &token, "waiting_for_approval");
     serving.approve(&run, &token, &waiting);
     let deadline = Instant::now() + PATIENCE;
@@ -111,7 +112,7 @@ fn sigterm_cancels_what_is_still_in_flight_after_a_few_seconds() {
     let laptop = Laptop::new(&configuration.replace("; while", "; sleep 30; exit; while"));
     let serving = laptop.serve();
     let token = laptop.token("grace");
-    let run = serving.pushed(&sha("a"));
+    let run = serving.pushed(&sha("b"));
     serving.approve(&run, &token, &serving.reaches(&run, &token, "waiting_for_approval"));
     let deadline = Instant::now() + PATIENCE;
     while !folder.path().join("begun").exists() {
@@ -131,7 +132,6 @@ fn an_apply_is_followed_stopped_and_retried() {
     let serving = laptop.serve();
     let (token, remote) = (laptop.token("grace"), format!("-remote=http://{}", serving.address));
     let plumb = |arguments: &[&str]| laptop.client(&serving, "grace", arguments);
-    // The head of the branch. An earlier commit cannot be retried once the head has its run.
     let run = serving.pushed(&sha("b"));
     serving.approve(&run, &token, &serving.reaches(&run, &token, "waiting_for_approval"));
     let await_line = |line: &str| {
