@@ -77,7 +77,6 @@ pub struct Origin {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollback: Option<String>,
     /// The title of that commit, if it is known.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollback_title: Option<Title>,
     /// The hold under which its plan was rendered, or that of the run that it repeats.
@@ -85,14 +84,12 @@ pub struct Origin {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hold: Option<HoldReason>,
     /// The hold in spite of which a person has requested it. It is only for display.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub overruled_hold: Option<HoldReason>,
     /// Whether `fetch` still has to replace the commit with the latest one of its pull request.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub wants_latest_commit: bool,
     /// Whether `fetch` takes the estate's applied commit instead of the head, if the branch has it.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub wants_applied_commit: bool,
     /// For a pull request that is behind its branch, whether the source archive is that of the merge. `commit` stays its head.
@@ -270,7 +267,6 @@ impl Origin {
     }
 
     /// The run as its estate's ledger sees it.
-    #[doc(hidden)]
     pub fn facts(&self) -> RunFacts {
         let scope = match &self.options {
             options if options.is_empty() => Scope::Full,

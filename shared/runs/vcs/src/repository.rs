@@ -58,13 +58,11 @@ pub trait Repository: Send + Sync {
     }
 
     /// A page of a commit's history, newest first and counted from 1. Empty if there is none.
-    #[doc(hidden)]
     async fn history(&self, _sha: &str, _page: usize) -> Result<Vec<HistoryCommit>, HostError> {
         Ok(Vec::new())
     }
 
     /// A regular file of a commit. `None` if only the archive can show what is at the path.
-    #[doc(hidden)]
     async fn file(&self, _sha: &str, _path: &str, _limit: u64) -> Result<Option<Bytes>, HostError> {
         Ok(None)
     }

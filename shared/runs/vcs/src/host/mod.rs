@@ -79,13 +79,11 @@ pub trait RepositoryHost: Repository {
     }
 
     /// A merged pull request without its reviews and comments.
-    #[doc(hidden)]
     async fn merge(&self, _number: u64) -> Result<Merge, HostError> {
         Ok(Merge::default())
     }
 
     /// The reviews of a merged pull request, and its comments that start with a marker.
-    #[doc(hidden)]
     async fn discussion(&self, _merge: &Merge, _marker: &str) -> Result<Discussion, HostError> {
         Ok(Discussion::default())
     }
