@@ -8,7 +8,9 @@ use run_model::run_facts::{RunFacts, Scope, Trigger};
 use serde_json::{Value, json};
 
 fn upgraded(stored: Value) -> Ledger {
-    serde_json::from_value::<ReleasedLedger>(stored).unwrap().upgrade(&Related::default())
+    serde_json::from_value::<ReleasedLedger>(stored)
+        .expect("a released ledger")
+        .upgrade(&Related::default())
 }
 
 #[test]
