@@ -431,6 +431,7 @@ fn a_value_of_another_run_is_shown_only_if_that_run_recorded_it_as_plain() {
     let thing = |arguments: &str| {
         format!("resource \"test_thing\" \"a\" {{\nname = \"a\"\n{arguments}\n}}\n")
     };
+    let ours = |n| thing(&format!("tags = {{ v = \"{n}\" }}\nzone = \"{n}\""));
     for (theirs, unrecorded, is_shown) in [
         (r#"tags = { v = "theirs" }"#, None, true),
         (r#"tags = { v = sensitive("theirs") }"#, None, false),
@@ -440,9 +441,9 @@ fn a_value_of_another_run_is_shown_only_if_that_run_recorded_it_as_plain() {
         (r#"zone = "theirs""#, None, false),
         (r#"tags = { v = "3" }"#, Some(json!({"v": "theirs"})), false),
     ] {
-        let estate = Estate::new(&thing(r#"tags = { v = "1" }"#));
+        let estate = Estate::new(&ours(1));
         estate.succeed(&["apply", "-auto-approve"]);
-        estate.configure(&thing(r#"tags = { v = "2" }"#));
+        estate.configure(&ours(2));
         save_plan(&estate, &[]);
         estate.configure(&thing(theirs));
         estate.succeed(&["apply", "-auto-approve"]);
