@@ -103,6 +103,16 @@ git_logins = ["ada"]
         laptop
     }
 
+    fn advance_branch(&self, before: &str, after: &str) {
+        let commit = json!({"sha": after, "parents": [{"sha": before}], "commit": {"message": ""}});
+        let range = json!({
+            "status": "ahead", "ahead_by": 1, "behind_by": 0, "total_commits": 1,
+            "merge_base_commit": {"sha": before}, "commits": [commit], "files": [{"filename": "README.md"}],
+        });
+        self.github.put("/repos/acme/infra/compare/", Page::json(range.to_string()));
+        self.move_branch(after);
+    }
+
     fn move_branch(&self, sha: &str) {
         let head = json!({"object": {"type": "commit", "sha": sha}});
         self.github.put("/repos/acme/infra/git/ref/heads/main", Page::json(head.to_string()));

@@ -21,7 +21,7 @@ fn a_run_waits_across_the_end_of_the_process() {
     assert_eq!(serving.pushed(&sha("b")), first, "what is over is not begun again");
 
     // The restarted server also handles new pushes.
-    laptop.move_branch(&second);
+    laptop.advance_branch(&sha("b"), &second);
     let second = serving.pushed(&second);
     serving.reaches(&second, &token, "nothing_to_do");
     assert_eq!(serving.stop(), Some(0));

@@ -163,17 +163,20 @@ fn a_revert_in_one_stage_is_noticed_on_a_merged_branch() {
     team.decide(&team.waiting("app"), "reject", "declined");
     team.run_where("live", |run| run["code"] == "blocked");
 
-    let still_open = thing("open and tagged");
-    let both = [("app", &*tagged), ("live", &*still_open)];
     team.git(&["checkout", "-qb", "side"]);
     team.commit(&[("app", &closed)]);
-    team.commit(&both);
+    team.commit(&[("app", &tagged)]);
     team.git(&["checkout", "-q", "main"]);
     team.git(&["commit", "-qm", "Something else", "--allow-empty"]);
     team.git(&["merge", "-q", "--no-ff", "--no-commit", "side"]);
-    team.push(&both);
+    team.push(&[("app", &tagged)]);
     team.apply("app");
-    let run = team.waiting("live")["run"].as_str().unwrap().to_owned();
+    team.push(&[("live", &thing("open and tagged"))]);
+    let head = team.git(&["rev-parse", "HEAD"]);
+    let run = team.run_where("live", |it| {
+        it["commit"]["sha"] == head && it["status"] == "waiting_for_approval"
+    });
+    let run = run["run"].as_str().unwrap().to_owned();
     plumb(&team, "grace", &["approve", &run], "yes\n").assert_refused("-override");
 }
 
