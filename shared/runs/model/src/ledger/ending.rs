@@ -170,7 +170,8 @@ impl Ledger {
             let is_overtaken = other.reach.last < applied.reach.last
                 || (other.reach.last == applied.reach.last && index < older);
             // A deliberate rollback goes on, unless the apply has made its plan stale.
-            let yields = other.rollback.is_none() || (index < older && !is_empty);
+            let is_stale = !is_empty && (index < older || other.has_plan);
+            let yields = other.rollback.is_none() || is_stale;
             if other.scope.is_full() && is_other && is_overtaken && yields {
                 other.superseded_by.get_or_insert_with(|| applied.run.clone());
             }

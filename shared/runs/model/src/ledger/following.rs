@@ -220,6 +220,7 @@ impl Ledger {
         let read = usage.read.as_ref().unwrap_or(&usage.paths);
         open.files.add(&usage.paths, read);
         self.uses.files.add(&usage.paths, read);
+        open.has_plan = true;
         open.has_complete_plan |= usage.is_complete;
         let (reach, files) = (open.reach, open.files.clone());
         self.judge_again(usage.is_complete.then_some(reach.last));

@@ -23,6 +23,8 @@ pub struct OpenRun {
     /// Whether a rollback or a destroy has ended since it last was about to plan.
     pub(super) is_overtaken: bool,
     pub(super) is_declined: bool,
+    /// Whether it has made a plan or an early plan.
+    pub(super) has_plan: bool,
     /// What its commit uses, and whether that is all.
     pub(super) files: Files,
     pub(super) has_complete_plan: bool,
@@ -41,6 +43,7 @@ impl OpenRun {
             is_behind: false,
             is_overtaken: false,
             is_declined: false,
+            has_plan: false,
             files: Files::default(),
             has_complete_plan: false,
         }
