@@ -263,7 +263,7 @@ impl BranchLog {
         }
     }
 
-    /// Begins anew at a head that the host cannot compare with the last one.
+    /// Restarts the log at a head that the host cannot compare with the last one.
     pub fn restart(&mut self, head: &str) {
         (self.start, self.moves) = (head.to_owned(), Vec::new());
     }

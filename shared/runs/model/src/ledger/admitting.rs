@@ -119,7 +119,7 @@ impl Ledger {
         (open.is_behind && open.trigger.follows_branch()).then_some(Skip::Outdated)
     }
 
-    /// What a run undoes, beyond the changes that the ledger has seen applied.
+    /// The commit that a run rolls back, even if the ledger has not seen it applied.
     fn undone_at(&self, open: &OpenRun, place: &Place) -> Option<String> {
         match self.applied_commit() {
             // A program may read files whose changes are not listed.

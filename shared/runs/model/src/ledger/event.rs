@@ -1,4 +1,4 @@
-//! What can happen to a ledger, and what follows from it. Times are in seconds since the epoch.
+//! The events of a ledger and their effects. Times are in seconds since the epoch.
 
 use super::Ledger;
 use super::change::StageVerdict;
@@ -73,7 +73,7 @@ pub enum Event<'e> {
     },
 }
 
-/// What becomes of a proposed run.
+/// The decision on a proposed run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
     /// The run plans, and the ledger's [obsolete runs](OpenRun::superseded_by) are to be ended.
