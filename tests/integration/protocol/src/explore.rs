@@ -97,18 +97,101 @@ impl Hasher for Unchanged {
 
 type Fingerprints = HashSet<u64, BuildHasherDefault<Unchanged>>;
 
-fn fingerprint(state: &State) -> u64 {
+fn fingerprint(state: &impl Hash) -> u64 {
     let mut hasher = Fingerprint::default();
     state.hash(&mut hasher);
     hasher.finish()
 }
 
-struct Frame {
-    state: State,
+/// The transitions from one state. Each leads to a state, or violates an invariant.
+pub(crate) type Transitions<E, S> = Vec<(E, Result<S, Invariant>)>;
+
+/// States and transitions that can be explored.
+pub(crate) trait System {
+    type State: Hash;
+    type Event: Copy;
+
+    fn initial(&self) -> Self::State;
+    fn transitions(&self, state: &Self::State) -> Transitions<Self::Event, Self::State>;
+    /// Checks a new state, and counts it in `outcome`. `is_last` means that it has no transition.
+    fn judge(
+        &self,
+        state: &Self::State,
+        is_last: bool,
+        outcome: &mut Outcome,
+    ) -> Result<(), Invariant>;
+    fn show_event(&self, state: &Self::State, event: Self::Event) -> String;
+    fn show_state(&self, state: &Self::State) -> String;
+}
+
+struct Frame<S: System> {
+    state: S::State,
     fingerprint: u64,
-    steps: Vec<(Event, Result<State, Invariant>)>,
+    steps: Transitions<S::Event, S::State>,
     /// The transition that is currently being explored from this state.
-    taken: Option<Event>,
+    taken: Option<S::Event>,
+}
+
+struct Search<'a, S: System> {
+    system: &'a S,
+    path: Vec<Frame<S>>,
+    on_path: Fingerprints,
+    outcome: Outcome,
+}
+
+/// Explores every interleaving, up to the first violation or `limit` states.
+pub(crate) fn explore<S: System>(system: &S, limit: u64) -> Outcome {
+    let (on_path, outcome) = (Fingerprints::default(), Outcome::default());
+    let mut search = Search { system, path: Vec::new(), on_path, outcome };
+    let mut seen = Fingerprints::default();
+    let initial = system.initial();
+    let first = fingerprint(&initial);
+    seen.insert(first);
+    search.enter(initial, first);
+    while search.outcome.violation.is_none() {
+        let Some(frame) = search.path.last_mut() else { break };
+        let Some((event, next)) = frame.steps.pop() else {
+            search.on_path.remove(&frame.fingerprint);
+            search.path.pop();
+            continue;
+        };
+        search.outcome.steps += 1;
+        frame.taken = Some(event);
+        match next {
+            Err(invariant) => search.report(invariant),
+            Ok(state) => {
+                let mark = fingerprint(&state);
+                if search.on_path.contains(&mark) {
+                    search.report(Invariant::Ends);
+                } else if search.outcome.states < limit && seen.insert(mark) {
+                    search.enter(state, mark);
+                }
+            }
+        }
+    }
+    search.outcome
+}
+
+impl<S: System> Search<'_, S> {
+    fn enter(&mut self, state: S::State, fingerprint: u64) {
+        let steps = self.system.transitions(&state);
+        self.outcome.states += 1;
+        let verdict = self.system.judge(&state, steps.is_empty(), &mut self.outcome);
+        self.path.push(Frame { state, fingerprint, steps, taken: None });
+        self.outcome.depth = self.outcome.depth.max(self.path.len());
+        self.on_path.insert(fingerprint);
+        if let Err(invariant) = verdict {
+            self.report(invariant);
+        }
+    }
+
+    fn report(&mut self, invariant: Invariant) {
+        let step = |frame: &Frame<S>| Some(self.system.show_event(&frame.state, frame.taken?));
+        let mut trace: Vec<String> = self.path.iter().filter_map(step).collect();
+        let last = self.path.last().map(|last| self.system.show_state(&last.state));
+        trace.extend(last.map(|state| format!("then: {state}")));
+        self.outcome.violation = Some(Violation { invariant, trace });
+    }
 }
 
 impl Model {
@@ -119,89 +202,48 @@ impl Model {
 
     /// Like `explore`, but stops after `limit` states.
     pub fn explore_up_to(&self, limit: u64) -> Outcome {
-        let mut outcome = Outcome::default();
-        let mut seen = Fingerprints::default();
-        let mut on_path = Fingerprints::default();
-        let mut path: Vec<Frame> = Vec::new();
-        let initial = self.case.initial();
-        let first = fingerprint(&initial);
-        seen.insert(first);
-        self.enter(initial, first, &mut path, &mut on_path, &mut outcome);
-        while outcome.violation.is_none() {
-            let Some(frame) = path.last_mut() else { break };
-            let Some((event, next)) = frame.steps.pop() else {
-                on_path.remove(&frame.fingerprint);
-                path.pop();
-                continue;
-            };
-            outcome.steps += 1;
-            frame.taken = Some(event);
-            match next {
-                Err(invariant) => outcome.violation = Some(self.violation(invariant, &path)),
-                Ok(state) => {
-                    let mark = fingerprint(&state);
-                    if on_path.contains(&mark) {
-                        outcome.violation = Some(self.violation(Invariant::Ends, &path));
-                    } else if outcome.states < limit && seen.insert(mark) {
-                        self.enter(state, mark, &mut path, &mut on_path, &mut outcome);
-                    }
-                }
-            }
-        }
-        outcome
+        explore(self, limit)
+    }
+}
+
+impl System for Model {
+    type State = State;
+    type Event = Event;
+
+    fn initial(&self) -> State {
+        self.case.initial()
     }
 
-    fn enter(
-        &self,
-        state: State,
-        fingerprint: u64,
-        path: &mut Vec<Frame>,
-        on_path: &mut Fingerprints,
-        outcome: &mut Outcome,
-    ) {
-        let steps = self.steps(&state);
-        outcome.states += 1;
-        let resting = state.invocations.iter().all(|invocation| invocation.in_flight.is_none());
-        let quiet = !state.running() && resting;
-        let stuck = steps.is_empty() && !quiet;
-        let verdict = if stuck {
-            Err(Invariant::Ends)
-        } else if quiet {
-            outcome.finals += 1;
-            if steps.is_empty() {
-                outcome.doubts += u64::from(state.records.iter().any(|record| record.doubt));
-                let mut objects = state.records.iter().filter_map(|record| record.object);
-                outcome.foreign_adoptions += u64::from(
-                    objects.any(|object| object.identity == foreign_object(home(object.identity))),
-                );
-                outcome.winners.insert(state.changed.iter().enumerate().fold(
-                    0,
-                    |mask, (plan, changed)| {
-                        mask | u8::from(changed.iter().any(|&change| change != 0)) << plan
-                    },
-                ));
-            }
-            self.judge_end(&state)
-        } else {
-            Ok(())
-        };
-        path.push(Frame { state, fingerprint, steps, taken: None });
-        outcome.depth = outcome.depth.max(path.len());
-        on_path.insert(fingerprint);
-        if let Err(invariant) = verdict {
-            outcome.violation = Some(self.violation(invariant, path));
-        }
+    fn transitions(&self, state: &State) -> Transitions<Event, State> {
+        self.steps(state)
     }
 
-    fn violation(&self, invariant: Invariant, path: &[Frame]) -> Violation {
-        let mut trace: Vec<String> = path
-            .iter()
-            .filter_map(|frame| frame.taken.map(|event| self.describe(&frame.state, event)))
-            .collect();
-        if let Some(last) = path.last() {
-            trace.push(format!("then: {:?}", last.state.records));
-            trace.push(format!("      {:?}", last.state.transactions));
+    fn judge(&self, state: &State, is_last: bool, outcome: &mut Outcome) -> Result<(), Invariant> {
+        if state.running() || state.invocations.iter().any(|it| it.in_flight.is_some()) {
+            return if is_last { Err(Invariant::Ends) } else { Ok(()) };
         }
-        Violation { invariant, trace }
+        outcome.finals += 1;
+        if is_last {
+            outcome.doubts += u64::from(state.records.iter().any(|record| record.doubt));
+            let mut objects = state.records.iter().filter_map(|record| record.object);
+            outcome.foreign_adoptions += u64::from(
+                objects.any(|object| object.identity == foreign_object(home(object.identity))),
+            );
+            outcome.winners.insert(state.changed.iter().enumerate().fold(
+                0,
+                |mask, (plan, changed)| {
+                    mask | u8::from(changed.iter().any(|&change| change != 0)) << plan
+                },
+            ));
+        }
+        self.judge_end(state)
+    }
+
+    fn show_event(&self, state: &State, event: Event) -> String {
+        self.describe(state, event)
+    }
+
+    fn show_state(&self, state: &State) -> String {
+        format!("{:?}\n        {:?}", state.records, state.transactions)
     }
 }

@@ -18,6 +18,7 @@ mod names;
 mod rules;
 mod state;
 mod takeover;
+mod turns;
 
 pub use case::{Action, Case, Member, Plan};
 pub use cases::{cases, large_cases};
@@ -25,3 +26,4 @@ pub use explore::{Outcome, Violation};
 pub use model::Model;
 pub use rules::{Invariant, Mutation};
 pub use state::Faults;
+pub use turns::{TurnFaults, TurnModel, TurnMutation};

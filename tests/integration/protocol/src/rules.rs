@@ -104,6 +104,8 @@ pub enum Invariant {
     ChangedAfterEnd,
     /// Nothing is claimed for ever: a later transaction gets every record, unless it is in doubt.
     ClaimedForever,
+    /// No two invocations have requests in flight that edit the same parent.
+    Exclusive,
     /// Every interleaving ends.
     Ends,
 }
