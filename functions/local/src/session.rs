@@ -412,7 +412,9 @@ impl Session {
         let locks = self.directory.locks()?;
         let providers = self.providers(&locks)?;
         let environment = self.engine(providers, self.reporter.hooks(), parallelism);
-        let terms = self.project()?.project.terms();
+        let located = self.project()?;
+        let (terms, estate) =
+            (located.project.terms(), estate.taking_turns(located.table().take_turns));
         Ok(OperationContext {
             estate: estate.with_commit(crate::git::checked_out_commit(&self.directory.path)),
             contract,

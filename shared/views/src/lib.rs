@@ -76,11 +76,11 @@ pub mod state_text;
 mod static_references;
 pub mod stream;
 mod tree_branch;
-mod unanswered;
 pub mod unified_diff;
 mod value_json;
 pub mod verdicts;
 mod visible;
+mod waits;
 
 pub use activity::Clock;
 pub use checks::checks_json;

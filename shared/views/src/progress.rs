@@ -5,7 +5,7 @@ use crate::activity::{Activity, Clock, Operation, duration};
 use crate::colour::Colour;
 use crate::ephemeral::words;
 use crate::object_label::Label;
-use crate::unanswered::waiting;
+use crate::waits::{waiting, waiting_for_turn};
 use engine_model::environment::hooks::{EphemeralStep, Hook, HookAction, HookObject};
 use engine_model::plan::ImportKey;
 use engine_model::plan::actions::ActionInvocation;
@@ -293,6 +293,10 @@ impl Hook for Progress {
 
     fn unanswered(&self, addresses: &[ResourceInstance], until: Timestamp) {
         self.line("[reset][bold]{}[reset]", &[&waiting(addresses, until)]);
+    }
+
+    fn waiting_for_turn(&self, address: Option<&ResourceInstance>, reason: &str) {
+        self.line("[reset][bold]{}[reset]", &[&waiting_for_turn(address, reason)]);
     }
 
     fn stopping(&self) {

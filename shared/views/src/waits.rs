@@ -1,4 +1,4 @@
-//! The message that is shown while a run waits for provider calls that have not returned.
+//! The messages that are shown while an apply waits for unanswered calls or for another apply.
 
 use engine_model::environment::clock::moment;
 use jiff::Timestamp;
@@ -13,4 +13,10 @@ pub(crate) fn waiting(addresses: &[ResourceInstance], until: Timestamp) -> Strin
         "{}: An earlier change was interrupted and may still take effect. Waiting until {until}...",
         names.join(", ")
     )
+}
+
+/// The line for a change, or a whole apply, that waits for another apply.
+pub(crate) fn waiting_for_turn(address: Option<&ResourceInstance>, reason: &str) -> String {
+    let subject = address.map(|address| format!("{address}: ")).unwrap_or_default();
+    format!("{subject}Waiting, because {reason}...")
 }

@@ -22,6 +22,7 @@ pub mod stack;
 pub mod state;
 pub mod state_file;
 pub mod target;
+pub mod turns;
 pub mod upstream_secrets;
 pub mod value_paths;
 pub mod verdict;

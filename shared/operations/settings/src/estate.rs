@@ -48,6 +48,8 @@ pub struct EstateTable {
     pub prepare: Option<String>,
     /// Whether the directory is a Terragrunt unit.
     pub terragrunt: bool,
+    /// Whether its applies run one at a time.
+    pub take_turns: bool,
 }
 
 impl EstateTable {
@@ -124,6 +126,8 @@ pub struct Entry {
     mirror: Option<MirrorTable>,
     /// Overrides `plans.refresh`.
     refresh: Option<Refresh>,
+    /// Whether its applies run [one at a time](docs/concepts/turns.md#other-providers).
+    take_turns: Option<bool>,
 }
 
 impl Entry {
@@ -177,6 +181,7 @@ impl Entry {
             policy: other.policy.or(self.policy),
             mirror: other.mirror.or(self.mirror),
             refresh: other.refresh.or(self.refresh),
+            take_turns: other.take_turns.or(self.take_turns),
         }
     }
 
@@ -217,6 +222,7 @@ impl Entry {
             policy: self.policy,
             mirror: self.mirror,
             refresh: self.refresh,
+            take_turns: self.take_turns.unwrap_or_default(),
         })
     }
 }

@@ -6,7 +6,7 @@ use crate::activity::{Operation, duration};
 use crate::ephemeral::{Due, words as ephemeral_words};
 use crate::json::Fields;
 use crate::object_label::Label;
-use crate::unanswered::waiting;
+use crate::waits::{waiting, waiting_for_turn};
 use engine_model::environment::hooks::{EphemeralStep, Hook, HookAction, HookObject};
 use engine_model::plan::actions::ActionInvocation;
 use engine_model::plan::changes::Action;
@@ -265,6 +265,10 @@ impl Hook for Stream {
 
     fn unanswered(&self, addresses: &[ResourceInstance], until: Timestamp) {
         self.log(&waiting(addresses, until));
+    }
+
+    fn waiting_for_turn(&self, address: Option<&ResourceInstance>, reason: &str) {
+        self.log(&waiting_for_turn(address, reason));
     }
 
     fn stopping(&self) {

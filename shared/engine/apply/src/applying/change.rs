@@ -29,14 +29,18 @@ use values::Value;
 use values::address::{ResourceInstance, ResourceMode};
 
 pub(crate) async fn visit(walk: Arc<ApplyWalk>, address: ResourceInstance) -> Walked {
-    let _turn = walk.members.turn(&address).await;
+    let _guard = walk.members.lock(&address).await;
     let permit = walk.permit(walk.change(&address), Part::Change).await;
     let Some(permit) = permit else { return Walked::Failed };
     if !walk.may_begin() || walk.members.is_left_in_flight(&address) {
         return Walked::Failed;
     }
     walk.schedule.ready(walk.context.environment.clock.now());
+    if !walk.take_planned_turns(walk.change(&address), Part::Change, &permit).await {
+        return Walked::Failed;
+    }
     let done = change(&walk, &address, &permit).await;
+    walk.release_turns(&address).await;
     walk.members.end_part(&address);
     if done { Walked::Done } else { Walked::Failed }
 }
@@ -207,6 +211,9 @@ impl Target {
             return false;
         }
         let Some(config) = self.configuration().await else { return false };
+        if !self.walk.take_configured_turns(change, &config, permit).await {
+            return false;
+        }
 
         let work = match place {
             Place::ToDo { again } => {

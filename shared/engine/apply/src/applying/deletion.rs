@@ -37,7 +37,7 @@ pub(crate) async fn visit(
     address: ResourceInstance,
     deposed: Option<DeposedKey>,
 ) -> Walked {
-    let _turn = walk.members.turn(&address).await;
+    let _guard = walk.members.lock(&address).await;
     let change = planned_change(&walk, &address, deposed.as_ref());
     let permit = walk.permit(change, Part::Destroy(deposed.as_ref())).await;
     let Some(permit) = permit else { return Walked::Failed };
@@ -45,7 +45,11 @@ pub(crate) async fn visit(
         return Walked::Failed;
     }
     walk.schedule.ready(walk.context.environment.clock.now());
+    if !walk.take_planned_turns(change, Part::Destroy(deposed.as_ref()), &permit).await {
+        return Walked::Failed;
+    }
     let deleted = delete(&walk, &address, deposed.as_ref(), &permit).await;
+    walk.release_turns(&address).await;
     walk.members.end_part(&address);
     match deleted {
         true => Walked::Done,

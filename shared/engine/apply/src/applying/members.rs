@@ -59,7 +59,7 @@ pub(crate) struct Members {
     remaining: Mutex<HashMap<ResourceInstance, Remaining>>,
     /// A lock for each instance whose change has several steps. A record can show only one call in flight, so the steps run one at a
     /// time.
-    turns: HashMap<ResourceInstance, Arc<tokio::sync::Mutex<()>>>,
+    locks: HashMap<ResourceInstance, Arc<tokio::sync::Mutex<()>>>,
     /// The failures of earlier invocations that this walk has reached.
     failed_earlier: Mutex<BTreeSet<ResourceInstance>>,
     /// The instances that this invocation found to be in doubt.
@@ -77,10 +77,10 @@ impl Members {
             remaining.entry(address).or_default().parts += 1;
         }
         let several = remaining.iter().filter(|(_, remaining)| remaining.parts > 1);
-        let turns = several.map(|(address, _)| (address.clone(), Arc::default())).collect();
+        let locks = several.map(|(address, _)| (address.clone(), Arc::default())).collect();
         Members {
             resumed,
-            turns,
+            locks,
             remaining: Mutex::new(remaining),
             failed_earlier: Mutex::default(),
             doubts: Mutex::default(),
@@ -99,9 +99,9 @@ impl Members {
     }
 
     /// Waits until no other step of the instance's change is running.
-    pub(crate) async fn turn(&self, address: &ResourceInstance) -> Option<OwnedMutexGuard<()>> {
-        match self.turns.get(address) {
-            Some(turn) => Some(turn.clone().lock_owned().await),
+    pub(crate) async fn lock(&self, address: &ResourceInstance) -> Option<OwnedMutexGuard<()>> {
+        match self.locks.get(address) {
+            Some(lock) => Some(lock.clone().lock_owned().await),
             None => None,
         }
     }
@@ -229,7 +229,7 @@ impl Members {
             (Part::Change, Action::DeleteThenCreate) => current.is_some() && replaced,
             // Work on the instance has begun, but that may have been another step of its change, or only a move or import.
             (Part::Change, _) => {
-                self.turns.contains_key(&change.address) && current.is_some() && replaced
+                self.locks.contains_key(&change.address) && current.is_some() && replaced
             }
         }
     }

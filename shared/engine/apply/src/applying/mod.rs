@@ -38,6 +38,7 @@ mod settling;
 mod split_groups;
 pub(crate) mod takeover;
 mod target;
+mod turns;
 mod validated_updates;
 mod visit_permit;
 
@@ -77,7 +78,7 @@ use engine_model::saved_plan::SavedPlan;
 use engine_model::waiver::Waiver;
 use engine_plan::planner::fresh_inputs::{FreshInputs, ProviderInputs};
 use engine_transaction::recorder::{RecordError, Recorder, Step};
-use engine_transaction::transaction::{Progress, StoredImpureValues, TransactionError};
+use engine_transaction::transaction::{Progress, StoredImpureValues, TransactionError, Turns};
 use instance_records::{InstanceRecords, put, stored};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use leftovers::Creates;
@@ -92,6 +93,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
+use turns::{VisitTurns, most_waiting};
 use values::address::{ConfigResource, ResourceInstance, ResourceMode};
 
 /// The options of an apply.
@@ -162,6 +164,8 @@ pub(crate) struct Invocation {
     pub(crate) with_files: Option<Arc<SavedPlan>>,
     /// Unlike the other fields, this is new for each walk. `None` if the records are not an estate's.
     pub(crate) parents: Option<Arc<Parents>>,
+    /// `None` if the records are not an estate's.
+    pub(crate) turns: Option<Arc<Turns>>,
 }
 
 /// The state of one apply walk.
@@ -192,6 +196,7 @@ pub(crate) struct ApplyWalk {
     fresh_inputs: Option<Arc<FreshInputs>>,
     validated: Arc<ValidatedUpdates>,
     parents: Option<Arc<Parents>>,
+    turns: VisitTurns,
     schedule: Arc<CallSchedule>,
     /// Decides where the apply pauses. `None` without a deadline.
     pausing: Option<Pausing>,
@@ -333,7 +338,15 @@ pub(crate) async fn apply(
     plan: Arc<Plan>,
     recorder: Arc<dyn Recorder>,
     options: ApplyOptions,
-    Invocation { schedule, impure, attempts_without_progress, validated, with_files, parents }: Invocation,
+    Invocation {
+        schedule,
+        impure,
+        attempts_without_progress,
+        validated,
+        with_files,
+        parents,
+        turns,
+    }: Invocation,
     pass: Pass,
     inputs: ProviderInputs,
 ) -> (Option<Applied>, Diagnostics) {
@@ -434,6 +447,7 @@ pub(crate) async fn apply(
         fresh_inputs,
         validated,
         parents,
+        turns: VisitTurns::new(turns),
         schedule,
         pausing,
         lost,
@@ -450,7 +464,8 @@ pub(crate) async fn apply(
     });
     if !has_cycles(&walk_state.context, &graph) {
         end_after_use(&mut graph, walk_state.context.environment.parallelism);
-        walk(graph, &walk_state, walk_state.context.width(), visit, Vertex::role).await;
+        let width = walk_state.context.width().and_waiting(most_waiting(&walk_state.plan));
+        walk(graph, &walk_state, width, visit, Vertex::role).await;
     }
     walk_state.context.report(walk_state.lost.errors());
     walk_state.report_failures_and_doubts();

@@ -204,6 +204,7 @@ impl Target {
         if !self.record(&tainted, Step::Provisioning).await {
             return Err(None);
         }
+        self.walk.release_turns(&self.address).await;
         self.provision(object).await
     }
 

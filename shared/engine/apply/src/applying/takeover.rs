@@ -1,6 +1,8 @@
 //! Settles the calls that another, dead transaction had in flight, from its claims and with our own provider configurations.
 
-use super::adoption::{Decision, Objection, PlannedObject, UnansweredCreate, Unfinished};
+use super::adoption::{
+    Decision, Finishing, Objection, PlannedObject, UnansweredCreate, Unfinished,
+};
 use super::destination::{Destinations, Unreachable};
 use super::settling::{Outcome, Settling};
 use engine_evaluate::evaluation::EvalContext;
@@ -17,7 +19,9 @@ use engine_model::record_format::body::{
 };
 use engine_model::state::InstanceState;
 use engine_plan::planner::with_providers;
-use engine_transaction::transaction::{InFlight, Reservation, Settled, Settlement};
+use engine_transaction::transaction::{
+    CallEffect, HeldTurns, InFlight, Reservation, Settled, Settlement, Turns,
+};
 use language::diagnostics::Diagnostic;
 use language::module::Configuration;
 use values::Marks;
@@ -69,6 +73,11 @@ impl Takeover<'_> {
         let Some(reservation) = self.reservation.filter(|_| may_update) else {
             return Settlement::doubt(vec![candidate(Objection::NeedsUpdate)]);
         };
+        let turns = reservation.turns();
+        let held = match take_turns(settling, turns, &finishing).await {
+            Ok(held) => held,
+            Err(reason) => return Settled::NotNow(reason).into(),
+        };
         let (context, needs) = (settling.context, self.estimate.duration);
         let end = context.environment.clock.now().checked_add(needs);
         let has_time = self.deadline.is_none_or(|d| end.is_ok_and(|end| end <= d.calls_end()));
@@ -76,10 +85,18 @@ impl Takeover<'_> {
             || context.stop.is_stopping()
             || !reservation.reserve(candidate(Objection::NeedsUpdate), needs).await
         {
+            turns.release(held, CallEffect::Over).await;
             let reason = "its object needs an update, which this run cannot start any more";
             return Settled::NotNow(reason.into()).into();
         }
-        match settling.finish(&finishing).await {
+        let finished = settling.finish(&finishing).await;
+        let effect = match finished {
+            Err(Unfinished::Unanswered(_)) => CallEffect::Pending,
+            Err(Unfinished::Failed(_)) if context.stop.is_stopping() => CallEffect::Pending,
+            Ok(_) | Err(Unfinished::Failed(_)) => CallEffect::Over,
+        };
+        turns.release(held, effect).await;
+        match finished {
             Ok(object) => self.record(settling, object).into(),
             Err(Unfinished::Unanswered(errors)) => not_now(errors).into(),
             Err(Unfinished::Failed(_)) => {
@@ -120,6 +137,24 @@ impl Takeover<'_> {
                 Settled::Known(Box::new(state))
             }
             Err(error) => Settled::NotNow(error.to_string()),
+        }
+    }
+}
+
+/// Waits for the turns of the update that finishes a found object, or says why it cannot have them.
+async fn take_turns(
+    settling: &Settling<'_>,
+    turns: &Turns,
+    finishing: &Finishing,
+) -> Result<HeldTurns, String> {
+    let (context, parents) = (settling.context, settling.turns_to_finish(finishing));
+    loop {
+        let taken = match turns.try_take(&parents).await.map_err(|error| error.to_string())? {
+            Ok(held) => return Ok(held),
+            Err(taken) => taken,
+        };
+        if !turns.wait(&taken, &context.stop).await {
+            return Err(format!("its object needs an update, but {taken}"));
         }
     }
 }

@@ -45,20 +45,23 @@ impl Target {
     /// Validation's reading is current until the apply has changed something. Later updates read their objects again, as in
     /// a resumed apply. If that fails, validation's reading is used: the update may be what makes the object readable again,
     /// for example by replacing a key that this apply has deleted.
+    ///
+    /// An update that takes a turn always reads its object, with or without a validation: another
+    /// apply may have edited it until the turn began.
     pub(super) async fn fresh_object(&self, seen: &Object, ignored: &[Path]) -> Option<&Object> {
         if let Some(reading) = self.reading.get() {
             return Some(reading);
         }
-        let update = self.walk.validated.0.get(&self.address)?;
+        let update = self.walk.validated.0.get(&self.address);
+        let is_outdated = update.is_some() && self.walk.summary() != Summary::default()
+            || !self.walk.turns.parents_of(&self.address).is_empty();
         let mut reading = None;
-        if self.walk.summary() != Summary::default()
-            && (!ignored.is_empty() || may_have_unset_values(&self.schema.block))
-        {
+        if is_outdated && (!ignored.is_empty() || may_have_unset_values(&self.schema.block)) {
             let context = &self.walk.context;
             let read = read_unobserved(context, &*self.provider, &self.schema, &self.address, seen);
             reading = read.await.ok().and_then(|(now, _)| now);
         }
-        let reading = reading.or_else(|| update.reading.clone())?;
+        let reading = reading.or_else(|| update?.reading.clone())?;
         self.walk.context.environment.hook(|hook| hook.object_known(&reading.value));
         Some(self.reading.get_or_init(|| reading))
     }

@@ -6,11 +6,12 @@ use super::{ApplyWalk, Pass};
 use engine_evaluate::evaluation::Permit;
 use engine_model::plan::changes::ResourceInstanceChange;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, PoisonError};
 
 /// The permit of one visit. Unless the visit makes a call, it does not count against a rate: changes that are declined or that fail
 /// early are visited again in every invocation, and could otherwise use up its time before the others start.
 pub(super) struct VisitPermit {
-    permit: Option<Permit>,
+    permit: Mutex<Option<Permit>>,
     is_used: AtomicBool,
 }
 
@@ -19,13 +20,20 @@ impl VisitPermit {
     pub(super) fn mark_used(&self) {
         self.is_used.store(true, Ordering::SeqCst);
     }
+
+    /// Returns the current permit, and keeps `next` instead.
+    fn replace(&self, next: Option<Permit>) {
+        let mut permit = self.permit.lock().unwrap_or_else(PoisonError::into_inner);
+        let returned = std::mem::replace(&mut *permit, next);
+        if let Some(returned) = returned.filter(|_| !self.is_used.load(Ordering::SeqCst)) {
+            returned.return_unused();
+        }
+    }
 }
 
 impl Drop for VisitPermit {
     fn drop(&mut self) {
-        if let Some(permit) = self.permit.take().filter(|_| !*self.is_used.get_mut()) {
-            permit.return_unused();
-        }
+        self.replace(None);
     }
 }
 
@@ -49,6 +57,24 @@ impl ApplyWalk {
             }
             None => self.context.permit().await?,
         };
-        Some(VisitPermit { permit: Some(permit), is_used: AtomicBool::new(false) })
+        Some(VisitPermit { permit: Mutex::new(Some(permit)), is_used: AtomicBool::new(false) })
+    }
+
+    /// Lets other visits use a change's permit during `wait`. Returns whether the wait succeeded and
+    /// the visit has a permit again.
+    pub(super) async fn without_permit(
+        &self,
+        change: &ResourceInstanceChange,
+        permit: &VisitPermit,
+        wait: impl Future<Output = bool>,
+    ) -> bool {
+        permit.replace(None);
+        if !wait.await {
+            return false;
+        }
+        let (provider, ty) = (&change.provider.provider, &change.address.resource.ty);
+        let Some(next) = self.context.permit_to_call(provider, ty).await else { return false };
+        permit.replace(Some(next));
+        true
     }
 }

@@ -53,6 +53,7 @@ impl Context {
             validated,
             with_files,
             parents: None,
+            turns: Some(executing.turns()),
         };
         let run = |options, pass| {
             let recorder = executing.recorder();

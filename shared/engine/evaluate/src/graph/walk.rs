@@ -43,6 +43,14 @@ pub struct Width {
     pub(crate) waiting: usize,
 }
 
+impl Width {
+    /// Makes room for more visits that wait without a permit.
+    #[must_use]
+    pub fn and_waiting(self, more: usize) -> Width {
+        Width { waiting: self.waiting.saturating_add(more), ..self }
+    }
+}
+
 /// Visits every vertex after its dependencies, passing `shared` to each visit. `visit` itself must
 /// limit its work to `parallelism`, which is also the number of slots. Dependents of a failed
 /// vertex are skipped, except those that clean up.

@@ -173,6 +173,9 @@ pub trait Hook: Send + Sync {
     /// Provider calls for these instances got no response. They may still take effect, so the
     /// engine waits until `until` before it settles them.
     fn unanswered(&self, addresses: &[ResourceInstance], until: Timestamp) {}
+    /// The change of an instance, or without one the whole apply, waits for another apply.
+    /// `reason` names that apply.
+    fn waiting_for_turn(&self, address: Option<&ResourceInstance>, reason: &str) {}
     /// The user or a signal requested a stop.
     fn stopping(&self) {}
 }

@@ -205,6 +205,14 @@ impl EstateKeys {
     pub fn transaction(&self, plan: &PlanId) -> Result<Key, StoreError> {
         Key::new(format!("{}/t/{}", self.root, encode(plan.as_str())))
     }
+    /// The prefix of the turns.
+    pub fn turns(&self) -> String {
+        format!("{}/u/", self.root)
+    }
+    /// The holder of the turn with this [name](crate::turns::Turn::name).
+    pub fn turn(&self, name: &str) -> Result<Key, StoreError> {
+        Key::new(format!("{}/u/{name}", self.root))
+    }
     /// The journal of one attempt of a run.
     ///
     /// # Errors

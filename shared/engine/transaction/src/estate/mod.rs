@@ -143,6 +143,7 @@ pub struct Estate {
     on_damage: OnDamage,
     pub(crate) commit: Option<CommitSource>,
     pub(crate) renews_leases: bool,
+    pub(crate) takes_turns: bool,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) random: Arc<dyn Random>,
     /// Serializes checks of whether a transaction is alive. A check briefly takes the transaction's lock, so a concurrent
@@ -176,6 +177,7 @@ impl Estate {
             on_damage: OnDamage::Fail,
             commit: None,
             renews_leases: false,
+            takes_turns: false,
             clock,
             random,
             liveness_check,
@@ -213,6 +215,11 @@ impl Estate {
     #[must_use]
     pub fn with_renewed_leases(self) -> Estate {
         Estate { renews_leases: true, ..self }
+    }
+    /// Sets whether its applies run one at a time.
+    #[must_use]
+    pub fn taking_turns(self, takes_turns: bool) -> Estate {
+        Estate { takes_turns, ..self }
     }
     /// Its name.
     pub fn name(&self) -> &EstateName {

@@ -1,7 +1,7 @@
 //! The lease: one invocation at a time works on a transaction, and knows when it must stop.
 
 use super::{Holder, TransactionError, TransactionRequest};
-use crate::estate::{Estate, Swapped, TransactionConfig, swap};
+use crate::estate::{Estate, EstateError, Swapped, TransactionConfig, swap};
 use crate::recorder::NothingMore;
 use engine_model::environment::identifiers::{PlanId, WriteId};
 use engine_model::environment::stop::Deadline;
@@ -456,6 +456,19 @@ pub(super) async fn death(
         LockState::Free => (!body.released).then_some(now),
         LockState::Unknown => None,
     })
+}
+
+/// Keeps the invocation of a [dead](death) transaction from renewing its lease, in case it is only
+/// suspended. A later attempt may still resume. Returns `false` if the record has changed.
+pub(super) async fn revoke(
+    estate: &Estate,
+    mut body: TransactionBody,
+    version: &Version,
+) -> Result<bool, EstateError> {
+    let key = estate.keys.transaction(&body.plan)?;
+    body.write_id = WriteId::new(&*estate.random);
+    let written = swap(&*estate.store, &key, encode(&key, &body)?, version).await?;
+    Ok(matches!(written, Swapped::Written(_)))
 }
 
 fn clocks(estate: &Estate) -> (i64, Duration) {

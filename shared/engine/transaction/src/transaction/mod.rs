@@ -27,6 +27,7 @@ mod reservation;
 mod result;
 mod settling;
 mod takeover;
+mod turns;
 mod verify;
 mod volatile_inputs;
 
@@ -41,6 +42,7 @@ pub use others::{Others, TransactionStatus};
 pub use progress::{ClaimStatus, MemberProgress, Progress};
 pub use result::Committed;
 pub use settling::{InFlight, Reservation, Settled, Settlement, Settler};
+pub use turns::{CallEffect, HeldTurns, Turns};
 
 use crate::estate::history::Head;
 use crate::estate::{Estate, EstateHeader, EstateReading, TransactionConfig};
@@ -97,6 +99,7 @@ pub struct Transaction {
     principal: Principal,
     config: TransactionConfig,
     lease: Arc<Lease>,
+    turns: Arc<Turns>,
     header: EstateHeader,
     members: Arc<BTreeMap<ResourceInstance, Member>>,
     notes: ClaimNotes,
@@ -148,12 +151,15 @@ impl Transaction {
                 }
             })
             .await?;
+        let turns =
+            Turns::new(estate, header.lineage.0.to_string(), lease.clone(), request.terms).await;
         let transaction = Transaction {
             estate: estate.clone(),
             plan,
             principal: request.principal,
             config: request.terms,
             lease,
+            turns: Arc::new(turns),
             header,
             members: Arc::default(),
             notes: ClaimNotes::default(),
@@ -188,6 +194,11 @@ impl Transaction {
     /// The estate's lineage and serial since this transaction began.
     pub fn header(&self) -> &EstateHeader {
         &self.header
+    }
+
+    /// The turns of this invocation.
+    pub fn turns(&self) -> &Turns {
+        &self.turns
     }
 
     /// Adds waived findings to the journal.
@@ -286,6 +297,7 @@ impl Transaction {
             }
         };
         self.header = self.estate.change_header(Some(self.header.clone()), change).await?;
+        self.turns.end().await;
         Ok(())
     }
 }
@@ -301,6 +313,8 @@ impl Resumed {
         spill: Option<Arc<dyn Spill>>,
     ) -> Result<Executing, TransactionError> {
         self.transaction.members = Arc::new(members);
+        // If another apply has taken the estate's turn since the last attempt, each call waits.
+        self.transaction.turns.try_take_estate().await?;
         let reading = self.transaction.estate.read().await?;
         let executing = self.transaction.executing(reading, spill).await;
         // If this process was suspended after taking the lease, another run may have taken the transaction over and removed claims.
@@ -327,6 +341,11 @@ impl Executing {
     /// The recorder that writes the results.
     pub fn recorder(&self) -> Arc<EstateRecorder> {
         self.recorder.clone()
+    }
+
+    /// The turns of this invocation.
+    pub fn turns(&self) -> Arc<Turns> {
+        self.transaction.turns.clone()
     }
 
     /// The records as they were when this invocation began to change them.
@@ -391,13 +410,15 @@ impl Executing {
         // The next invocation must already know which calls were too slow for this one.
         estate.change_header(Some(header.clone()), |header| header.add_durations(observed)).await?;
         let progress = self.recorder.has_finished_anything();
+        // A wait for another apply does not show that the invocation is too short.
+        let wasted = u32::from(!self.transaction.turns.has_waited());
         let body = self
             .transaction
             .lease
             .release(|body| {
                 body.lease_until = body.lease_until.saturating_add_unsigned(reserved.as_secs());
                 body.progressless_attempts =
-                    if progress { 0 } else { body.progressless_attempts.saturating_add(1) };
+                    if progress { 0 } else { body.progressless_attempts.saturating_add(wasted) };
             })
             .await?;
         Ok(body.progressless_attempts)

@@ -5,6 +5,7 @@
 //! object.
 
 use super::settling::Reservation;
+use super::turns::Turns;
 use super::{Transaction, TransactionError};
 use crate::estate::{Swapped, swap_instance};
 use async_trait::async_trait;
@@ -80,6 +81,10 @@ impl<'a> RecordReservation<'a> {
 impl Reservation for RecordReservation<'_> {
     fn records(&self) -> &State {
         self.records
+    }
+
+    fn turns(&self) -> &Turns {
+        &self.transaction.turns
     }
 
     async fn reserve(&self, candidate: Candidate, needs: Duration) -> bool {

@@ -1,5 +1,6 @@
 //! Determines the outcome of the provider calls that a dead transaction had in flight.
 
+use super::turns::Turns;
 use async_trait::async_trait;
 use engine_model::record_format::body::{Candidate, Claim};
 use engine_model::state::{InstanceState, State};
@@ -57,6 +58,9 @@ pub trait Reservation: Send + Sync {
 
     /// All records as the takeover read them, which is more recently than its own plan did.
     fn records(&self) -> &State;
+
+    /// The turns of the invocation that takes over.
+    fn turns(&self) -> &Turns;
 }
 
 /// Asks providers for the outcome of calls in flight.

@@ -1,6 +1,7 @@
 //! Checks a plan and applies its changes in a transaction.
 
 mod check;
+mod estate_turn;
 
 use crate::context::OperationContext;
 use crate::drift::EstateDriftLog;
@@ -28,6 +29,7 @@ use engine_transaction::estate::EstateHeader;
 use engine_transaction::transaction::{
     Begun, Committed, Progress, Spill, Transaction, TransactionRequest, members,
 };
+use estate_turn::EstateTurn;
 use jiff::Timestamp;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
@@ -138,7 +140,7 @@ pub async fn apply(
         timing,
     } = request;
     let estate = &context.estate;
-    let Admitted { mut saved, digest, mut verdicts, reread, is_decided } = match plan {
+    let Admitted { mut saved, digest, mut verdicts, mut reread, is_decided } = match plan {
         PlanToApply::InMemory { plan, paused } => {
             let verdicts = plan.snapshot.clone();
             // A plan that was never saved cannot be retried, so it needs no real digest.
@@ -219,6 +221,19 @@ pub async fn apply(
             executing
         }
         Begun::Undecided(mut transaction) => {
+            match Box::pin(estate_turn::take(context, &transaction, &saved, deadline)).await {
+                Ok(EstateTurn::AtOnce) => {}
+                Ok(EstateTurn::AfterWaiting) => reread = true,
+                Ok(EstateTurn::Refused(verdict)) => {
+                    transaction.put_off().await?;
+                    verdicts.push(*verdict);
+                    return Ok(rejected(saved, verdicts));
+                }
+                Err(error) => {
+                    let _ = transaction.put_off().await;
+                    return Err(error);
+                }
+            }
             transaction.waive(waivers.iter().map(ToString::to_string));
             let settler = settler();
             let check =

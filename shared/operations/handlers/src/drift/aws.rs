@@ -236,3 +236,20 @@ fn only_statement(policy: &Value) -> Option<serde_json::Value> {
 fn account(object: &Value) -> Option<String> {
     member(object, &["arn"])?.split(':').nth(4).map(str::to_owned)
 }
+
+#[cfg(test)]
+mod tests {
+    use engine_model::turns::edits_a_parent;
+    use values::address::ProviderAddress;
+
+    #[test]
+    fn every_attachment_and_its_parent_take_turns() {
+        let aws = ProviderAddress::implied("aws");
+        for part in super::managed_parts() {
+            let children = part.children.iter().map(|child| child.ty);
+            for ty in children.chain(part.parents.iter().copied()) {
+                assert!(edits_a_parent(&aws, ty), "add {ty} to parents.txt");
+            }
+        }
+    }
+}

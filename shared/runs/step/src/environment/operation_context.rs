@@ -145,7 +145,8 @@ impl FunctionEnvironment {
         let (clock, random) = (self.clock.clone(), self.random.clone());
         let records = stores.records.clone();
         let opened = Estate::open(records, "", name, clock.clone(), random.clone())
-            .map_err(EstateError::from)?;
+            .map_err(EstateError::from)?
+            .taking_turns(bundle.settings.take_turns);
         Ok(OperationContext {
             estate: opened.with_artifacts(stores.artifacts.clone()).with_journals(stores.journals),
             contract: stores.contract.clone(),

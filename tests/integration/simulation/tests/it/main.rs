@@ -4,6 +4,7 @@
 
 mod breakages;
 mod seeds;
+mod turns;
 mod two_commits;
 
 use simulation::breakage::Breakage;

@@ -14,8 +14,10 @@ use engine_evaluate::objects::plan_request::PlanRequest;
 use engine_evaluate::provider::diagnostics::{CallFailure, accepted};
 use engine_model::object::{Object, StoredIdentity};
 use engine_model::plan::deferral::Deferral;
+use engine_model::turns::{Edit, Turn};
 use language::diagnostics::Diagnostic;
 use providers::ApplyResourceRequest;
+use std::collections::BTreeSet;
 use values::{Path, Value};
 
 pub(crate) struct Finishing {
@@ -100,6 +102,13 @@ impl Settling<'_> {
             }
         }
         Ok(None)
+    }
+
+    /// The turns of the parents that the update edits.
+    pub(crate) fn turns_to_finish(&self, finishing: &Finishing) -> BTreeSet<Turn> {
+        let (provider, ty) = (&self.configured.provider, &*self.address.resource.ty);
+        let FinalPlan { prior, planned, .. } = &finishing.plan;
+        Edit { provider, ty, before: Some(prior), after: Some(planned) }.turns()
     }
 
     /// Sends the update, which the caller has announced in the record.

@@ -17,6 +17,7 @@ mod output;
 mod path;
 mod plan_key;
 pub mod transaction;
+mod turn;
 mod workspace;
 
 pub use call_details::{CallDetails, CreateIntent, IntendedValues};
@@ -37,6 +38,7 @@ pub use output::OutputBody;
 pub use path::{PathBody, StepBody};
 pub use plan_key::PlanKeyBody;
 pub use transaction::{InvocationBody, Phase, TransactionBody, UNSAVED};
+pub use turn::TurnBody;
 pub use workspace::WorkspaceBody;
 
 use crate::environment::identifiers::{PlanId, Principal, RunId};

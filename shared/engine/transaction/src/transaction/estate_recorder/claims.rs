@@ -20,27 +20,27 @@ use values::address::ResourceInstance;
 
 /// One lock for each instance, because a record can describe only one call in flight.
 #[derive(Default)]
-pub(super) struct Turns {
-    turns: Mutex<HashMap<ResourceInstance, Arc<AsyncMutex<()>>>>,
+pub(super) struct InstanceLocks {
+    locks: Mutex<HashMap<ResourceInstance, Arc<AsyncMutex<()>>>>,
     in_flight: Mutex<HashMap<ResourceInstance, OwnedMutexGuard<()>>>,
 }
 
-impl Turns {
+impl InstanceLocks {
     async fn take(&self, address: &ResourceInstance) -> OwnedMutexGuard<()> {
-        let turn = lock(&self.turns).entry(address.clone()).or_default().clone();
-        turn.lock_owned().await
+        let mutex = lock(&self.locks).entry(address.clone()).or_default().clone();
+        mutex.lock_owned().await
     }
 
     /// Keeps the instance's lock until its call ends.
-    pub(super) fn keep(&self, address: &ResourceInstance, turn: OwnedMutexGuard<()>) {
-        lock(&self.in_flight).insert(address.clone(), turn);
+    pub(super) fn keep(&self, address: &ResourceInstance, guard: OwnedMutexGuard<()>) {
+        lock(&self.in_flight).insert(address.clone(), guard);
     }
 
     /// Takes over the lock of the call in flight, or acquires the lock if there is no such call.
     pub(super) async fn end_of_call(&self, address: &ResourceInstance) -> OwnedMutexGuard<()> {
         let kept = lock(&self.in_flight).remove(address);
         match kept {
-            Some(turn) => turn,
+            Some(guard) => guard,
             None => self.take(address).await,
         }
     }
@@ -69,7 +69,7 @@ impl EstateRecorder {
         call: &Call,
     ) -> Result<(), CallRefused> {
         self.lease.may_begin()?;
-        let turn = self.turns.take(address).await;
+        let guard = self.locks.take(address).await;
         // The lease may have ended while waiting for the lock.
         self.lease.may_begin()?;
         let slot = self.slot(address);
@@ -118,7 +118,7 @@ impl EstateRecorder {
             }
         }
         lock(&self.journal).begin(address, &call.object, call.action, now);
-        self.turns.keep(address, turn);
+        self.locks.keep(address, guard);
         Ok(())
     }
 
@@ -227,7 +227,7 @@ impl EstateRecorder {
 
     /// Unlocks the instances with unanswered calls, so that further calls can be made.
     pub(crate) fn abandon_calls(&self) {
-        lock(&self.turns.in_flight).clear();
+        lock(&self.locks.in_flight).clear();
     }
 
     /// Instances with a create of this transaction that is in doubt, or was never answered.

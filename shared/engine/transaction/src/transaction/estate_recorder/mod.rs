@@ -15,7 +15,7 @@ use crate::recorder::{
 use crate::transaction::{Lease, Member};
 use async_trait::async_trait;
 use bytes::Bytes;
-use claims::Turns;
+use claims::InstanceLocks;
 use engine_model::checks::CheckResults;
 use engine_model::environment::identifiers::{PlanId, RunId, WriteId, hexadecimal};
 use engine_model::hashing::HashMap;
@@ -56,7 +56,7 @@ pub struct EstateRecorder {
     attempt: u32,
     members: Arc<BTreeMap<ResourceInstance, Member>>,
     lease: Arc<Lease>,
-    turns: Turns,
+    locks: InstanceLocks,
     /// The estate's serial after this transaction began. `found` is the state that was read at that time.
     serial: u64,
     found: Arc<State>,
@@ -139,7 +139,7 @@ impl EstateRecorder {
             attempt: start.attempt,
             members: start.members,
             lease: start.lease,
-            turns: Turns::default(),
+            locks: InstanceLocks::default(),
         }
     }
 
@@ -502,7 +502,7 @@ impl Recorder for EstateRecorder {
         state: &InstanceState,
         step: Step,
     ) -> Result<(), RecordError> {
-        let turn = self.turns.end_of_call(address).await;
+        let guard = self.locks.end_of_call(address).await;
         let mark = self.mark(address, step);
         // An unclaimed data source is read for a check. Several runs may write it, and any of their results will do.
         let kind = match mark.claim.is_none() && address.resource.mode == ResourceMode::Data {
@@ -511,7 +511,7 @@ impl Recorder for EstateRecorder {
         };
         let written = self.put(address, state, kind).await;
         if step == Step::Provisioning && written.is_ok() {
-            self.turns.keep(address, turn);
+            self.locks.keep(address, guard);
         }
         written
     }
@@ -526,7 +526,7 @@ impl Recorder for EstateRecorder {
         claim: &Claim,
         candidates: Vec<Candidate>,
     ) -> Result<(), RecordError> {
-        let _turn = self.turns.end_of_call(address).await;
+        let _guard = self.locks.end_of_call(address).await;
         self.put_doubt(address, claim, candidates).await
     }
 

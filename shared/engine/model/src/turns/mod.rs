@@ -1,0 +1,84 @@
+//! Which turns a provider call needs.
+//!
+//! Some resource types read their parent, change it and write it back. A provider guards that only
+//! inside its own process, so the applies of an estate take turns for such calls.
+
+mod table;
+
+pub use table::edits_a_parent;
+
+use crate::environment::clock::moment;
+use crate::record_format::body::TurnBody;
+use sha2::{Digest, Sha256};
+use std::collections::BTreeSet;
+use std::fmt;
+use values::Value;
+use values::address::ProviderAddress;
+
+/// The subject of a turn. A call takes its turns in the order of this type.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Turn {
+    /// The whole estate, if its applies take turns. A transaction holds it until it ends.
+    Estate,
+    /// One parent, by a digest of its type and ID. An invocation holds it during a call.
+    Parent([u8; 32]),
+}
+
+impl Turn {
+    /// The last segment of the turn's key. Keys appear in logs and an ID may be sensitive, so the
+    /// estate's lineage salts its digest.
+    pub fn name(&self, lineage: &str) -> String {
+        match self {
+            Turn::Estate => "estate".to_owned(),
+            Turn::Parent(digest) => {
+                hex::encode(Sha256::new().chain_update(digest).chain_update(lineage).finalize())
+            }
+        }
+    }
+}
+
+/// One provider call, as far as its turns depend on it.
+pub struct Edit<'a> {
+    pub provider: &'a ProviderAddress,
+    pub ty: &'a str,
+    /// The object before the call. `None` for a create.
+    pub before: Option<&'a Value>,
+    /// Its new values. `None` for a delete.
+    pub after: Option<&'a Value>,
+}
+
+impl Edit<'_> {
+    /// The turns of the parents that the call edits, except those whose IDs are unknown.
+    pub fn turns(&self) -> BTreeSet<Turn> {
+        let mut turns = BTreeSet::new();
+        for row in table::rows(self.provider, self.ty) {
+            // No other call can edit a parent before it exists.
+            let after = self.after.filter(|_| !row.is_parent);
+            let ids = self.before.into_iter().chain(after).flat_map(|object| row.ids(object));
+            let digest = |id| Sha256::digest(format!("{} {id}", row.parent));
+            turns.extend(ids.map(|id| Turn::Parent(digest(id).into())));
+        }
+        turns
+    }
+}
+
+/// A turn that another invocation has. It displays as the reason for a wait.
+#[derive(Clone, PartialEq, Eq)]
+pub struct TakenTurn {
+    pub turn: Turn,
+    pub holder: TurnBody,
+    /// When it becomes free, in seconds since the epoch. `None` while its holder is at work.
+    pub free_from: Option<i64>,
+}
+
+impl fmt::Display for TakenTurn {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let TurnBody { run, principal, plan, .. } = &self.holder;
+        write!(f, "run {run} by {principal} (plan {plan}) ")?;
+        match (self.free_from, self.turn) {
+            (Some(time), _) => write!(f, "may have a call in flight until {}", moment(time)),
+            (None, Turn::Estate) => f.write_str("is applying, and this estate sets take_turns"),
+            (None, Turn::Parent(_)) => f.write_str("is changing the same remote object"),
+        }
+    }
+}

@@ -1,0 +1,239 @@
+//! An estate in memory, and the processes that apply plans to it through the handlers.
+
+use super::cloud::Cloud;
+use async_trait::async_trait;
+use bytes::Bytes;
+use engine_apply::context::Variables;
+use engine_model::applied::Ending;
+use engine_model::durations::DurationSettings;
+use engine_model::environment::Environment;
+use engine_model::environment::clock::Clock;
+use engine_model::environment::hooks::Hook;
+use engine_model::environment::identifiers::{Principal, RunId};
+use engine_model::environment::random::Random;
+use engine_model::environment::stop::{Deadline, Stop};
+use engine_model::record_format::key::EstateName;
+use engine_model::saved_plan::{DEFAULT_EXPIRY, HmacKey, SavedPlan};
+use engine_model::state::existing_state::NewEstate;
+use engine_plan::planner::PlanOptions;
+use engine_transaction::estate::{Estate, TransactionConfig};
+use handlers::OperationContext;
+use handlers::apply::{ApplyOutcome, ApplyRequest, CallTiming, PlanToApply};
+use handlers::plan::PlanRequest;
+use handlers::refresh::{RefreshSettings, SuspectedDrift};
+use handlers::source::{self, Modules};
+use language::files::Memory;
+use records::{BulkRead, Entry, Key, MemoryStore, Record, RecordStore, StoreError, Version};
+use sha2::{Digest, Sha256};
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+use values::address::ResourceInstance;
+
+const TURNS: &str = "default/u/";
+
+/// The store, the source of randomness and the observer of all processes.
+#[derive(Default)]
+pub(super) struct Shared {
+    records: MemoryStore,
+    counter: AtomicU64,
+    /// The methods of the requests for turns.
+    pub(super) requests: Mutex<Vec<&'static str>>,
+    /// How many more deletes of turns fail.
+    pub(super) failing_deletes: AtomicU64,
+    pub(super) waits: Mutex<Vec<String>>,
+}
+
+impl Shared {
+    fn request(&self, method: &'static str, key: &str) -> &MemoryStore {
+        self.requests.lock().unwrap().extend(key.starts_with(TURNS).then_some(method));
+        &self.records
+    }
+
+    pub(super) async fn turns(&self) -> Vec<(Key, Record)> {
+        self.records.get_all(TURNS).await.unwrap()
+    }
+}
+
+impl Random for Shared {
+    fn fill(&self, bytes: &mut [u8]) {
+        let digest = Sha256::digest(self.counter.fetch_add(1, Ordering::SeqCst).to_le_bytes());
+        bytes.iter_mut().zip(digest.iter().cycle()).for_each(|(byte, next)| *byte = *next);
+    }
+}
+
+impl Hook for Shared {
+    fn waiting_for_turn(&self, _: Option<&ResourceInstance>, reason: &str) {
+        self.waits.lock().unwrap().push(reason.to_owned());
+    }
+}
+
+#[async_trait]
+impl RecordStore for Shared {
+    async fn get(&self, key: &Key) -> Result<Option<Record>, StoreError> {
+        self.request("get", key.as_str()).get(key).await
+    }
+
+    async fn put_if_version(
+        &self,
+        key: &Key,
+        body: Bytes,
+        expected: &Version,
+    ) -> Result<Version, StoreError> {
+        self.request("put", key.as_str()).put_if_version(key, body, expected).await
+    }
+
+    async fn put_if_absent(&self, key: &Key, body: Bytes) -> Result<Version, StoreError> {
+        self.put_if_version(key, body, &Version::absent()).await
+    }
+
+    async fn delete(&self, key: &Key, expected: &Version) -> Result<(), StoreError> {
+        if key.as_str().starts_with(TURNS) && self.failing_deletes.load(Ordering::SeqCst) > 0 {
+            self.failing_deletes.fetch_sub(1, Ordering::SeqCst);
+            return Err(StoreError::Unanswered { key: key.clone(), source: None });
+        }
+        self.request("delete", key.as_str()).delete(key, expected).await
+    }
+
+    async fn list(&self, prefix: &str) -> Result<Vec<Entry>, StoreError> {
+        self.request("list", prefix).list(prefix).await
+    }
+
+    async fn get_all(&self, prefix: &str) -> Result<Vec<(Key, Record)>, StoreError> {
+        self.request("list", prefix).get_all(prefix).await
+    }
+
+    fn location(&self) -> String {
+        self.records.location()
+    }
+
+    fn bulk_read(&self) -> BulkRead {
+        self.records.bulk_read()
+    }
+
+    fn max_body_size(&self) -> Option<u64> {
+        None
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Scene {
+    pub(super) cloud: Cloud,
+    pub(super) shared: Arc<Shared>,
+    pub(super) takes_turns: bool,
+}
+
+impl Scene {
+    pub(super) async fn plan(&self, who: &'static str, blocks: &[&str]) -> Apply {
+        let (cloud, shared) = (Arc::new(self.cloud.clone()), &self.shared);
+        let name = EstateName::new("default").unwrap();
+        let estate = Estate::open(shared.clone(), "", name, cloud.clone(), shared.clone()).unwrap();
+        let files: Memory = [("main.tf", &*blocks.concat())].into_iter().collect();
+        let context = OperationContext {
+            estate: estate.taking_turns(self.takes_turns),
+            contract: None,
+            environment: Environment {
+                files: Arc::new(files),
+                working_directory: "/".into(),
+                home_directory: None,
+                clock: cloud.clone(),
+                random: shared.clone(),
+                providers: cloud,
+                hooks: vec![shared.clone()],
+                parallelism: 2,
+                workspace: "default".into(),
+            },
+            stop: Stop::new(),
+            terms: TransactionConfig::default(),
+            locked: BTreeMap::new(),
+        };
+        let request = PlanRequest {
+            source: source::from_directory(&*context.environment.files, Modules::All).0,
+            variables: Variables::new(),
+            options: PlanOptions::default(),
+            new_estate: NewEstate::NotDeclared,
+            expiry: DEFAULT_EXPIRY,
+            refresh: RefreshSettings::WITHOUT_INDEX,
+            suspected_drift: SuspectedDrift::default(),
+        };
+        let outcome = Box::pin(handlers::plan::plan(&context, request)).await.unwrap();
+        assert!(outcome.saved.plan.complete, "{blocks:?}\n{:?}", outcome.diagnostics);
+        Apply { who, plan: outcome.saved, context, is_saved: true, time_limit: None }
+    }
+
+    /// Starts `work` after some seconds.
+    pub(super) async fn after<T>(&self, seconds: u64, work: impl Future<Output = T>) -> T {
+        self.cloud.sleep(Duration::from_secs(seconds)).await;
+        work.await
+    }
+
+    /// Applies the second plan two seconds after the first has begun. Both must succeed.
+    pub(super) async fn both(&self, first: &Apply, second: &Apply) {
+        tokio::join!(first.succeed(), self.after(2, second.succeed()));
+        assert!(self.shared.turns().await.is_empty());
+    }
+
+    pub(super) fn takes(&self, name: &'static str, seconds: u64) {
+        self.cloud.state().seconds.insert(name, seconds);
+    }
+
+    /// The seconds between the starts of the last calls for two objects.
+    pub(super) fn between(&self, earlier: &str, later: &str) -> u64 {
+        let began = &self.cloud.state().began;
+        began[later].checked_sub(began[earlier]).unwrap()
+    }
+}
+
+/// A plan, and how it is applied.
+pub(super) struct Apply {
+    who: &'static str,
+    pub(super) plan: SavedPlan,
+    pub(super) context: OperationContext,
+    pub(super) is_saved: bool,
+    pub(super) time_limit: Option<Duration>,
+}
+
+impl Apply {
+    pub(super) async fn invoke(&self) -> ApplyOutcome {
+        let (key, mut context) = (HmacKey::new([7; 32]), self.context.clone());
+        let bytes = self.plan.encode(&key).await.unwrap().bytes;
+        let plan = if self.is_saved {
+            PlanToApply::Saved { bytes: &bytes, verifier: &key }
+        } else {
+            PlanToApply::InMemory { plan: Box::new(self.plan.clone()), paused: false }
+        };
+        if self.time_limit.is_some() {
+            context.stop = Stop::new();
+        }
+        let (started, settings) = (context.environment.clock.now(), DurationSettings::default());
+        let request = ApplyRequest {
+            plan,
+            run: RunId::from_stored(format!("of-{}", self.who)),
+            principal: Principal::from_stored(self.who),
+            approved_by: None,
+            deadline: self.time_limit.map(|limit| Deadline::at(started + limit)),
+            ephemeral: Variables::new(),
+            waivers: &[],
+            spill: None,
+            timing: Some(CallTiming { started, settings, handover: Duration::ZERO }),
+        };
+        Box::pin(handlers::apply::apply(&context, request)).await.unwrap()
+    }
+
+    /// Invokes the apply until it has succeeded. Returns how often it paused.
+    pub(super) async fn succeed(&self) -> usize {
+        let mut pauses = 0;
+        loop {
+            let ApplyOutcome { applied, diagnostics, verdicts, long_calls, .. } =
+                Box::pin(self.invoke()).await;
+            assert!(!diagnostics.has_errors(), "{diagnostics:?}");
+            assert!(long_calls.is_empty(), "{long_calls:?}");
+            match applied.map(|applied| applied.ending) {
+                Some(Ending::Done) => return pauses,
+                Some(Ending::Continue) => pauses += 1,
+                ending => panic!("{ending:?}: {verdicts:?}"),
+            }
+        }
+    }
+}
