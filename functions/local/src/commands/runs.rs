@@ -73,6 +73,7 @@ async fn all(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         }
     }
     session.reporter.print(&deployed.table(runs.iter().map(run_history::listed).collect()));
+    session.reporter.report(runs.iter().flat_map(|run| run.field_warnings()));
     Ok(0)
 }
 
@@ -117,9 +118,11 @@ async fn one(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             return Err(Failure::error("Ambiguous run ID", detail));
         }
     };
-    session.reporter.write(|out| match flags.switch("json", false) {
-        true => writeln!(out, "{}", run_history::run_json(run)),
-        false => run_history::write_run(run, out),
-    });
+    if flags.switch("json", false) {
+        session.reporter.print(&format!("{}\n", run_history::run_json(run)));
+    } else {
+        session.reporter.write(|out| run_history::write_run(run, out));
+        session.reporter.report(run.field_warnings());
+    }
     Ok(0)
 }

@@ -143,6 +143,7 @@ async fn make_plan(
             ),
         )
     }));
+    diagnostics.extend(reading.field_warnings());
     diagnostics.extend(doubts(&reading));
     diagnostics.extend(cut_off(context, &reading).await?);
     diagnostics.extend(cut_off_actions(context, &reading, configuration).await?);

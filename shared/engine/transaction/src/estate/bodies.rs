@@ -3,7 +3,7 @@
 use super::{Estate, EstateError};
 use bytes::Bytes;
 use engine_model::environment::identifiers::{WriteId, hexadecimal};
-use engine_model::record_format::body::notes::LAST_REVISION;
+use engine_model::record_format::body::fields::LAST_REVISION;
 use engine_model::record_format::body::{
     BodyError, FORMAT, InstanceBody, ObjectBody, OutputBody, RecordKind, UnknownFields, WrittenBy,
     encode,

@@ -5,14 +5,11 @@ use bytes::Bytes;
 use engine_model::checks::CheckedName;
 use engine_model::environment::identifiers::hexadecimal;
 use engine_model::record_format::body::Seal;
+use engine_model::record_format::body::fields::{HANDOVER, POINTER_WRITTEN, TERRAFORM_VERSION};
 use engine_model::state::State;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use records::{Key, PutMode};
 
-/// Fields of the estate's record.
-const HANDOVER: &str = "handover";
-const POINTER_WRITTEN: &str = "pointer_written";
-const TERRAFORM_VERSION: &str = "migrated_terraform_version";
 /// How many records are removed at once.
 const PARALLELISM: usize = 16;
 
@@ -20,17 +17,17 @@ impl EstateHeader {
     /// The random id by which the pointer left in Terraform's state names these records. The lineage would not do: two migrations of
     /// one state share it.
     pub fn handover(&self) -> Option<&str> {
-        self.unknown.get(HANDOVER)?.as_str()
+        HANDOVER.text(&self.unknown)
     }
 
     /// Whether a pointer to these records is known to have reached Terraform's state.
     pub fn has_written_pointer(&self) -> bool {
-        self.unknown.contains_key(POINTER_WRITTEN)
+        POINTER_WRITTEN.read(&self.unknown).unwrap_or(false)
     }
 
     /// Removes the check results that would make the migrated state's Terraform version refuse the whole file.
     pub fn fit_to_terraform(&self, state: &mut State) {
-        let version = self.unknown.get(TERRAFORM_VERSION).and_then(|json| json.as_str());
+        let version = TERRAFORM_VERSION.text(&self.unknown);
         let mut numbers = version.unwrap_or_default().split('.').map(str::parse::<u32>);
         let (Some(Ok(major)), Some(Ok(minor))) = (numbers.next(), numbers.next()) else { return };
         state.checks.results.retain(|block, _| match block.name {
@@ -52,7 +49,7 @@ impl Estate {
     pub async fn note_terraform_version(&self, version: &str) -> Result<(), EstateError> {
         let Some(header) = self.read_header().await? else { return Ok(()) };
         let note = |header: &mut EstateHeader| {
-            header.unknown.entry(TERRAFORM_VERSION).or_insert_with(|| version.into());
+            TERRAFORM_VERSION.write_once(&mut header.unknown, &version.to_owned());
         };
         self.change_header(Some(header), note).await.map(drop)
     }
@@ -66,7 +63,7 @@ impl Estate {
     ) -> Result<EstateHeader, EstateError> {
         let id = hexadecimal(&*self.random);
         let begin = |header: &mut EstateHeader| {
-            header.unknown.entry(HANDOVER).or_insert_with(|| id.as_str().into());
+            HANDOVER.write_once(&mut header.unknown, &id);
             header.serial = header.serial.max(serial).saturating_add(2);
         };
         self.change_header(Some(header), begin).await
@@ -76,7 +73,7 @@ impl Estate {
     pub async fn confirm_handover(&self) -> Result<(), EstateError> {
         let Some(header) = self.read_header().await? else { return Ok(()) };
         let confirm = |header: &mut EstateHeader| {
-            header.unknown.insert(POINTER_WRITTEN.into(), true.into());
+            POINTER_WRITTEN.write(&mut header.unknown, Some(&true));
         };
         self.change_header(Some(header), confirm).await.map(drop)
     }

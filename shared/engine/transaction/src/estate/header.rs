@@ -2,7 +2,9 @@ use super::{Estate, EstateError, Swapped, swap};
 use engine_model::durations::RecordedDurations;
 use engine_model::environment::identifiers::{PlanId, WriteId, hexadecimal};
 use engine_model::plan::dependents::SelfReferringModules;
-use engine_model::record_format::body::notes::{OUTPUT_DEFINITIONS, RecordedDefinition};
+use engine_model::record_format::body::fields::{
+    DURATIONS, OUTPUT_DEFINITIONS, RecordedDefinition,
+};
 use engine_model::record_format::body::{EstateBody, FORMAT, Seal, UnknownFields, decode, encode};
 use engine_model::state::Lineage;
 use engine_model::state::backend_location::BackendLocation;
@@ -12,9 +14,6 @@ use std::collections::BTreeMap;
 
 /// How many write conflicts are tolerated before giving up.
 const ATTEMPTS: u32 = 32;
-
-/// The field of the estate's record that holds [`RecordedDurations`].
-const DURATIONS: &str = "durations";
 
 /// The first use of an estate failed.
 #[derive(Debug, thiserror::Error)]
@@ -51,10 +50,9 @@ pub struct EstateHeader {
 }
 
 impl EstateHeader {
-    /// How long the estate's provider calls have taken. They are only hints, so unreadable ones count as none.
+    /// How long the estate's provider calls have taken.
     pub fn durations(&self) -> RecordedDurations {
-        let recorded = self.unknown.get(DURATIONS);
-        recorded.and_then(|json| serde_json::from_str(&json.to_string()).ok()).unwrap_or_default()
+        DURATIONS.read(&self.unknown).unwrap_or_default()
     }
 
     pub(crate) fn add_durations(&mut self, observed: &RecordedDurations) {
@@ -63,9 +61,7 @@ impl EstateHeader {
         }
         let mut durations = self.durations();
         durations.merge(observed);
-        if let Ok(json) = serde_json::to_value(durations) {
-            self.unknown.insert(DURATIONS.into(), json);
-        }
+        DURATIONS.write(&mut self.unknown, Some(&durations));
     }
 
     /// The definitions of the root outputs, by name.

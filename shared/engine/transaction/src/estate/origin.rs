@@ -1,14 +1,13 @@
 //! How an estate relates to Terraform state files: where it came from, and which files its records account for.
 
 use super::{Estate, EstateError, EstateHeader};
+use engine_model::record_format::body::fields::{
+    Field, MIRRORED_STATES, OWNER, OWNER_DIRECTORY, SUPERSEDED_STATES,
+};
 use engine_model::record_format::body::{Seal, UnknownFields};
 use engine_model::state::Lineage;
 use engine_model::state::backend_location::BackendLocation;
 
-/// The field of the estate's record that names the estate in `plumb.toml` that owns the records.
-const OWNER: &str = "owner";
-/// The field that holds [`Owner::directory`].
-const OWNER_DIRECTORY: &str = "owner_directory";
 /// How many fingerprints are kept for each [`KnownState`]. Concurrent mirror writers each need one.
 const FINGERPRINTS: usize = 16;
 
@@ -22,10 +21,10 @@ pub enum KnownState {
 }
 
 impl KnownState {
-    fn field(self) -> &'static str {
+    fn field(self) -> Field<Vec<String>> {
         match self {
-            KnownState::Superseded => "superseded_states",
-            KnownState::Mirrored => "mirrored_states",
+            KnownState::Superseded => SUPERSEDED_STATES,
+            KnownState::Mirrored => MIRRORED_STATES,
         }
     }
 }
@@ -41,12 +40,8 @@ pub struct Owner {
 
 impl Owner {
     pub(super) fn write_to(&self, fields: &mut UnknownFields) {
-        for (field, value) in [(OWNER, &self.name), (OWNER_DIRECTORY, &self.directory)] {
-            match value {
-                Some(value) => fields.insert(field.into(), value.as_str().into()),
-                None => fields.remove(field),
-            };
-        }
+        OWNER.write(fields, self.name.as_ref());
+        OWNER_DIRECTORY.write(fields, self.directory.as_ref());
     }
 }
 
@@ -78,10 +73,6 @@ impl EstateOrigin {
 }
 
 impl EstateHeader {
-    fn text(&self, field: &str) -> Option<String> {
-        self.unknown.get(field)?.as_str().map(str::to_owned)
-    }
-
     /// Whether anything was ever applied, migrated or pushed. An estate that was only initialized has no history.
     pub fn has_history(&self) -> bool {
         self.serial > 0 || self.taken_over_at.is_some() || !self.under_way.is_empty()
@@ -94,8 +85,7 @@ impl EstateHeader {
 
     /// The fingerprints of the Terraform state files that the records have superseded or were mirrored to, oldest first.
     pub fn known_states(&self, kind: KnownState) -> Vec<&str> {
-        let list = self.unknown.get(kind.field()).and_then(|json| json.as_array());
-        list.into_iter().flatten().filter_map(|entry| entry.as_str()).collect()
+        kind.field().texts(&self.unknown)
     }
 }
 
@@ -109,8 +99,8 @@ impl Estate {
         Ok(header.map(|header| EstateOrigin {
             has_history: header.has_history(),
             moved: matches!(header.sealed, Some(Seal::MovedTo(_))),
-            owner: header.text(OWNER),
-            owner_directory: header.text(OWNER_DIRECTORY),
+            owner: OWNER.read(&header.unknown),
+            owner_directory: OWNER_DIRECTORY.read(&header.unknown),
             handover: header.handover().map(str::to_owned),
             migrated_serial: header.taken_over_at,
             lineage: header.lineage,
@@ -129,12 +119,11 @@ impl Estate {
         fingerprints: &[String],
     ) -> Result<(), EstateError> {
         let note = |header: &mut EstateHeader| {
-            let mut known: Vec<String> =
-                header.known_states(kind).into_iter().map(str::to_owned).collect();
+            let mut known = kind.field().read(&header.unknown).unwrap_or_default();
             known.retain(|fingerprint| !fingerprints.contains(fingerprint));
             known.extend_from_slice(fingerprints);
             let newest = known.split_off(known.len().saturating_sub(FINGERPRINTS));
-            header.unknown.insert(kind.field().into(), newest.into());
+            kind.field().write(&mut header.unknown, Some(&newest));
         };
         self.change_header(Some(header), note).await.map(drop)
     }

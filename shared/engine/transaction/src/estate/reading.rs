@@ -3,13 +3,16 @@ use super::outputs::read_output;
 use super::snapshot::Part;
 use super::{Estate, EstateError, EstateHeader};
 use engine_model::object::DeposedKey;
-use engine_model::record_format::body::notes::LAST_REVISION;
+use engine_model::record_format::body::fields::{
+    LAST_REVISION, unreadable_in_estate, unreadable_in_instance,
+};
 use engine_model::record_format::body::{
     BodyError, Candidate, Claim, ClaimState, ClaimedAction, Doubt, DoubtDetails, InstanceBody,
     MovedFrom, RecordKind, SharedAddresses, UnknownFields, WrittenBy, decode,
 };
 use engine_model::record_format::key::KeyKind;
 use engine_model::state::{InstanceState, Revision, State};
+use language::diagnostics::Diagnostic;
 use records::{Key, Record, Version};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -82,6 +85,17 @@ impl RecordFacts {
 }
 
 impl EstateReading {
+    /// A warning for each optional field that is unreadable.
+    pub fn field_warnings(&self) -> Vec<Diagnostic> {
+        let own = self.header.iter().flat_map(|header| unreadable_in_estate(&header.unknown));
+        let mut warnings = Vec::from_iter(own.map(|field| field.warning("the estate")));
+        for (address, facts) in &self.records {
+            let unreadable = unreadable_in_instance(&facts.unknown);
+            warnings.extend(unreadable.iter().map(|field| field.warning(address)));
+        }
+        warnings
+    }
+
     /// Instances that may have an unrecorded object: those with a doubt, an unfinished claim to create, or a result that was stored
     /// separately after a write conflict.
     pub fn unsettled(&self) -> impl Iterator<Item = &ResourceInstance> {
@@ -172,9 +186,9 @@ impl Estate {
             };
             let version = record.version.clone();
             match add(&key, kind, record) {
-                Err(EstateError::Body(BodyError::Damaged { .. }))
-                    if on_damage == OnDamage::Skip =>
-                {
+                Err(EstateError::Body(
+                    BodyError::Damaged { .. } | BodyError::UnreadableField { .. },
+                )) if on_damage == OnDamage::Skip => {
                     damaged.push(DamagedRecord { key, version });
                 }
                 result => result?,

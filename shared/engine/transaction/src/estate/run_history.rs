@@ -3,7 +3,8 @@
 use super::snapshot::Part;
 use super::{Estate, EstateError};
 use engine_model::environment::identifiers::RunId;
-use engine_model::record_format::body::{DecisionBody, JournalBody, TransactionBody, decode};
+use engine_model::record_format::body::{Body, DecisionBody, JournalBody, TransactionBody, decode};
+use language::diagnostics::Diagnostic;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use std::collections::BTreeMap;
@@ -23,6 +24,13 @@ pub struct RunHistory {
 impl RunHistory {
     fn new(run: RunId) -> RunHistory {
         RunHistory { run, transaction: None, attempts: Vec::new(), decision: None }
+    }
+
+    /// A warning for each optional field that is unreadable.
+    pub fn field_warnings(&self) -> Vec<Diagnostic> {
+        let own = self.transaction.iter().flat_map(Body::unreadable_fields);
+        let all = own.chain(self.attempts.iter().flat_map(Body::unreadable_fields));
+        all.map(|field| field.warning(format_args!("run {}", self.run))).collect()
     }
 
     /// The start time in seconds since the epoch, or `None` if no attempt has ended yet.

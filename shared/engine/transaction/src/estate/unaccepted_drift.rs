@@ -1,13 +1,10 @@
 //! The outside changes that applies have copied into the records, and that no person has accepted.
 
 use super::{Estate, EstateError, EstateHeader};
-use engine_model::record_format::body::PathBody;
-use serde::{Deserialize, Serialize};
+use engine_model::record_format::body::fields::{
+    ObjectDrift, UNACCEPTED_CHANGES, UNACCEPTED_DRIFT,
+};
 use std::collections::{BTreeMap, BTreeSet};
-
-/// The fields of the estate's record. Each is absent if it would be empty.
-const OBJECTS: &str = "unaccepted_changes";
-const RELEASED: &str = "unaccepted_drift";
 
 /// The unaccepted changes of an estate.
 #[derive(Clone, Debug, Default)]
@@ -18,38 +15,11 @@ pub struct UnacceptedDrift {
     pub released: BTreeSet<String>,
 }
 
-/// The unaccepted changes of one object.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct ObjectDrift {
-    /// The object's ARN or ID, by which it is found after a move.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub id: Option<String>,
-    pub values: Vec<ValueDrift>,
-}
-
-/// The values at one path of an object, as digests. A collection has a digest for each element.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct ValueDrift {
-    pub path: PathBody,
-    /// The values that were set outside.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub unaccepted: BTreeSet<String>,
-    /// Accepted values that the record lacks: an outside change has replaced them, or an apply has not recorded them yet.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub accepted: BTreeSet<String>,
-    /// The JSON of the value before the first outside change, for reports. `None` if it is sensitive or large.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub before: Option<String>,
-}
-
 impl EstateHeader {
     pub fn unaccepted_drift(&self) -> UnacceptedDrift {
-        let field = |name: &str| self.unknown.get(name).map(ToString::to_string);
-        let objects = field(OBJECTS).and_then(|json| serde_json::from_str(&json).ok());
-        let released = field(RELEASED).and_then(|json| serde_json::from_str(&json).ok());
         UnacceptedDrift {
-            objects: objects.unwrap_or_default(),
-            released: released.unwrap_or_default(),
+            objects: UNACCEPTED_CHANGES.read(&self.unknown).unwrap_or_default(),
+            released: UNACCEPTED_DRIFT.read(&self.unknown).unwrap_or_default(),
         }
     }
 
@@ -58,15 +28,9 @@ impl EstateHeader {
             object.values.retain(|it| !it.unaccepted.is_empty() || !it.accepted.is_empty());
             !object.values.is_empty()
         });
-        for (name, is_empty, json) in [
-            (OBJECTS, drift.objects.is_empty(), serde_json::to_value(&drift.objects)),
-            (RELEASED, drift.released.is_empty(), serde_json::to_value(&drift.released)),
-        ] {
-            match json.ok().filter(|_| !is_empty) {
-                Some(json) => self.unknown.insert(name.into(), json),
-                None => self.unknown.remove(name),
-            };
-        }
+        let fields = &mut self.unknown;
+        UNACCEPTED_CHANGES.write(fields, Some(&drift.objects).filter(|it| !it.is_empty()));
+        UNACCEPTED_DRIFT.write(fields, Some(&drift.released).filter(|it| !it.is_empty()));
     }
 }
 

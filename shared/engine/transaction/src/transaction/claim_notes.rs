@@ -2,7 +2,7 @@
 
 use engine_model::hashing::HashMap;
 use engine_model::plan::changes::Action;
-use engine_model::record_format::body::notes::{ALIASES, UPDATING, Updating};
+use engine_model::record_format::body::fields::{ALIASES, UPDATING, Updating};
 use engine_model::record_format::body::{InstanceBody, RecordKind};
 use engine_model::saved_plan::SavedPlan;
 use std::collections::BTreeMap;

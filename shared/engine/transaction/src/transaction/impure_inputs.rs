@@ -3,11 +3,9 @@
 use super::{Executing, Lease, TransactionError};
 use engine_model::impure_inputs::ImpureValues;
 use engine_model::record_format::body::TransactionBody;
+use engine_model::record_format::body::fields::IMPURE_INPUTS;
 use std::sync::Arc;
 use tokio::sync::Mutex;
-
-/// The field of the transaction's record. It is absent if no impure function was called, and after the commit.
-const FIELD: &str = "impure_inputs";
 
 /// The impure values of an apply, and the record that keeps them.
 pub struct StoredImpureValues {
@@ -27,8 +25,7 @@ impl StoredImpureValues {
             return Ok(());
         }
         let inputs = self.values.inputs().clone();
-        let field = serde_json::json!(inputs);
-        lease.change(|body| drop(body.unknown.insert(FIELD.into(), field))).await?;
+        lease.change(|body| IMPURE_INPUTS.write(&mut body.unknown, Some(&inputs))).await?;
         *stored = inputs.count();
         Ok(())
     }
@@ -37,8 +34,8 @@ impl StoredImpureValues {
 impl Executing {
     pub async fn impure_values(&self) -> StoredImpureValues {
         let lease = &self.transaction.lease;
-        let mut body = lease.body().await;
-        let inputs = body.unknown.remove(FIELD).and_then(|json| serde_json::from_value(json).ok());
+        let body = lease.body().await;
+        let inputs = IMPURE_INPUTS.read(&body.unknown);
         let values = Arc::new(ImpureValues::new(inputs.unwrap_or_default()));
         let stored = Mutex::new(values.inputs().count());
         StoredImpureValues { values, lease: body.is_saved().then(|| lease.clone()), stored }
@@ -47,5 +44,5 @@ impl Executing {
 
 /// Removes the inputs from an ended transaction: a UUID that went into a write-only argument could be derived from the seed.
 pub(super) fn forget(body: &mut TransactionBody) {
-    body.unknown.remove(FIELD);
+    IMPURE_INPUTS.write(&mut body.unknown, None);
 }

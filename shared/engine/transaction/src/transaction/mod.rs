@@ -50,11 +50,11 @@ use engine_model::environment::identifiers::{PlanId, Principal, RunId, WriteId};
 use engine_model::environment::in_flight::InFlightCalls;
 use engine_model::environment::stop::Deadline;
 use engine_model::plan::dependents::SelfReferringModules;
+use engine_model::record_format::body::fields::{RESULT, StoredResult};
 use engine_model::record_format::body::{
     FORMAT, JournalBody, Phase, TransactionBody, WrittenBy, encode,
 };
 use estate_recorder::RecorderStart;
-use result::StoredResult;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -459,7 +459,7 @@ impl Executing {
             body.phase = Phase::Done;
             // The run may have to report the result again, however long the apply took.
             body.expires = body.expires.max(estate.clock.seconds() + result::KEPT_FOR);
-            self.result.iter().for_each(|result| result.write_to(body));
+            RESULT.write(&mut body.unknown, self.result.as_ref());
             impure_inputs::forget(body);
         };
         self.transaction.lease.release(end).await?;

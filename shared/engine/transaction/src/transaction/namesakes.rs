@@ -4,7 +4,7 @@
 
 use crate::estate::{EstateReading, RecordFacts};
 use engine_model::hashing::HashMap;
-use engine_model::record_format::body::notes::ALIASES;
+use engine_model::record_format::body::fields::ALIASES;
 use engine_model::saved_plan::SavedPlan;
 use engine_model::saved_plan::inputs::{Assumptions, object_name};
 use values::address::ResourceInstance;

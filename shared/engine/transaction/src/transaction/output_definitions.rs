@@ -6,7 +6,7 @@
 use super::{Executing, Transaction, TransactionError};
 use crate::estate::{EstateHeader, EstateReading};
 use engine_model::plan::changes::Action;
-use engine_model::record_format::body::notes::RecordedDefinition;
+use engine_model::record_format::body::fields::RecordedDefinition;
 use engine_model::saved_plan::SavedPlan;
 use engine_model::saved_plan::inputs::{Assumptions, OutputDefinition};
 use engine_model::state::State;

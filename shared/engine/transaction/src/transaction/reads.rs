@@ -4,7 +4,7 @@ use crate::estate::RecordFacts;
 use engine_model::object::StoredObject;
 use engine_model::plan::reads::LookedAt;
 use engine_model::record_format::body::Claim;
-use engine_model::record_format::body::notes::UPDATING;
+use engine_model::record_format::body::fields::UPDATING;
 use engine_model::saved_plan::SavedPlan;
 use engine_model::state::InstanceState;
 use values::address::ResourceInstance;

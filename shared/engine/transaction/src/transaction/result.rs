@@ -5,14 +5,10 @@ use crate::estate::{Estate, EstateHeader};
 use crate::transaction::ClaimStatus;
 use engine_model::applied::{Applied, Ending};
 use engine_model::environment::identifiers::RunId;
-use engine_model::plan::changes::Summary;
+use engine_model::record_format::body::fields::{RESULT, StoredResult};
 use engine_model::record_format::body::{Phase, TransactionBody};
 use language::diagnostics::{Diagnostic, Diagnostics};
-use serde::{Deserialize, Serialize};
 use values::address::ResourceInstance;
-
-/// The field of the transaction's record. It is written with the phase `done`.
-const FIELD: &str = "result";
 
 /// The minimum time that the record is kept after the commit, in seconds. A step that died is repeated well within that
 /// time.
@@ -20,33 +16,6 @@ pub(super) const KEPT_FOR: i64 = 60 * 60;
 
 /// How many failed instances the record names.
 const MOST_NAMED: usize = 20;
-
-/// How an apply ended. The text of errors is not stored, because it may repeat secrets.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct StoredResult {
-    pub(super) succeeded: bool,
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    failed: Vec<String>,
-    #[serde(with = "SummaryForm")]
-    summary: Summary,
-}
-
-#[derive(Serialize, Deserialize)]
-#[serde(remote = "Summary")]
-struct SummaryForm {
-    add: usize,
-    change: usize,
-    destroy: usize,
-    import: usize,
-    forget: usize,
-    invoke: usize,
-}
-
-impl StoredResult {
-    pub(super) fn write_to(&self, body: &mut TransactionBody) {
-        body.unknown.insert(FIELD.into(), serde_json::json!(self));
-    }
-}
 
 impl Executing {
     /// Sets the result that the commit stores.
@@ -86,8 +55,7 @@ impl Committed {
         if !is_own || transaction.phase != Phase::Done {
             return Ok(None);
         }
-        let field = transaction.unknown.get(FIELD);
-        let result = field.and_then(|field| StoredResult::deserialize(field).ok());
+        let result = RESULT.read(&transaction.unknown);
         let reading = estate.read().await?;
         let (mut progress, mut in_doubt) = (Progress::default(), Vec::new());
         for (address, facts) in &reading.records {
@@ -117,7 +85,7 @@ fn failure(result: Option<&StoredResult>) -> Option<Diagnostic> {
     const REMEDY: &str = "The changes that it made are recorded. Plan again to see what is left.";
     let Some(result) = result else {
         let detail = format!(
-            "An earlier attempt of this run applied the plan with a version of Plumbline that did not store whether it succeeded. {REMEDY}"
+            "An earlier attempt of this run applied the plan, but its record does not say whether it succeeded. {REMEDY}"
         );
         return Some(Diagnostic::error("The result of this apply is unknown", detail));
     };

@@ -1,19 +1,8 @@
 //! Keeps the inputs that validation has allowed to differ from the plan, since later invocations do not validate again.
 
 use super::{Executing, Transaction, TransactionError};
-use engine_model::record_format::body::TransactionBody;
+use engine_model::record_format::body::fields::{CHANGED_FILES, Field, VOLATILE_INPUTS};
 use engine_model::waiver::Waiver;
-use serde::de::DeserializeOwned;
-
-/// A field of the transaction's record: an array of `ADDRESS.path`, absent if there are none.
-const VOLATILE: &str = "volatile_provider_inputs";
-/// A field of the transaction's record: an array of file paths, absent if there are none.
-const CHANGED_FILES: &str = "changed_files";
-
-fn stored<T: DeserializeOwned>(body: &TransactionBody, field: &str) -> Vec<T> {
-    let field = body.unknown.get(field).cloned();
-    field.and_then(|field| serde_json::from_value(field).ok()).unwrap_or_default()
-}
 
 impl Transaction {
     /// Stores [`Replanning::volatile_provider_inputs`](engine_plan::validation::Replanning::volatile_provider_inputs), before the
@@ -22,7 +11,7 @@ impl Transaction {
     /// # Errors
     /// If another invocation took over, or the store fails.
     pub async fn store_volatile_inputs(&self, inputs: &[Waiver]) -> Result<(), TransactionError> {
-        self.store_list(VOLATILE, &Vec::from_iter(inputs.iter().map(Waiver::to_string))).await
+        self.store_list(VOLATILE_INPUTS, inputs.iter().map(Waiver::to_string).collect()).await
     }
 
     /// Like [`Self::store_volatile_inputs`], for
@@ -31,13 +20,20 @@ impl Transaction {
     /// # Errors
     /// If another invocation took over, or the store fails.
     pub async fn store_changed_files(&self, paths: &[String]) -> Result<(), TransactionError> {
-        self.store_list(CHANGED_FILES, paths).await
+        self.store_list(CHANGED_FILES, paths.to_vec()).await
     }
 
-    async fn store_list(&self, field: &str, items: &[String]) -> Result<(), TransactionError> {
-        if stored::<String>(&self.lease.body().await, field) != items {
-            let list = serde_json::Value::from(items.to_vec());
-            self.lease.change(|body| drop(body.unknown.insert(field.into(), list.clone()))).await?;
+    async fn stored_list(&self, field: &Field<Vec<String>>) -> Vec<String> {
+        field.read(&self.lease.body().await.unknown).unwrap_or_default()
+    }
+
+    async fn store_list(
+        &self,
+        field: Field<Vec<String>>,
+        items: Vec<String>,
+    ) -> Result<(), TransactionError> {
+        if self.stored_list(&field).await != items {
+            self.lease.change(|body| field.write(&mut body.unknown, Some(&items))).await?;
         }
         Ok(())
     }
@@ -46,11 +42,12 @@ impl Transaction {
 impl Executing {
     /// The provider inputs that keep their planned values, as the invocation that decided to apply stored them.
     pub async fn volatile_inputs(&self) -> Vec<Waiver> {
-        stored(&self.transaction.lease.body().await, VOLATILE)
+        let stored = self.transaction.stored_list(&VOLATILE_INPUTS).await;
+        stored.iter().filter_map(|input| input.parse().ok()).collect()
     }
 
     /// The files that differ from the plan but alter no change, as stored by the invocation that decided to apply.
     pub async fn changed_files(&self) -> Vec<String> {
-        stored(&self.transaction.lease.body().await, CHANGED_FILES)
+        self.transaction.stored_list(&CHANGED_FILES).await
     }
 }

@@ -4,6 +4,7 @@
 
 mod cycles;
 mod dependencies;
+mod fields;
 mod modules;
 mod tokens;
 mod visibility;

@@ -52,4 +52,5 @@ mod soak;
 mod unanswered;
 mod unconfigured_drift;
 mod unread_attributes;
+mod unreadable_fields;
 mod upgrades;

@@ -1,93 +1,11 @@
-//! The objects that a create in doubt may have made.
+//! Keeps the candidates of a doubt in its record.
 
+use super::fields::{Candidate, DOUBT_DETAILS, DoubtDetails};
 use super::{
     Claim, ClaimState, ClaimedAction, Doubt, InstanceBody, ObjectStatusBody, RecordKind,
     UnknownFields,
 };
-use crate::environment::identifiers::PlanId;
 use crate::object::{ObjectStatus, StoredObject};
-use serde::{Deserialize, Serialize};
-use values::address::ResourceInstance;
-use values::quote::{quoted, shell_quoted};
-use values::remedy::Remedy;
-
-/// The field of an instance's record that holds [`DoubtDetails`].
-const FIELD: &str = "doubt_details";
-
-/// An object that was found and not adopted, or that could not be looked for.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Candidate {
-    /// Its import ID, unless that is unknown or contains a sensitive value.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub id: Option<String>,
-    /// Why it was not adopted, as a clause that follows "because". It names attributes, and never quotes their values.
-    pub reason: String,
-    #[serde(default)]
-    basis: Basis,
-}
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-enum Basis {
-    #[default]
-    Found,
-    Unchecked,
-}
-
-impl Candidate {
-    pub fn found(id: Option<String>, reason: String) -> Candidate {
-        Candidate { id, reason, basis: Basis::Found }
-    }
-
-    /// The object that may exist in a place where the apply could not look.
-    pub fn unchecked(reason: String) -> Candidate {
-        Candidate { id: None, reason, basis: Basis::Unchecked }
-    }
-
-    /// The object that an earlier release [recorded only because its name matched](Claim::holds_found_object).
-    pub(crate) fn recorded_by_name(attributes: &str, has_sensitive_values: bool) -> Candidate {
-        let attributes = serde_json::from_str::<serde_json::Value>(attributes).ok();
-        let id = attributes.and_then(|all| Some(all.get("id")?.as_str()?.to_owned()));
-        let reason = "an earlier release of Plumbline found it without checking who created it";
-        Candidate::found(id.filter(|_| !has_sensitive_values), reason.into())
-    }
-
-    /// Says what was found, and why it was not adopted.
-    pub fn finding(&self) -> String {
-        if self.basis == Basis::Unchecked {
-            return format!("could not check whether the object exists, because {}", self.reason);
-        }
-        let object = self.id.as_deref().map_or_else(|| "an object".to_owned(), quoted);
-        format!("found {object}, which was not adopted because {}", self.reason)
-    }
-
-    /// The command that adopts it.
-    pub fn command(&self, address: &ResourceInstance) -> String {
-        let id = self.id.as_ref().map_or_else(|| "ID".to_owned(), shell_quoted);
-        Remedy::Adopt(address, Some(&id)).into()
-    }
-
-    /// The finding and the command, as sentences.
-    pub fn advice(&self, address: &ResourceInstance) -> String {
-        let (finding, command) = (self.finding(), self.command(address));
-        let condition = match self.basis {
-            Basis::Found => "If it is the object of this create, run",
-            Basis::Unchecked => "If it does, configure the provider as for the create, and run",
-        };
-        format!("Plumbline {finding}. {condition} `{command}`.")
-    }
-}
-
-/// The part of a doubt that earlier releases do not know.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct DoubtDetails {
-    /// The doubt's transaction. Earlier releases keep this field when they end a doubt, so it may belong to an older one.
-    transaction: PlanId,
-    pub(crate) candidates: Vec<Candidate>,
-    /// Until this time, in seconds since the epoch, a takeover may be updating the found object in order to adopt it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub reserved_until: Option<i64>,
-}
 
 impl DoubtDetails {
     pub fn new(doubt: &Doubt, candidates: Vec<Candidate>) -> DoubtDetails {
@@ -95,7 +13,7 @@ impl DoubtDetails {
     }
 
     pub fn read(doubt: Option<&Doubt>, fields: &UnknownFields) -> Option<DoubtDetails> {
-        let details = DoubtDetails::deserialize(fields.get(FIELD)?).ok()?;
+        let details = DOUBT_DETAILS.read(fields)?;
         (details.transaction == doubt?.transaction).then_some(details)
     }
 
@@ -105,14 +23,11 @@ impl DoubtDetails {
     }
 
     pub fn write(&self, fields: &mut UnknownFields) {
-        match self.candidates.is_empty() {
-            true => fields.remove(FIELD),
-            false => fields.insert(FIELD.into(), serde_json::json!(self)),
-        };
+        DOUBT_DETAILS.write(fields, Some(self).filter(|it| !it.candidates.is_empty()));
     }
 
     pub fn remove(fields: &mut UnknownFields) {
-        fields.remove(FIELD);
+        DOUBT_DETAILS.write(fields, None);
     }
 }
 

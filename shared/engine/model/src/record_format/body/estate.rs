@@ -1,3 +1,4 @@
+use super::fields::{Declaration, unreadable_in_estate};
 use super::{Body, UnknownFields};
 use crate::environment::identifiers::{PlanId, WriteId};
 use crate::plan::dependents::SelfReferringModules;
@@ -31,7 +32,7 @@ pub struct EstateBody {
     /// If set, the estate cannot be planned or changed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sealed: Option<Seal>,
-    /// Fields from newer releases, which are preserved.
+    /// The [declared fields](super::fields), and those of newer releases, which are preserved.
     #[serde(flatten)]
     pub unknown: UnknownFields,
 }
@@ -67,5 +68,9 @@ impl fmt::Display for Seal {
 impl Body for EstateBody {
     fn format(&self) -> u32 {
         self.format
+    }
+
+    fn unreadable_fields(&self) -> Vec<Declaration> {
+        unreadable_in_estate(&self.unknown)
     }
 }

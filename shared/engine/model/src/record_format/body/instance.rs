@@ -1,3 +1,4 @@
+use super::fields::{Declaration, unreadable_in_call, unreadable_in_instance};
 use super::{Body, ObjectBody, PathBody, UnknownFields, WrittenBy};
 use crate::environment::identifiers::{PlanId, WriteId};
 use crate::object::DeposedKey;
@@ -37,7 +38,7 @@ pub struct InstanceBody {
     /// A create in doubt, whose object may exist without being recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub doubt: Option<Doubt>,
-    /// Fields from newer releases, which are preserved.
+    /// The [declared fields](super::fields), and those of newer releases, which are preserved.
     #[serde(flatten)]
     pub unknown: UnknownFields,
 }
@@ -261,6 +262,13 @@ impl Doubt {
 impl Body for InstanceBody {
     fn format(&self) -> u32 {
         self.format
+    }
+
+    fn unreadable_fields(&self) -> Vec<Declaration> {
+        let call = self.claim.as_ref().and_then(|it| it.import_identity.as_ref()?.as_object());
+        let mut unreadable = unreadable_in_instance(&self.unknown);
+        unreadable.extend(call.into_iter().flat_map(unreadable_in_call));
+        unreadable
     }
 }
 

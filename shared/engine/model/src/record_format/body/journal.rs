@@ -1,3 +1,4 @@
+use super::fields::{COMMIT, Declaration, SUCCEEDED, unreadable_in_journal};
 use super::{Body, UnknownFields};
 use crate::environment::identifiers::{PlanId, Principal, RunId, WriteId};
 use serde::{Deserialize, Serialize};
@@ -30,7 +31,7 @@ pub struct JournalBody {
     /// Outputs that were written.
     #[serde(default)]
     pub outputs: Vec<String>,
-    /// Fields from newer releases, which are preserved.
+    /// The [declared fields](super::fields), and those of newer releases, which are preserved.
     #[serde(flatten)]
     pub unknown: UnknownFields,
 }
@@ -73,29 +74,31 @@ pub enum JournalOutcome {
     Unrecorded,
 }
 
-/// The fields that were added after the struct was released. They are kept among the unknown ones.
-const SUCCEEDED: &str = "succeeded";
-const COMMIT: &str = "commit";
-
 impl JournalBody {
     pub fn added_fields(succeeded: Option<bool>, commit: Option<String>) -> UnknownFields {
-        let succeeded = succeeded.map(|it| (SUCCEEDED.to_owned(), it.into()));
-        succeeded.into_iter().chain(commit.map(|it| (COMMIT.to_owned(), it.into()))).collect()
+        let mut fields = UnknownFields::new();
+        SUCCEEDED.write(&mut fields, succeeded.as_ref());
+        COMMIT.write(&mut fields, commit.as_ref());
+        fields
     }
 
     /// Whether the apply ended without errors. `None` for an attempt that paused, an edit of the state, or an earlier release.
     pub fn succeeded(&self) -> Option<bool> {
-        self.unknown.get(SUCCEEDED)?.as_bool()
+        SUCCEEDED.read(&self.unknown)
     }
 
     /// The commit that the attempt worked from.
     pub fn commit(&self) -> Option<&str> {
-        self.unknown.get(COMMIT)?.as_str()
+        COMMIT.text(&self.unknown)
     }
 }
 
 impl Body for JournalBody {
     fn format(&self) -> u32 {
         self.format
+    }
+
+    fn unreadable_fields(&self) -> Vec<Declaration> {
+        unreadable_in_journal(&self.unknown)
     }
 }

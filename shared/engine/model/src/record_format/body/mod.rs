@@ -9,9 +9,9 @@ mod checks;
 mod decision;
 mod destination;
 mod estate;
+pub mod fields;
 mod instance;
 mod journal;
-pub mod notes;
 mod object;
 mod output;
 mod path;
@@ -19,13 +19,12 @@ mod plan_key;
 pub mod transaction;
 mod workspace;
 
-pub use call_details::{CallDetails, CreateIntent, IntendedValues};
-pub use candidates::Candidate;
-pub use candidates::DoubtDetails;
+pub use call_details::CallDetails;
 pub use checks::ChecksBody;
 pub use decision::{Decided, DecisionBody};
 pub use destination::{Coordinate, Destination};
 pub use estate::{EstateBody, Seal};
+pub use fields::{Candidate, CreateIntent, DoubtDetails, IntendedValues};
 pub use instance::{
     Claim, ClaimState, ClaimedAction, ClaimedObject, Doubt, InstanceBody, MovedFrom,
     ProvisionersStanding, RecordKind,
@@ -40,6 +39,7 @@ pub use transaction::{InvocationBody, Phase, TransactionBody, UNSAVED};
 pub use workspace::WorkspaceBody;
 
 use crate::environment::identifiers::{PlanId, Principal, RunId};
+use fields::{Declaration, Need};
 use records::Key;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -48,7 +48,7 @@ use values::remedy::PLUMB;
 /// The format of all bodies that this version reads and writes.
 pub const FORMAT: u32 = 1;
 
-/// Fields that this version does not know.
+/// The fields that a body's struct does not name. Only [`fields`] reads and changes them.
 pub type UnknownFields = serde_json::Map<String, serde_json::Value>;
 
 /// Who wrote a body.
@@ -87,6 +87,18 @@ pub enum BodyError {
         /// The problem, without the record's content.
         problem: String,
     },
+    /// A field that safety depends on has the wrong type.
+    #[error(
+        "the record {key} is damaged: its field \"{field}\" has the wrong type. Nothing was planned or changed based on \
+         it. To repair it, restore an earlier version of this key in the store. If there is none, remove the field from \
+         the record's JSON. Without it, {if_lost}"
+    )]
+    UnreadableField {
+        key: Key,
+        field: &'static str,
+        /// The consequence of removing the field.
+        if_lost: &'static str,
+    },
     /// A value cannot be written into a body.
     #[error("the record {key} cannot be written: {problem}")]
     Unwritable {
@@ -109,6 +121,11 @@ impl BodyError {
 pub trait Body: Serialize + DeserializeOwned {
     /// The format that the body declares.
     fn format(&self) -> u32;
+
+    /// The [declared fields](fields) that have the wrong type. By default, none is declared.
+    fn unreadable_fields(&self) -> Vec<Declaration> {
+        Vec::new()
+    }
 }
 
 /// Reads a body.
@@ -117,7 +134,14 @@ pub trait Body: Serialize + DeserializeOwned {
 /// If it is damaged or has an unknown format.
 pub fn decode<B: Body>(key: &Key, bytes: &[u8]) -> Result<B, BodyError> {
     match serde_json::from_slice::<B>(bytes) {
-        Ok(body) if body.format() == FORMAT => Ok(body),
+        Ok(body) if body.format() == FORMAT => {
+            match body.unreadable_fields().into_iter().find(|it| it.need == Need::Essential) {
+                Some(Declaration { name, if_lost, .. }) => {
+                    Err(BodyError::UnreadableField { key: key.clone(), field: name, if_lost })
+                }
+                None => Ok(body),
+            }
+        }
         Ok(body) => Err(BodyError::UnknownFormat { key: key.clone(), found: body.format().into() }),
         Err(error) => Err(refusal(key, bytes, &error)),
     }

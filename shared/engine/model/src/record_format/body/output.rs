@@ -1,3 +1,4 @@
+use super::fields::{CONCEALED, Declaration, unreadable_in_output};
 use super::{Body, BodyError, UnknownFields, WrittenBy};
 use crate::environment::identifiers::WriteId;
 use records::Key;
@@ -5,9 +6,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use values::json::{from_json, to_json};
 use values::{Marks, Type, Value};
-
-/// The field that is `true` if the value was computed from a sensitive output of another state.
-const CONCEALED: &str = "concealed";
 
 /// The record of one root output.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -43,6 +41,10 @@ impl Body for OutputBody {
     fn format(&self) -> u32 {
         self.format
     }
+
+    fn unreadable_fields(&self) -> Vec<Declaration> {
+        unreadable_in_output(&self.unknown)
+    }
 }
 
 impl OutputBody {
@@ -70,7 +72,9 @@ impl OutputBody {
     /// The fields for [`OutputBody::unknown`] that describe a value.
     pub fn added_fields(value: &Value) -> UnknownFields {
         let is_concealed = value.deep_marks().contains(Marks::CONCEALED);
-        is_concealed.then(|| (CONCEALED.to_owned(), true.into())).into_iter().collect()
+        let mut fields = UnknownFields::new();
+        CONCEALED.write(&mut fields, is_concealed.then_some(&true));
+        fields
     }
     /// Decodes the value, with its marks.
     ///
@@ -82,10 +86,8 @@ impl OutputBody {
             .ok()
             .and_then(|text| from_json(&text, &Type::Dynamic).ok())
             .ok_or_else(|| BodyError::damaged(key, "its value does not match its type"))?;
-        let value = match self.unknown.contains_key(CONCEALED) {
-            true => value.with_marks(Marks::CONCEALED),
-            false => value,
-        };
+        let is_concealed = CONCEALED.read(&self.unknown).unwrap_or(false);
+        let value = if is_concealed { value.with_marks(Marks::CONCEALED) } else { value };
         Ok(if self.sensitive { value.sensitive() } else { value })
     }
 }

@@ -1,3 +1,4 @@
+use super::fields::{Declaration, unreadable_in_transaction};
 use super::{Body, UnknownFields};
 use crate::environment::identifiers::{PlanId, Principal, RunId, WriteId};
 use serde::{Deserialize, Serialize};
@@ -45,7 +46,7 @@ pub struct TransactionBody {
     /// once.
     #[serde(default)]
     pub expires: i64,
-    /// Fields from newer releases, which are preserved.
+    /// The [declared fields](super::fields), and those of newer releases, which are preserved.
     #[serde(flatten)]
     pub unknown: UnknownFields,
 }
@@ -124,6 +125,10 @@ impl fmt::Display for Phase {
 impl Body for TransactionBody {
     fn format(&self) -> u32 {
         self.format
+    }
+
+    fn unreadable_fields(&self) -> Vec<Declaration> {
+        unreadable_in_transaction(&self.unknown)
     }
 }
 

@@ -1,9 +1,9 @@
 //! The content of a record: the part of it that belongs to the state, without claims, revisions and writers.
 
 use super::Subject;
-use super::entry::Digest;
 use engine_model::checks::{from_forms, to_forms};
 use engine_model::object::DeposedKey;
+use engine_model::record_format::body::fields::Digest;
 use engine_model::record_format::body::{BodyError, ObjectBody, OutputBody};
 use engine_model::state::{InstanceState, OutputState, State};
 use records::Key;
@@ -65,7 +65,7 @@ pub(super) fn contents(key: &Key, state: &State) -> Result<Contents, BodyError> 
         all.push((Subject::Checks, json(key, &to_forms(&state.checks.results))?));
     }
     let with_digest = |(subject, content): (Subject, Box<RawValue>)| {
-        let digest = Digest::of(&subject, content.get());
+        let digest = Digest::of(&subject.stored_name(), content.get());
         (subject, (digest, content))
     };
     Ok(all.into_iter().map(with_digest).collect())

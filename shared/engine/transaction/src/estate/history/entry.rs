@@ -2,10 +2,10 @@
 
 use super::Subject;
 use engine_model::environment::identifiers::{PlanId, Principal, RunId, WriteId};
+use engine_model::record_format::body::fields::Digest;
 use engine_model::record_format::body::{Body, UnknownFields, WrittenBy};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
-use sha2::{Digest as _, Sha256};
 use std::collections::BTreeMap;
 
 /// The prefix of the name of the state that a run started from.
@@ -84,41 +84,4 @@ pub(super) struct Change {
     /// The names of the changed attributes. Only the copy in a snapshot has them, in place of the content.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) attributes: Option<Vec<String>>,
-}
-
-/// The first half of a SHA-256, or a sum of such halves. A sum does not depend on the order, and can be updated.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(into = "String", try_from = "String")]
-pub(super) struct Digest(u128);
-
-impl Digest {
-    pub(super) fn of(subject: &Subject, content: &str) -> Digest {
-        let hash = Sha256::new().chain_update(subject.stored_name()).chain_update([0]);
-        let hash = hash.chain_update(content).finalize();
-        Digest(hash.iter().take(16).fold(0, |sum, byte| (sum << 8) | u128::from(*byte)))
-    }
-
-    pub(super) fn sum(digests: impl Iterator<Item = Digest>) -> Digest {
-        Digest(digests.fold(0, |sum: u128, digest| sum.wrapping_add(digest.0)))
-    }
-
-    /// This sum with one of its terms replaced.
-    pub(super) fn replacing(self, old: Option<Digest>, new: Option<Digest>) -> Digest {
-        let (old, new) = (old.unwrap_or_default(), new.unwrap_or_default());
-        Digest(self.0.wrapping_sub(old.0).wrapping_add(new.0))
-    }
-}
-
-impl From<Digest> for String {
-    fn from(digest: Digest) -> String {
-        format!("{:032x}", digest.0)
-    }
-}
-
-impl TryFrom<String> for Digest {
-    type Error = std::num::ParseIntError;
-
-    fn try_from(text: String) -> Result<Digest, Self::Error> {
-        u128::from_str_radix(&text, 16).map(Digest)
-    }
 }

@@ -1,16 +1,14 @@
 //! The newest entry of the history, and the summary of it that the estate's record keeps.
 
 use super::Subject;
-use super::entry::{Digest, Entry};
+use super::entry::Entry;
 use crate::estate::{Estate, EstateError, EstateHeader};
 use engine_model::record_format::body::decode;
+use engine_model::record_format::body::fields::{Digest, HISTORY, HistorySummary};
 use futures::stream::{self, StreamExt};
 use records::Key;
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// The field of the estate's record that holds the [`Summary`].
-const FIELD: &str = "history";
 /// How many entries are read at once.
 const PARALLELISM: usize = 4;
 
@@ -28,34 +26,20 @@ pub(crate) struct Head {
     pub(super) pruned_until: Option<i64>,
 }
 
-/// Lets a run see without a request that the records match the history. It may lag behind the log.
-#[derive(Serialize, Deserialize)]
-pub(super) struct Summary {
-    pub(super) number: u64,
-    pub(super) time: i64,
-    pub(super) checksum: Digest,
-    /// The checksum of the addresses of all managed instances.
-    pub(super) addresses: Digest,
-    /// No content that was replaced before this time is kept.
-    pub(super) since: i64,
-}
-
-impl Summary {
-    pub(super) fn of(header: Option<&EstateHeader>) -> Option<Summary> {
-        serde_json::from_str(&header?.unknown.get(FIELD)?.to_string()).ok()
-    }
+pub(super) fn summary_in(header: Option<&EstateHeader>) -> Option<HistorySummary> {
+    HISTORY.read(&header?.unknown)
 }
 
 impl EstateHeader {
     /// The number of the newest history entry that this record knows of, or zero.
     pub(in crate::estate) fn newest_history_entry(&self) -> u64 {
-        Summary::of(Some(self)).map_or(0, |summary| summary.number)
+        summary_in(Some(self)).map_or(0, |summary| summary.number)
     }
 }
 
 pub(super) fn address_checksum<'s>(subjects: impl Iterator<Item = &'s Subject>) -> Digest {
     let managed = subjects.filter(|subject| subject.managed().is_some());
-    Digest::sum(managed.map(|subject| Digest::of(subject, "")))
+    Digest::sum(managed.map(|subject| Digest::of(&subject.stored_name(), "")))
 }
 
 impl Head {
@@ -70,27 +54,25 @@ impl Head {
 
     /// Updates the summary in an estate's record, unless that is newer.
     pub(crate) fn note_in(&self, header: &mut EstateHeader) {
-        let known = Summary::of(Some(header));
+        let known = summary_in(Some(header));
         let Some(index) = &self.index else { return };
         if self.number == 0 || known.as_ref().is_some_and(|known| known.number > self.number) {
             return;
         }
         let since = known.map_or(self.time, |known| known.since);
-        let summary = Summary {
+        let summary = HistorySummary {
             number: self.number,
             time: self.time,
             checksum: Digest::sum(index.values().copied()),
             addresses: address_checksum(index.keys()),
             since: self.pruned_until.map_or(since, |until| until.max(since)),
         };
-        if let Ok(json) = serde_json::to_value(summary) {
-            header.unknown.insert(FIELD.into(), json);
-        }
+        HISTORY.write(&mut header.unknown, Some(&summary));
     }
 
     /// Removes the summary, so that records which only the history knows do not count as vanished.
     pub(crate) fn forget_in(header: &mut EstateHeader) {
-        header.unknown.remove(FIELD);
+        HISTORY.write(&mut header.unknown, None);
     }
 }
 

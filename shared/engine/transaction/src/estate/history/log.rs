@@ -1,10 +1,11 @@
 //! Reads the whole history, and rebuilds earlier states from it.
 
-use super::entry::{BEFORE, Change, Digest, Entry, Moment};
+use super::entry::{BEFORE, Change, Entry, Moment};
 use super::head::number_of;
 use super::{HistoryError, Selection, Subject, content};
 use crate::estate::{Estate, EstateError};
 use engine_model::environment::identifiers::{PlanId, RunId};
+use engine_model::record_format::body::fields::Digest;
 use engine_model::record_format::body::{BodyError, decode};
 use engine_model::state::{InstanceState, Lineage, State};
 use records::{Key, Record, Version};
@@ -138,7 +139,9 @@ impl HistoryLog {
         for (subject, change) in Replay::exact(entries).ok_or_else(incomplete)?.records {
             match &change.content {
                 None => purged.push(subject.clone()),
-                Some(stored) if change.digest == Some(Digest::of(subject, stored.get())) => {
+                Some(stored)
+                    if change.digest == Some(Digest::of(&subject.stored_name(), stored.get())) =>
+                {
                     content::insert(key, &mut state, subject, stored).ok_or_else(incomplete)?;
                 }
                 Some(_) => return Err(incomplete()),

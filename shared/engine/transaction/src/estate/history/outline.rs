@@ -2,12 +2,13 @@
 //! Values are then read only from the entries that a result depends on.
 
 use super::content::contents;
-use super::entry::{Change, Digest};
+use super::entry::Change;
 use super::log::{HistoryLog, PastState, StoredEntry};
 use super::{HistoryError, Point, Selection, Subject};
 use crate::estate::snapshot::Part;
 use crate::estate::{Estate, EstateError};
 use bytes::Bytes;
+use engine_model::record_format::body::fields::Digest;
 use engine_model::record_format::body::{BodyError, encode};
 use records::{Key, Record};
 use serde_json::value::RawValue;

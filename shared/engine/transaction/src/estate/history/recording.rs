@@ -2,10 +2,11 @@
 
 use super::Subject;
 use super::content::{Contents, contents};
-use super::entry::{Change, Digest, Entry, Moment};
-use super::head::{Head, Index, Summary};
+use super::entry::{Change, Entry, Moment};
+use super::head::{Head, Index, summary_in};
 use crate::estate::{Estate, EstateError, EstateHeader, EstateReading, Swapped, swap_instance};
 use engine_model::environment::identifiers::{PlanId, WriteId};
+use engine_model::record_format::body::fields::Digest;
 use engine_model::record_format::body::{FORMAT, UnknownFields, WrittenBy, encode};
 use records::{StoreError, Version};
 use std::collections::{BTreeMap, BTreeSet};
@@ -56,7 +57,7 @@ impl Estate {
     ) -> Result<Head, EstateError> {
         if let Some(reading) = reading {
             let index = index_of(&contents(&self.keys.estate()?, &reading.state)?);
-            let summary = Summary::of(reading.header.as_ref());
+            let summary = summary_in(reading.header.as_ref());
             let (number, time, checksum) =
                 summary.map(|s| (s.number, s.time, s.checksum)).unwrap_or_default();
             if Digest::sum(index.values().copied()) == checksum {
@@ -86,7 +87,7 @@ impl Estate {
             let head = match known.take() {
                 Some(head) => head,
                 None => {
-                    let summary = Summary::of(self.read_header_of_sealed().await?.as_ref());
+                    let summary = summary_in(self.read_header_of_sealed().await?.as_ref());
                     self.history_head(summary.map_or(0, |summary| summary.number)).await?
                 }
             };

@@ -1,18 +1,17 @@
 //! Removes values from the history: when they expire, or on request.
 
 use super::entry::{Entry, Moment};
-use super::head::{Head, Summary, number_of};
+use super::head::{Head, number_of, summary_in};
 use super::log::{HistoryLog, Replay, StoredEntry};
 use super::recording::{Checkpoint, Extent};
 use super::{HistoryError, Selection};
 use crate::estate::{Estate, EstateError, EstateHeader, Swapped, swap_instance};
 use engine_model::environment::identifiers::{Principal, RunId, WriteId};
+use engine_model::record_format::body::fields::HISTORY_RETENTION;
 use engine_model::record_format::body::{WrittenBy, encode};
 use futures::stream::{self, StreamExt, TryStreamExt};
 use records::{Key, StoreError, Version};
 
-/// The field of the estate's record that holds the retention in seconds.
-const FIELD: &str = "history_retention";
 const DEFAULT_RETENTION: i64 = 90 * 24 * 60 * 60;
 /// How many entries are deleted at once.
 const PARALLELISM: usize = 16;
@@ -20,7 +19,7 @@ const PARALLELISM: usize = 16;
 impl EstateHeader {
     /// How many seconds the history keeps a value after it was replaced.
     pub fn history_retention(&self) -> i64 {
-        self.unknown.get(FIELD).and_then(serde_json::Value::as_i64).unwrap_or(DEFAULT_RETENTION)
+        HISTORY_RETENTION.read(&self.unknown).unwrap_or(DEFAULT_RETENTION)
     }
 }
 
@@ -31,7 +30,7 @@ impl Estate {
     /// If the store fails, or the estate is sealed.
     pub async fn set_history_retention(&self, seconds: i64) -> Result<(), EstateError> {
         let set = |header: &mut EstateHeader| {
-            header.unknown.insert(FIELD.into(), seconds.into());
+            HISTORY_RETENTION.write(&mut header.unknown, Some(&seconds));
         };
         self.change_header(self.read_header().await?, set).await.map(|_| ())
     }
@@ -45,7 +44,7 @@ impl Estate {
         let retention = header.history_retention();
         let cutoff = self.clock.seconds().saturating_sub(retention);
         let due = cutoff.saturating_sub(retention / 10);
-        if Summary::of(Some(header)).is_none_or(|summary| summary.since >= due) {
+        if summary_in(Some(header)).is_none_or(|summary| summary.since >= due) {
             return Ok(());
         }
         let log = self.history_log().await?;

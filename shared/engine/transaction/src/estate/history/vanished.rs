@@ -3,7 +3,7 @@
 //! A run that removes an instance leaves a tombstone, which is cleaned up only after the history has the removal.
 
 use super::Subject;
-use super::head::{Head, Summary, address_checksum};
+use super::head::{Head, address_checksum, summary_in};
 use crate::estate::{Estate, EstateError, EstateReading};
 use engine_model::record_format::body::{Doubt, InstanceBody, RecordKind, decode};
 use std::collections::BTreeSet;
@@ -25,7 +25,7 @@ impl Estate {
         reading: &EstateReading,
     ) -> Result<BTreeSet<ResourceInstance>, EstateError> {
         let mut vanished = BTreeSet::new();
-        let Some(summary) = Summary::of(reading.header.as_ref()) else { return Ok(vanished) };
+        let Some(summary) = summary_in(reading.header.as_ref()) else { return Ok(vanished) };
         let present =
             Vec::from_iter(reading.state.instances.keys().cloned().map(Subject::Instance));
         if address_checksum(present.iter()) == summary.addresses {
@@ -68,7 +68,7 @@ impl Estate {
         head: &Head,
         reading: &EstateReading,
     ) -> Result<BTreeSet<ResourceInstance>, EstateError> {
-        let index = head.index.as_ref().filter(|_| Summary::of(reading.header.as_ref()).is_some());
+        let index = head.index.as_ref().filter(|_| summary_in(reading.header.as_ref()).is_some());
         let known = index.into_iter().flat_map(|index| index.keys()).filter_map(Subject::managed);
         let is_absent = |address: &&ResourceInstance| {
             let facts = reading.records.get(*address);

@@ -19,7 +19,7 @@ use claims::Turns;
 use engine_model::checks::CheckResults;
 use engine_model::environment::identifiers::{PlanId, RunId, WriteId, hexadecimal};
 use engine_model::hashing::HashMap;
-use engine_model::record_format::body::notes::LAST_REVISION;
+use engine_model::record_format::body::fields::LAST_REVISION;
 use engine_model::record_format::body::transaction::InvocationStanding;
 use engine_model::record_format::body::{
     Candidate, Claim, ClaimState, ClaimedAction, Doubt, DoubtDetails, FORMAT, InstanceBody,

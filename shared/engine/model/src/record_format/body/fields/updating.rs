@@ -1,55 +1,13 @@
-//! Facts that records keep for the transactions of other plans. Releases that do not know them preserve them as unknown fields.
+//! The parts of an object that a claimed update will change.
 
-use super::UnknownFields;
 use crate::environment::identifiers::PlanId;
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
-use std::marker::PhantomData;
 use values::{Path, PathStep, Value};
-
-/// Of a claimed instance: what the claim's update will change.
-pub const UPDATING: Note<Updating> = Note("updating", PhantomData);
-/// Of an instance: the [aliases](crate::saved_plan::inputs::Assumptions::aliases) under which its object was created or imported.
-pub const ALIASES: Note<Vec<String>> = Note("aliases", PhantomData);
-/// Of an instance without an object: the revision at which its last object was deleted, forgotten or moved away.
-pub const LAST_REVISION: Note<String> = Note("last_revision", PhantomData);
-/// Of the estate: the definition of each root output.
-pub const OUTPUT_DEFINITIONS: Note<BTreeMap<String, RecordedDefinition>> =
-    Note("output_definitions", PhantomData);
-
-/// One optional field of a record.
-pub struct Note<T>(&'static str, PhantomData<T>);
-
-impl<T: Serialize + DeserializeOwned> Note<T> {
-    /// `None` if the field is absent or cannot be read.
-    pub fn read(&self, fields: &UnknownFields) -> Option<T> {
-        T::deserialize(fields.get(self.0)?).ok()
-    }
-
-    /// Sets the field, or removes it if there is no value.
-    pub fn write(&self, fields: &mut UnknownFields, value: Option<&T>) {
-        match value.and_then(|value| serde_json::to_value(value).ok()) {
-            Some(json) => fields.insert(self.0.to_owned(), json),
-            None => fields.remove(self.0),
-        };
-    }
-}
-
-/// The definition of a root output, from the last plan that changed it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RecordedDefinition {
-    pub digest: String,
-    /// That plan's transaction. It writes the output's value only when it ends.
-    pub transaction: PlanId,
-    /// The run that applied that plan and who started it, for messages.
-    pub by: String,
-}
 
 /// The parts of an object that an update in place may change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Updating {
-    /// The note describes only this transaction's claim.
+    /// The field describes only this transaction's claim.
     pub transaction: PlanId,
     /// Each is the name of an attribute, followed by a key if only that member of a map or an object changes.
     parts: Vec<Vec<String>>,

@@ -1,0 +1,132 @@
+//! Declares every stored field that the released structs of the bodies do not name.
+//!
+//! Those structs cannot grow, so these fields are kept in their `unknown` maps, where earlier
+//! releases preserve them. To store a new fact, add a line here. Never change a field's type.
+
+mod call;
+mod doubt;
+mod drift;
+mod field;
+mod history;
+mod output_definition;
+mod result;
+mod updating;
+
+pub use call::{CreateIntent, IntendedValues};
+pub use doubt::{Candidate, DoubtDetails};
+pub use drift::{ObjectDrift, ValueDrift};
+pub use field::{Declaration, Field, Need};
+pub use history::{Digest, HistorySummary};
+pub use output_definition::RecordedDefinition;
+pub use result::StoredResult;
+pub use updating::Updating;
+
+use super::{Destination, UnknownFields};
+use crate::durations::RecordedDurations;
+use crate::impure_inputs::ImpureInputs;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Declares the fields of one kind of record, and the function that lists the unreadable ones.
+macro_rules! fields {
+    ($unreadable:ident:
+        $($(#[$doc:meta])* $field:ident: $ty:ty = $name:literal, $need:ident, $if_lost:literal;)+
+    ) => {
+        $($(#[$doc])* pub const $field: Field<$ty> =
+            Field::new(Declaration { name: $name, need: Need::$need, if_lost: $if_lost });)+
+
+        pub fn $unreadable(fields: &UnknownFields) -> Vec<Declaration> {
+            [$($field.if_unreadable(fields)),+].into_iter().flatten().collect()
+        }
+    };
+}
+
+fields! { unreadable_in_estate:
+    /// The name in `plumb.toml` of the estate that owns the records, with its workspace.
+    OWNER: String = "owner", Essential,
+        "another estate that has the same backend can use these records";
+    /// The owner's directory, from the top of the repository.
+    OWNER_DIRECTORY: String = "owner_directory", Essential,
+        "another directory that has the same backend can use these records";
+    /// The random id by which the pointer in Terraform's state names these records.
+    HANDOVER: String = "handover", Essential,
+        "the pointer in Terraform's state no longer matches these records";
+    /// `true` once that pointer is known to have reached Terraform's state.
+    POINTER_WRITTEN: bool = "pointer_written", Essential,
+        "a Terraform state that has lost its pointer may go unnoticed";
+    /// The version of Terraform that wrote the migrated state.
+    TERRAFORM_VERSION: String = "migrated_terraform_version", Optional,
+        "Terraform before 1.6 may refuse a state that is written from these records";
+    /// The fingerprints of the state files that the records have superseded, oldest first.
+    SUPERSEDED_STATES: Vec<String> = "superseded_states", Essential,
+        "you may have to choose between these records and Terraform's state again";
+    /// The fingerprints of the state files that were written as mirrors, oldest first.
+    MIRRORED_STATES: Vec<String> = "mirrored_states", Essential,
+        "a mirror of these records cannot be distinguished from an apply by Terraform";
+    /// The definition of each root output.
+    OUTPUT_DEFINITIONS: BTreeMap<String, RecordedDefinition> = "output_definitions", Essential,
+        "a plan that was saved earlier can undo a newer output, so discard such plans";
+    /// By instance address, the outside changes that no person has accepted.
+    UNACCEPTED_CHANGES: BTreeMap<String, ObjectDrift> = "unaccepted_changes", Essential,
+        "outside changes that an apply has already recorded count as accepted";
+    /// The digests of such rules and attachments, which earlier releases stored without objects.
+    UNACCEPTED_DRIFT: BTreeSet<String> = "unaccepted_drift", Essential,
+        "outside changes that an apply has already recorded count as accepted";
+    HISTORY: HistorySummary = "history", Essential,
+        "a record that has vanished from the store goes unnoticed, and is planned as new";
+    /// How many seconds the history keeps a replaced value.
+    HISTORY_RETENTION: i64 = "history_retention", Essential,
+        "the history keeps values for the default time, until you set the retention again";
+    DURATIONS: RecordedDurations = "durations", Optional,
+        "the durations of calls are estimated as for a new estate";
+}
+
+fields! { unreadable_in_instance:
+    /// The parts of the object that the claim's update will change.
+    UPDATING: Updating = "updating", Optional,
+        "other plans assume that an update under way changes the whole object";
+    /// The [aliases](crate::saved_plan::inputs::Assumptions::aliases) under which the object was
+    /// created or imported.
+    ALIASES: Vec<String> = "aliases", Essential,
+        "a plan that was saved earlier can record the object twice, so discard such plans";
+    /// The revision at which the last object was deleted, forgotten or moved away.
+    LAST_REVISION: String = "last_revision", Essential,
+        "a plan that was saved earlier can undo a removal or a move, so discard such plans";
+    DOUBT_DETAILS: DoubtDetails = "doubt_details", Essential,
+        "the doubt lists no candidates, and does not wait for an apply that is adopting one";
+}
+
+// These are kept in a claim's `import_identity`. No attribute of an identity starts with `$`.
+fields! { unreadable_in_call:
+    DESTINATION: Destination = "$destination", Essential,
+        "the account and region of the interrupted call are unknown";
+    CREATE: CreateIntent = "$create", Essential,
+        "you must look for the object of the interrupted create yourself";
+}
+
+fields! { unreadable_in_output:
+    /// `true` if the value was computed from a sensitive output of another state.
+    CONCEALED: bool = "concealed", Essential,
+        "the output may show a secret of another state";
+}
+
+fields! { unreadable_in_transaction:
+    /// Absent if no impure function was called, and after the commit.
+    IMPURE_INPUTS: ImpureInputs = "impure_inputs", Essential,
+        "uuid() and timestamp() change if the apply resumes, so make a new plan";
+    /// The provider inputs that keep their planned values, as `ADDRESS.path`.
+    VOLATILE_INPUTS: Vec<String> = "volatile_provider_inputs", Essential,
+        "the apply may be unable to resume, so make a new plan";
+    /// The paths of the files that validation has allowed to differ from the plan.
+    CHANGED_FILES: Vec<String> = "changed_files", Essential,
+        "the apply may be unable to resume, so make a new plan";
+    /// Written with the phase `done`.
+    RESULT: StoredResult = "result", Optional,
+        "it is unknown whether the apply succeeded";
+}
+
+fields! { unreadable_in_journal:
+    /// Whether the apply ended without errors.
+    SUCCEEDED: bool = "succeeded", Optional, "it is unknown whether the apply succeeded";
+    /// The commit that the attempt worked from.
+    COMMIT: String = "commit", Optional, "the run's commit is not shown";
+}
