@@ -37,7 +37,7 @@ pub struct ValidateOutcome {
 /// does not store. Its other values are ignored.
 ///
 /// # Errors
-/// If the plan, the records or the key cannot be read.
+/// If the plan, the records or the key cannot be read, or the checks are interrupted.
 pub async fn validate(
     context: &OperationContext,
     bytes: &[u8],
@@ -78,6 +78,7 @@ pub async fn validate(
         }
         false => None,
     };
+    require_uninterrupted(context)?;
     let facts = Facts {
         authenticity: AuthenticityFacts {
             now: context.now(),
@@ -101,6 +102,11 @@ pub async fn validate(
     let passes = validation.passes();
     let diagnostics = world.map(|(_, diagnostics)| diagnostics).unwrap_or_default();
     Ok(ValidateOutcome { plan: id, verdicts: validation.verdicts, diagnostics, passes })
+}
+
+/// Fails after a request to stop, because a read that was cancelled would look like drift.
+pub(crate) fn require_uninterrupted(context: &OperationContext) -> Result<(), RunError> {
+    if context.stop.is_stopping() { Err(RunError::Interrupted) } else { Ok(()) }
 }
 
 /// Masks the objects whose records may have changed since planning: another run may have put a

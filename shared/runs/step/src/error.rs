@@ -173,6 +173,7 @@ impl StepError {
             StepError::Approval(ApprovalError::Store(error)) => is_transient(error),
             StepError::Artifact(ArtifactError::Store(error)) => is_transient(error),
             StepError::Run(error) => match &**error {
+                RunError::Interrupted => true,
                 RunError::Estate(error) => of_estate(error),
                 RunError::Transaction(TransactionError::Estate(error)) => of_estate(error),
                 RunError::Contract(ContractError::Store(error)) => is_transient(error),

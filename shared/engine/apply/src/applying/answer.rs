@@ -37,6 +37,14 @@ fn unchecked(cause: &str) -> String {
     )
 }
 
+/// Whether the result of a cancelled call is needed to find its object again. Any other result is
+/// dropped: many providers return the planned values of an update that they have not made.
+fn names_new_object(plan: &FinalPlan, returned: &Value) -> bool {
+    let id = |object: &Value| Some(object.attribute("id")?.unmark_deep().as_str()?.to_owned());
+    let is_renamed = || id(returned).is_some_and(|new| Some(new) != id(&plan.prior));
+    !returned.is_null() && (plan.creates() || is_renamed())
+}
+
 /// The result of a change.
 pub(super) struct Taken {
     pub(super) ok: bool,
@@ -107,9 +115,10 @@ impl Target {
                     }
                     self.fail_at_deadline(change);
                 }
-                let is_remote_create =
-                    plan.creates() && has_remote_effects(&change.provider.provider);
-                if error.is_some() && !has_result && is_remote_create && self.walk.has_cancelled() {
+                let is_cancelled = error.is_some()
+                    && self.walk.has_cancelled()
+                    && has_remote_effects(&change.provider.provider);
+                if is_cancelled && !state.is_some_and(|state| names_new_object(plan, state)) {
                     return self.put_off(plan);
                 }
                 if !has_result
@@ -274,7 +283,7 @@ impl Target {
         }
     }
 
-    /// Handles a call that was stopped without returning an object. Its record still shows it as in
+    /// Handles a call that was stopped without a usable result. Its record still shows it as in
     /// flight, and the next invocation settles it.
     fn put_off(&self, plan: &FinalPlan) -> Taken {
         self.walk.leave();

@@ -20,6 +20,7 @@ use engine_model::record_format::body::{
     CallDetails, Candidate, Claim, ClaimedAction, ClaimedObject, CreateIntent,
 };
 use engine_transaction::recorder::Call;
+use engine_transaction::transaction::if_lookups_keep_failing;
 use language::diagnostics::Diagnostic;
 use providers::ProviderDiagnostic;
 use std::sync::atomic::Ordering;
@@ -51,8 +52,7 @@ impl ApplyWalk {
                 self.context.report(errors);
                 match self.pass {
                     Pass::Recovery => self.members.leave_in_flight(address),
-                    // The next invocation reads it again.
-                    Pass::Main | Pass::Only => self.leave(),
+                    Pass::Main | Pass::Only => self.look_again_later(address),
                 }
             }
             Unreachable::Elsewhere(how) => {
@@ -64,6 +64,17 @@ impl ApplyWalk {
                 self.members.leave_in_flight(address);
             }
         }
+    }
+
+    /// Leaves a failed lookup to the next invocation, and says what to do if it keeps failing.
+    fn look_again_later(&self, address: &ResourceInstance) {
+        self.leave();
+        let claim = self.recorder.claim(address).filter(|_| !self.context.stop.is_stopping());
+        self.context.report(claim.map(|claim| {
+            let advice = if_lookups_keep_failing(&claim.transaction);
+            let detail = format!("The next attempt looks for {address} again. {advice}.");
+            Diagnostic::warning("The outcome of an interrupted call is not known yet", detail)
+        }));
     }
 
     /// The error for a call that was stopped by the deadline, or by the end of the server that ran it.
@@ -199,9 +210,10 @@ impl Target {
             Decision::NotMade => return self.repeat(change, config, claim, call).await,
             Decision::NotNow(errors) => {
                 walk.context.report(errors);
-                match is_recovery && !walk.context.stop.is_stopping() {
-                    true => self.doubt(claim, Vec::new()).await,
-                    false => walk.leave(),
+                if is_recovery && !walk.context.stop.is_stopping() {
+                    self.doubt(claim, Vec::new()).await;
+                } else {
+                    walk.look_again_later(&self.address);
                 }
             }
             Decision::Doubt(candidates, errors) => {

@@ -306,9 +306,12 @@ impl Context {
             return Err(unanswered);
         }
         let Some(unanswered) = executing.unanswered() else { return Ok(()) };
-        match unanswered.outlast(&self.environment, deadline, self.stop.aborted()).await {
-            true => Ok(()),
-            false => Err(unanswered),
+        let changes = self.stop.for_changes();
+        let cancelled = changes.reached(StopLevel::Graceful);
+        if unanswered.outlast(&self.environment, deadline, cancelled).await {
+            Ok(())
+        } else {
+            Err(unanswered)
         }
     }
 

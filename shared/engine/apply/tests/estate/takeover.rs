@@ -165,6 +165,35 @@ async fn a_provider_settles_what_was_in_flight_and_is_asked_again_where_it_could
     assert_eq!(reading.header.unwrap().under_way, [PlanId::from_stored("p2")]);
 }
 
+/// A settler that may read objects, but not look for new ones.
+struct DeniedLookups;
+
+#[async_trait]
+impl Settler for DeniedLookups {
+    async fn settle(&self, in_flight: &InFlight) -> Settled {
+        match in_flight.claim.action {
+            ClaimedAction::Create => Settled::NotNow("access denied".into()),
+            _ => Knows.settle(in_flight).await,
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_lookup_that_keeps_failing_blocks_only_its_instance_and_names_the_way_out() {
+    let scene = scene().await;
+    scene.after(96);
+    let members = members_now(&scene.ours, &[OPEN, UPDATED]).await;
+    let mut next = undecided(&scene.ours, request("p2", "r2")).await;
+    assert_eq!(next.claim(members, Some(&DeniedLookups)).await.unwrap(), []);
+    next.put_off().await.unwrap();
+    let members = members_now(&scene.ours, &[CREATED]).await;
+    let mut next = undecided(&scene.ours, request("p3", "r3")).await;
+    let error = next.claim(members, Some(&DeniedLookups)).await.unwrap_err().to_string();
+    assert!(error.contains("denied") && error.contains("`plumb force-release run-p1`"), "{error}");
+    let doubted = next.force_release(&PlanId::from_stored("p1")).await.unwrap();
+    assert_eq!(doubted, [address(CREATED.0)]);
+}
+
 /// A settler that finds that the call took effect.
 struct Changed;
 

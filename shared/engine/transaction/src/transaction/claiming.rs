@@ -106,7 +106,9 @@ impl Transaction {
                 reading = Some(self.estate.read().await?);
             }
             for plan in dead {
-                self.fence(&plan, settler).await?;
+                self.fence(&plan, settler)
+                    .await?
+                    .check(|address| self.members.contains_key(address))?;
             }
             if !waiting.is_empty() && !self.wait_briefly().await {
                 return Ok(waiting);

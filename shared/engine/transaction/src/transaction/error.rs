@@ -31,6 +31,14 @@ impl fmt::Display for Holder {
     }
 }
 
+/// The way out for the run or plan `id`, if the outcome of one of its calls cannot be looked up.
+pub fn if_lookups_keep_failing(id: impl fmt::Display) -> String {
+    format!(
+        "If the cause cannot be fixed, run `{PLUMB} force-release {id}`. An interrupted create is \
+         then in doubt until you adopt or dismiss it, and any other object stays recorded"
+    )
+}
+
 /// A transaction cannot begin or continue.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -69,7 +77,8 @@ pub enum TransactionError {
     /// The outcome of a dead transaction's provider call cannot be determined now.
     #[error(
         "run {run} by {principal} was interrupted while changing {address}, and the result cannot be determined yet: \
-         {reason}. Nothing was changed here; run the same command again later"
+         {reason}. This plan changed nothing; run the same command again later. {}",
+        if_lookups_keep_failing(run)
     )]
     Unsettled {
         /// The instance in flight.

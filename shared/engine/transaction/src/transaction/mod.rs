@@ -31,7 +31,7 @@ mod verify;
 mod volatile_inputs;
 
 pub use claiming::is_only_busy;
-pub use error::{Holder, TransactionError};
+pub use error::{Holder, TransactionError, if_lookups_keep_failing};
 pub use estate_recorder::{EstateRecorder, Spill};
 pub use impure_inputs::StoredImpureValues;
 pub use invocations::{CutOffInvocation, CutOffInvocations};

@@ -20,32 +20,62 @@ use engine_model::record_format::body::{
 use engine_model::state::InstanceState;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use records::{Key, Version};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use values::address::ResourceInstance;
 
 /// How many times a takeover goes through a dead transaction's records, since other runs may write them concurrently.
 const ROUNDS: u32 = 8;
 
+/// The claims that a takeover had to leave, because the outcome of a call is not known yet.
+#[derive(Default)]
+#[must_use]
+pub(super) struct Unsettled {
+    dead: Option<Box<TransactionBody>>,
+    reasons: BTreeMap<ResourceInstance, String>,
+}
+
+impl Unsettled {
+    /// Fails if one of the claims is on a record that the caller needs.
+    pub(super) fn check(
+        self,
+        is_needed: impl Fn(&ResourceInstance) -> bool,
+    ) -> Result<(), TransactionError> {
+        let first = self.reasons.into_iter().find(|(address, _)| is_needed(address));
+        let Some(((address, reason), dead)) = first.zip(self.dead) else { return Ok(()) };
+        let TransactionBody { run, principal, .. } = *dead;
+        Err(TransactionError::Unsettled { address: Box::new(address), run, principal, reason })
+    }
+}
+
+/// The result of an attempt to end one claim.
+enum Release {
+    Ended,
+    /// The record has changed since it was read.
+    Outdated,
+    /// The outcome of the call cannot be determined now, for this reason.
+    NotNow(String),
+}
+
 impl Transaction {
     /// Marks a dead transaction as ended, so that it cannot resume, and releases its claims. Does nothing if it turns out to be alive.
     ///
     /// # Errors
-    /// If the store fails, or a provider cannot be asked for the outcome of a call.
+    /// If the store fails.
     pub(super) async fn fence(
         &self,
         dead: &PlanId,
         settler: Option<&dyn Settler>,
-    ) -> Result<(), TransactionError> {
+    ) -> Result<Unsettled, TransactionError> {
         let estate = &self.estate;
         let key = estate.keys.transaction(dead)?;
-        let Some(record) = estate.store.get(&key).await? else { return Ok(()) };
+        let Some(record) = estate.store.get(&key).await? else { return Ok(Unsettled::default()) };
         let mut body = decode::<TransactionBody>(&key, &record.body)?;
         match body.phase {
             Phase::Fenced => {}
             Phase::Claiming | Phase::Executing => {
                 let Some(death) = lease::death(estate, &body, &self.config).await? else {
-                    return Ok(());
+                    return Ok(Unsettled::default());
                 };
                 make_fenced(&mut body, death, estate, &self.config);
                 let bytes = encode(&key, &body)?;
@@ -53,10 +83,10 @@ impl Transaction {
                 // it checks the claims again.
                 if let Swapped::Lost(_) = swap(&*estate.store, &key, bytes, &record.version).await?
                 {
-                    return Ok(());
+                    return Ok(Unsettled::default());
                 }
             }
-            Phase::Done | Phase::Rejected | Phase::Waiting => return Ok(()),
+            Phase::Done | Phase::Rejected | Phase::Waiting => return Ok(Unsettled::default()),
         }
         self.cut_off.note(&body);
         self.release_claims(&key, &body, settler).await
@@ -86,31 +116,53 @@ impl Transaction {
         Ok(())
     }
 
-    /// Ends every claim of a fenced transaction, and takes it off the estate's list.
+    /// Ends the claims of a fenced transaction. If none is left, takes it off the estate's list.
     async fn release_claims(
         &self,
         key: &Key,
         body: &TransactionBody,
         settler: Option<&dyn Settler>,
-    ) -> Result<(), TransactionError> {
+    ) -> Result<Unsettled, TransactionError> {
         let (estate, dead) = (&self.estate, &body.plan);
+        let mut reasons = BTreeMap::<ResourceInstance, String>::new();
         for _ in 0..ROUNDS {
             let reading = estate.read().await?;
-            let open = open_claims(&reading, dead);
+            let mut open = open_claims(&reading, dead);
             if open.is_empty() {
-                return self.unlist(reading, dead).await;
+                return self.unlist(reading, dead).await.map(|()| Unsettled::default());
+            }
+            open.retain(|address| !reasons.contains_key(address));
+            if open.is_empty() {
+                return Ok(Unsettled { dead: Some(Box::new(body.clone())), reasons });
             }
             for wave in waves(&reading, open) {
-                let given_back: Vec<bool> = stream::iter(wave)
+                let releases: Vec<(ResourceInstance, Release)> = stream::iter(wave)
                     .map(|address| {
-                        let reading = &reading;
-                        async move { self.release_claim(reading, &address, body, settler).await }
+                        let (reading, reasons) = (&reading, &reasons);
+                        async move {
+                            let target = move_target(reading, &address);
+                            let release = match target.and_then(|target| reasons.get(&target)) {
+                                Some(reason) => Release::NotNow(reason.clone()),
+                                None => {
+                                    self.release_claim(reading, &address, body, settler).await?
+                                }
+                            };
+                            Ok::<_, TransactionError>((address, release))
+                        }
                     })
                     .buffer_unordered(self.config.parallelism.max(1))
                     .try_collect()
                     .await?;
+                let mut is_outdated = false;
+                for (address, release) in releases {
+                    match release {
+                        Release::Ended => {}
+                        Release::Outdated => is_outdated = true,
+                        Release::NotNow(reason) => drop(reasons.insert(address, reason)),
+                    }
+                }
                 // The source of a move must not be released before its target, so start over.
-                if given_back.contains(&false) {
+                if is_outdated {
                     break;
                 }
             }
@@ -172,7 +224,7 @@ impl Transaction {
         };
         self.cut_off.note(&body);
         self.outlast_calls(&body).await?;
-        self.release_claims(&key, &body, None).await?;
+        self.release_claims(&key, &body, None).await?.check(|_| true)?;
         let reading = estate.read().await?;
         let ours = |facts: &RecordFacts| {
             facts.doubt.as_ref().is_some_and(|doubt| doubt.transaction == *plan)
@@ -217,7 +269,10 @@ impl Transaction {
                 Phase::Claiming | Phase::Executing => !body.can_go_on(estate.clock.seconds()),
                 Phase::Done | Phase::Rejected | Phase::Waiting => false,
             };
-            if is_given_up && let Err(error) = self.fence(plan, Some(settler)).await {
+            if is_given_up
+                && let Err(error) =
+                    self.fence(plan, Some(settler)).await.and_then(|left| left.check(|_| true))
+            {
                 tracing::warn!("could not resolve the unfinished changes of plan {plan}: {error}");
             }
         }
@@ -275,16 +330,16 @@ impl Transaction {
         Ok(buried)
     }
 
-    /// Ends one claim of a dead transaction. Returns `false` if the record has changed since it was read.
+    /// Ends one claim of a dead transaction.
     async fn release_claim(
         &self,
         reading: &EstateReading,
         address: &ResourceInstance,
         dead: &TransactionBody,
         settler: Option<&dyn Settler>,
-    ) -> Result<bool, TransactionError> {
-        let Some(facts) = reading.records.get(address) else { return Ok(false) };
-        let Some(claim) = &facts.claim else { return Ok(false) };
+    ) -> Result<Release, TransactionError> {
+        let Some(facts) = reading.records.get(address) else { return Ok(Release::Outdated) };
+        let Some(claim) = &facts.claim else { return Ok(Release::Outdated) };
         let key = self.estate.keys.instance(address)?;
         let (mut expected, mut settled) = (facts.version.clone(), None);
         if matches!(claim.state, ClaimState::Applying | ClaimState::Unfinished) {
@@ -299,25 +354,18 @@ impl Transaction {
                 RecordReservation::new(self, &key, claim, &facts.version, &reading.state);
             let settlement = self.outcome(&in_flight, settler, &reservation).await;
             match (reservation.result()?, &settlement.settled) {
-                (Some(Reserved::Lost), _) => return Ok(false),
+                (Some(Reserved::Lost), _) => return Ok(Release::Outdated),
                 // The update may still take effect, so the doubt stays reserved.
-                (Some(Reserved::Won(_)), Settled::NotNow(_)) => return Ok(true),
+                (Some(Reserved::Won(_)), Settled::NotNow(_)) => return Ok(Release::Ended),
                 (Some(Reserved::Won(version)), _) => expected = version,
-                (None, Settled::NotNow(reason)) => {
-                    return Err(TransactionError::Unsettled {
-                        address: Box::new(address.clone()),
-                        run: dead.run.clone(),
-                        principal: dead.principal.clone(),
-                        reason: reason.clone(),
-                    });
-                }
+                (None, Settled::NotNow(reason)) => return Ok(Release::NotNow(reason.clone())),
                 (None, _) => {}
             }
             settled = Some((settlement, in_flight.recorded));
         }
-        let Some(record) = self.estate.store.get(&key).await? else { return Ok(false) };
+        let Some(record) = self.estate.store.get(&key).await? else { return Ok(Release::Outdated) };
         if record.version != expected {
-            return Ok(false);
+            return Ok(Release::Outdated);
         }
         let mut body = decode::<InstanceBody>(&key, &record.body)?;
         if expected != facts.version {
@@ -402,12 +450,15 @@ impl Transaction {
         key: &Key,
         mut body: InstanceBody,
         expected: &Version,
-    ) -> Result<bool, TransactionError> {
+    ) -> Result<Release, TransactionError> {
         body.write_id = WriteId::new(&*self.estate.random);
         // On a conflict, the other writer has settled the claim too, or has claimed the record since.
         let written =
             swap_instance(&*self.estate.store, key, encode(key, &body)?, expected).await?;
-        Ok(matches!(written, Swapped::Written(_)))
+        Ok(match written {
+            Swapped::Written(_) => Release::Ended,
+            Swapped::Lost(_) => Release::Outdated,
+        })
     }
 }
 
@@ -438,13 +489,14 @@ fn open_claims(reading: &EstateReading, dead: &PlanId) -> Vec<ResourceInstance> 
     open.map(|(address, _)| address.clone()).collect()
 }
 
+fn move_target(reading: &EstateReading, source: &ResourceInstance) -> Option<ResourceInstance> {
+    reading.records.get(source)?.claim.as_ref()?.moves_to.as_deref()?.parse().ok()
+}
+
 /// Groups records in the order in which their claims may end. The source of a move comes after its target, so that no other
 /// transaction can claim the source while the target may still receive its object.
 fn waves(reading: &EstateReading, open: Vec<ResourceInstance>) -> Vec<Vec<ResourceInstance>> {
-    let target = |address: &ResourceInstance| {
-        let claim = reading.records.get(address)?.claim.as_ref()?;
-        claim.moves_to.as_deref()?.parse::<ResourceInstance>().ok()
-    };
+    let target = |address: &ResourceInstance| move_target(reading, address);
     let (moved, mut waves) = {
         let (moved, first): (Vec<_>, Vec<_>) =
             open.into_iter().partition(|address| target(address).is_some());

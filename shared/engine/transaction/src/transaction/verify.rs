@@ -26,9 +26,9 @@ impl Transaction {
             let (reading, others) = Others::with_reading(&self.estate, plan, &self.config).await?;
             let mut dead = BTreeSet::<PlanId>::new();
             let mut waits = true;
-            let mut any = false;
-            for (_, claim) in claims_in_the_way(plan, &reading, &others) {
-                any = true;
+            let mut in_the_way = BTreeSet::new();
+            for (address, claim) in claims_in_the_way(plan, &reading, &others) {
+                in_the_way.insert(address);
                 match others.fate_of(claim) {
                     TransactionStatus::Ended => {}
                     TransactionStatus::Dead(body) => {
@@ -38,9 +38,9 @@ impl Transaction {
                 }
             }
             for plan in &dead {
-                self.fence(plan, settler).await?;
+                self.fence(plan, settler).await?.check(|address| in_the_way.contains(address))?;
             }
-            if !dead.is_empty() || (any && waits && self.wait_briefly().await) {
+            if !dead.is_empty() || (!in_the_way.is_empty() && waits && self.wait_briefly().await) {
                 continue;
             }
             let verdicts = check_records(plan, &reading, &others);

@@ -78,6 +78,11 @@ pub enum RunError {
     /// The transaction cannot begin or continue.
     #[error(transparent)]
     Transaction(#[from] TransactionError),
+    /// The checks of a plan were stopped, so they have no verdict.
+    #[error(
+        "the checks of the plan were interrupted, and none of its changes was made. Run the same command again"
+    )]
+    Interrupted,
 }
 
 impl From<OpenError> for RunError {
@@ -120,6 +125,7 @@ impl RunError {
         let summary = match self {
             RunError::Estate(EstateError::OtherBackend { .. }) => "Backend configuration changed",
             RunError::Estate(EstateError::Vanished { .. }) => "A record has vanished",
+            RunError::Interrupted => "Interrupted",
             RunError::History(_) => "Failed to use the history",
             RunError::Estate(_) => "Failed to read or write the records",
             RunError::Adoption(AdoptionError::Estate(_)) => "Failed to read or write the records",

@@ -1,7 +1,7 @@
 //! The checks that an apply makes before its first change.
 
 use crate::context::OperationContext;
-use crate::validate::replan;
+use crate::validate::{replan, require_uninterrupted};
 use backends::RunError;
 use engine_apply::context::Variables;
 use engine_apply::context::settler::ProviderSettler;
@@ -52,6 +52,7 @@ impl Check<'_> {
             ),
             false => None,
         };
+        require_uninterrupted(context)?;
         let read = world
             .as_ref()
             .map_or(RemoteObjects::NotRead, |(world, _)| RemoteObjects::Replanned(world));

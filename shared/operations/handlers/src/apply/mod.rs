@@ -228,7 +228,7 @@ pub async fn apply(
                 Err(error) => {
                     // Release the claims, but report the original error even if that fails too.
                     let _ = transaction.put_off().await;
-                    return Err(error);
+                    return without_verdict(saved, error, context.stop.cause());
                 }
             };
             verdicts.extend(checked.verdicts);
@@ -345,6 +345,25 @@ impl CallTiming {
     }
 }
 
+/// The outcome of an apply whose checks did not finish.
+fn without_verdict(
+    plan: SavedPlan,
+    error: RunError,
+    stop: Option<StopCause>,
+) -> Result<ApplyOutcome, RunError> {
+    let unchanged = rejected(plan, Vec::new());
+    match (stop, error) {
+        (Some(StopCause::Interrupt), _) => {
+            let diagnostics = RunError::Interrupted.to_diagnostic().into();
+            Ok(ApplyOutcome { diagnostics, ..unchanged })
+        }
+        (_, RunError::Interrupted) => {
+            Ok(ApplyOutcome { applied: Some(Applied::continued()), ..unchanged })
+        }
+        (_, error) => Err(error),
+    }
+}
+
 /// Whether a rejected plan stays usable: drift can be accepted or undone, and another run's claim
 /// eventually ends.
 fn is_retryable(verdicts: &[Verdict]) -> bool {
@@ -372,7 +391,7 @@ fn left_open(context: &OperationContext, unanswered: &InFlightCalls, is_saved: b
     Diagnostic::error(
         "Some changes may still take effect",
         format!(
-            "The provider exited without responding, so its changes to these resource instances may still take effect:{}\n\nThe apply stopped before the outcome was known, and still holds its claims on them. {remedy}.",
+            "The changes of these resource instances were cancelled or got no response, so they may still take effect:{}\n\nThe apply stopped before the outcome was known, and still holds its claims on them. {remedy}.",
             addresses.collect::<String>()
         ),
     )

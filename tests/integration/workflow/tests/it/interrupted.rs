@@ -1,6 +1,6 @@
-//! SIGINT during slow creates.
+//! SIGINT during slow calls.
 
-use crate::estate::{Estate, Ran, THING, eventually};
+use crate::estate::{Estate, Ran, THING, eventually, two_things};
 use rustix::process::{Pid, Signal, kill_process};
 use std::collections::BTreeSet;
 use std::io::Read;
@@ -155,4 +155,41 @@ fn an_interrupted_plan_changes_nothing_and_leaves_no_process() {
     estate.assert_no_process_is_left();
     assert_eq!(estate.recorded(), BTreeSet::new());
     assert!(estate.names().is_empty());
+}
+
+#[test]
+fn a_cancelled_update_keeps_the_earlier_object_and_is_read_again() {
+    let thing =
+        |more: &str| format!("resource \"test_thing\" \"a\" {{\n name = \"a\"\n {more}\n}}");
+    let estate = Estate::new(&thing("size = 1"));
+    estate.succeed(&["apply", "-auto-approve"]);
+    estate.configure(&thing("size = 2\n slow_ms = 600000"));
+    let mut child = estate.start(&["apply", "-auto-approve"]);
+    eventually("the update has arrived", || estate.thing("a")["size"] == 2);
+    interrupt_twice(&mut child);
+    Ran::of(child).assert_failed(&["Some changes may still take effect"]);
+    // The provider returned the planned values, which prove nothing.
+    assert_eq!(estate.shown()[0]["values"]["size"], 1);
+    assert!(estate.succeed(&["plan"]).flat().contains("A change was interrupted"));
+    estate.succeed(&["apply", "-auto-approve"]);
+    assert_eq!(estate.shown()[0]["values"]["size"], 2);
+    assert!(estate.in_flight().is_empty());
+}
+
+#[test]
+fn interrupted_checks_give_no_verdict_and_leave_the_plan_usable() {
+    let estate = Estate::new(&two_things(1, 1));
+    estate.succeed(&["apply", "-auto-approve"]);
+    estate.configure(&two_things(2, 1));
+    estate.succeed(&["plan", "-out=plan.bin"]);
+    let reads = estate.started("read");
+    let mut apply = estate.command(&["apply", "-verdict-exitcode", "plan.bin"]);
+    let mut child = apply.env("TEST_PROVIDER_READ_MS", "600000").spawn().unwrap();
+    eventually("the object is read again", || estate.started("read") > reads);
+    interrupt_twice(&mut child);
+    let ran = Ran::of(child);
+    assert_eq!(ran.status.code(), Some(1), "{}", ran.said());
+    assert!(ran.flat().contains("checks of the plan were interrupted"), "{}", ran.said());
+    estate.succeed(&["apply", "plan.bin"]);
+    estate.assert_settled();
 }

@@ -123,10 +123,8 @@ fn a_create_that_overruns_is_tainted_and_counts_as_slow_from_then_on() {
 
 #[test]
 fn an_update_that_overruns_fails_and_is_not_sent_again() {
-    // A `stubborn` provider ignores the stop request, so the next invocation has to resolve the call.
-    for (arguments, message) in
-        [("", "took longer than expected"), ("stubborn = true", "ended without a result")]
-    {
+    // A `stubborn` provider ignores the stop request. The next invocation settles either call.
+    for arguments in ["", "stubborn = true"] {
         paced(|pace| {
             let estate = Estate::new(&(thing("one", "") + DEPENDENT));
             estate.succeed(&["apply", "-auto-approve"]);
@@ -135,7 +133,8 @@ fn an_update_that_overruns_fails_and_is_not_sent_again() {
                 &(thing("one", &format!("slow_ms = 600000\n{arguments}")) + DEPENDENT),
                 &[],
             );
-            overrun(pace, &estate).assert_failed(&["The update of test_thing.one", message]);
+            overrun(pace, &estate)
+                .assert_failed(&["The update of test_thing.one ended without a result"]);
             assert_eq!(estate.started("update"), 1, "{arguments}");
             assert!(estate.tainted().is_empty(), "{arguments}");
         });
