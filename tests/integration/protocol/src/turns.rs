@@ -53,7 +53,7 @@ pub struct TurnFaults {
 /// A case under the rules of turns, or under all but one.
 #[derive(Clone, Copy, Debug)]
 pub struct TurnModel {
-    /// The calls of each invocation, in order. A call lists the parents that it edits: 0, 1 or both.
+    /// The calls of each invocation, in order. A call lists its parents: 0, 1 or both.
     pub invocations: &'static [&'static [&'static [usize]]],
     pub faults: TurnFaults,
     pub mutation: Option<TurnMutation>,

@@ -60,8 +60,8 @@ impl ApplyWalk {
         Some(VisitPermit { permit: Mutex::new(Some(permit)), is_used: AtomicBool::new(false) })
     }
 
-    /// Lets other visits use a change's permit during `wait`. Returns whether the wait succeeded and
-    /// the visit has a permit again.
+    /// Lets other visits use a change's permit during `wait`. Returns whether the wait succeeded
+    /// and the visit has a permit again.
     pub(super) async fn without_permit(
         &self,
         change: &ResourceInstanceChange,

@@ -1,6 +1,6 @@
 //! An estate in memory, and the processes that apply plans to it through the handlers.
 
-use super::cloud::Cloud;
+use super::cloud::{ATTACHMENT, Cloud, THING};
 use async_trait::async_trait;
 use bytes::Bytes;
 use engine_apply::context::Variables;
@@ -206,7 +206,9 @@ impl Apply {
         if self.time_limit.is_some() {
             context.stop = Stop::new();
         }
-        let (started, settings) = (context.environment.clock.now(), DurationSettings::default());
+        let estimates = [ATTACHMENT, THING].map(|ty| (ty.to_owned(), Duration::from_secs(30)));
+        let settings = DurationSettings::from_iter(estimates);
+        let started = context.environment.clock.now();
         let request = ApplyRequest {
             plan,
             run: RunId::from_stored(format!("of-{}", self.who)),
