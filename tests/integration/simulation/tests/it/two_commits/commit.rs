@@ -1,15 +1,64 @@
-//! Random configurations of `terraform_data` objects, variables and outputs, and random edits of them.
+//! The model of a configuration: blocks in three nested modules, variables and outputs.
 
-use simulation::dice::Dice;
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Write;
+use std::fmt;
 
-/// Identifies an object across renames. It is part of the object's input.
-pub(super) type ObjectKey = usize;
+/// Identifies a block across renames. A block reads only smaller ones, so there is no cycle.
+pub(super) type BlockId = usize;
 
-const OBJECTS: usize = 6;
-const VARIABLES: usize = 3;
-const OUTPUTS: usize = 3;
+/// The depth of each block's module. The root has blocks before and after its module call.
+pub(super) const DEPTHS: [usize; 10] = [0, 0, 0, 1, 1, 2, 2, 0, 0, 0];
+pub(super) const VARIABLES: usize = 2;
+pub(super) const OUTPUTS: usize = 3;
+
+/// Identifies an instance across renames. It is an argument of its object.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Tag {
+    pub(super) block: BlockId,
+    /// The keys of its modules, and then its own.
+    pub(super) keys: Vec<usize>,
+}
+
+impl Tag {
+    pub(super) fn parse(text: &str) -> Tag {
+        let mut numbers = text.split('-').map(|number| number.parse().unwrap());
+        Tag { block: numbers.next().unwrap(), keys: numbers.collect() }
+    }
+
+    pub(super) fn module(&self) -> &[usize] {
+        &self.keys[..DEPTHS[self.block]]
+    }
+}
+
+impl fmt::Display for Tag {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.block)?;
+        self.keys.iter().try_for_each(|key| write!(f, "-{key}"))
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    /// The cloud chooses its ID.
+    Plain,
+    /// A second create of its name returns the same object.
+    Named,
+    /// It adds itself to a list in the plain object that `a` names.
+    Attachment,
+    /// A data source whose result consists of its arguments.
+    Data,
+}
+
+impl Kind {
+    pub(super) fn ty(self) -> &'static str {
+        match self {
+            Kind::Plain => "aws_network_interface",
+            Kind::Named => "aws_ecs_cluster",
+            Kind::Attachment => "aws_network_interface_sg_attachment",
+            Kind::Data => "aws_iam_policy_document",
+        }
+    }
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Attribute {
@@ -21,227 +70,166 @@ pub(super) enum Attribute {
 impl Attribute {
     pub(super) const ALL: [Attribute; 3] = [Attribute::Id, Attribute::A, Attribute::B];
 
-    fn path(self) -> &'static str {
+    pub(super) fn name(self) -> &'static str {
         match self {
             Attribute::Id => "id",
-            Attribute::A => "input.a",
-            Attribute::B => "input.b",
+            Attribute::A => "a",
+            Attribute::B => "b",
         }
     }
 }
 
+/// The instances that a reference selects, of a block and of the modules on the way to it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Span {
+    First,
+    All,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Read {
+    pub(super) block: BlockId,
+    pub(super) attribute: Attribute,
+    pub(super) span: Span,
+}
+
+/// An expression. Its value is a string of items with commas between them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Term {
     Literal(u64),
     Variable(usize),
-    Read(ObjectKey, Attribute),
+    Read(Read),
 }
 
-#[derive(Clone, Copy)]
-pub(super) enum Edit {
-    SetA,
-    SetB,
-    Replace,
-    Add,
-    Rename,
-    Remove,
-    SetVariable,
-    SetOutput,
-    RemoveOutput,
+/// Every repetition has the key 0.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Repetition {
+    Single,
+    Count(usize),
+    ForEach(BTreeSet<usize>),
 }
 
-impl Edit {
-    pub(super) const ALL: [Edit; 9] = [
-        Edit::SetA,
-        Edit::SetB,
-        Edit::Replace,
-        Edit::Add,
-        Edit::Rename,
-        Edit::Remove,
-        Edit::SetVariable,
-        Edit::SetOutput,
-        Edit::RemoveOutput,
-    ];
+/// The name and the repetition of a block or a module call.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Header {
+    pub(super) name: String,
+    pub(super) repetition: Repetition,
+    /// The ends of its `moved` blocks, without the type.
+    pub(super) moves: Vec<[String; 2]>,
+}
+
+impl Header {
+    pub(super) fn keys(&self) -> Vec<usize> {
+        match &self.repetition {
+            Repetition::Single => vec![0],
+            Repetition::Count(count) => (0..*count).collect(),
+            Repetition::ForEach(keys) => keys.iter().copied().collect(),
+        }
+    }
+
+    /// The name with the index of the key 0.
+    pub(super) fn first(&self) -> String {
+        let index = match self.repetition {
+            Repetition::Single => "",
+            Repetition::Count(_) => "[0]",
+            Repetition::ForEach(_) => "[\"k0\"]",
+        };
+        format!("{}{index}", self.name)
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Block {
+    pub(super) kind: Kind,
+    pub(super) header: Header,
+    pub(super) a: Term,
+    pub(super) b: u64,
+    /// A change of it replaces the objects. It is part of a named object's name.
+    pub(super) generation: u64,
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Block {
-    name: String,
-    has_count: bool,
-    /// It reads only objects with a smaller key, so there is no cycle.
-    pub(super) a: Term,
-    b: u64,
-    generation: u64,
-}
-
-#[derive(Clone, Debug, Default)]
 pub(super) struct Commit {
-    pub(super) blocks: BTreeMap<ObjectKey, Block>,
-    variables: [u64; VARIABLES],
-    /// Each output is a tuple of terms.
-    outputs: BTreeMap<String, Vec<Term>>,
-    /// The `moved` and `removed` blocks.
-    statements: Vec<(ObjectKey, String)>,
-    /// The object that was added last. Edits prefer it, as a follow-up commit would.
-    newest: Option<ObjectKey>,
-    /// The objects that this commit or an earlier one has removed. They are not added again.
-    removed: BTreeSet<ObjectKey>,
+    pub(super) blocks: BTreeMap<BlockId, Block>,
+    /// The module call at each depth.
+    pub(super) calls: [Header; 2],
+    pub(super) variables: [u64; VARIABLES],
+    pub(super) outputs: BTreeMap<usize, Vec<Term>>,
+    /// The blocks that `removed` blocks forget.
+    pub(super) forgotten: BTreeMap<BlockId, Block>,
 }
 
-fn number(dice: &mut Dice) -> u64 {
-    dice.roll() % 1_000_000_000
+/// The origin of a part of a value.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Source {
+    Literal(u64),
+    Object(Tag, Attribute),
 }
 
 impl Commit {
-    /// Its first output is behind every object and variable.
-    pub(super) fn first(dice: &mut Dice) -> Commit {
-        let mut commit = Commit::default();
-        (0..4).for_each(|_| commit.add(dice));
-        (0..3).for_each(|_| commit.set_output(dice));
-        let objects = commit.blocks.keys().map(|key| Term::Read(*key, Attribute::B));
-        let terms = objects.chain((0..VARIABLES).map(Term::Variable)).collect();
-        commit.outputs.insert("o0".into(), terms);
-        Commit { newest: None, ..commit }
-    }
-
-    /// A commit on top of this one, with one of these edits and sometimes another of any kind.
-    pub(super) fn next(&self, edits: &[Edit], dice: &mut Dice) -> Commit {
-        let mut commit = self.clone();
-        commit.edit(edits, dice);
-        if dice.happens(300) {
-            commit.edit(&Edit::ALL, dice);
+    pub(super) fn instances(&self, block: BlockId) -> BTreeSet<Tag> {
+        let Some(own) = self.blocks.get(&block) else { return BTreeSet::new() };
+        let mut paths = vec![Vec::new()];
+        for header in self.calls[..DEPTHS[block]].iter().chain([&own.header]) {
+            let longer = |path: Vec<usize>| {
+                header.keys().into_iter().map(move |key| [&path[..], &[key]].concat())
+            };
+            paths = paths.into_iter().flat_map(longer).collect();
         }
-        commit
+        paths.into_iter().map(|keys| Tag { block, keys }).collect()
     }
 
-    fn edit(&mut self, edits: &[Edit], dice: &mut Dice) {
-        let keys = Vec::from_iter(self.blocks.keys().copied());
-        let newest = self.newest.filter(|key| keys.contains(key) && dice.happens(800));
-        let Some(key) = newest.or_else(|| dice.pick(&keys).copied()) else { return };
-        let (term, number) = (self.term(dice, key), number(dice));
-        let block = self.blocks.get_mut(&key).unwrap();
-        match edits[dice.below(edits.len())] {
-            Edit::SetA => block.a = term,
-            Edit::SetB => block.b = number,
-            Edit::Replace => block.generation = number,
-            Edit::Add => self.add(dice),
-            Edit::Rename => self.rename(key, dice),
-            Edit::Remove => self.remove(key, dice),
-            Edit::SetVariable => self.variables[dice.below(VARIABLES)] = number,
-            Edit::SetOutput => self.set_output(dice),
-            Edit::RemoveOutput => drop(self.outputs.remove(&format!("o{}", dice.below(OUTPUTS)))),
-        }
-    }
-
-    fn term(&self, dice: &mut Dice, below: ObjectKey) -> Term {
-        let keys = Vec::from_iter(self.blocks.range(..below).map(|(key, _)| *key));
-        match (dice.below(6), dice.pick(&keys)) {
-            (0, _) => Term::Variable(dice.below(VARIABLES)),
-            (1, _) | (_, None) => Term::Literal(number(dice)),
-            (_, Some(key)) => Term::Read(*key, Attribute::ALL[dice.below(3)]),
-        }
-    }
-
-    fn add(&mut self, dice: &mut Dice) {
-        let is_free =
-            |key: &ObjectKey| !self.blocks.contains_key(key) && !self.removed.contains(key);
-        let Some(&key) = dice.pick(&Vec::from_iter((0..OBJECTS).filter(is_free))) else { return };
-        let (name, a, b) = (format!("t{key}"), self.term(dice, key), number(dice));
-        self.blocks.insert(key, Block { name, has_count: false, a, b, generation: 0 });
-        self.newest = Some(key);
-    }
-
-    fn rename(&mut self, key: ObjectKey, dice: &mut Dice) {
-        let block = self.blocks.get_mut(&key).unwrap();
-        if block.has_count {
-            return;
-        }
-        // `count` implies a move only for a resource that no `moved` block names.
-        if !block.name.contains('_') && dice.happens(250) {
-            block.has_count = true;
-            return;
-        }
-        let from = std::mem::replace(&mut block.name, format!("t{key}_{}", number(dice)));
-        let to = &block.name;
-        let moved = format!("moved {{\nfrom = terraform_data.{from}\nto = terraform_data.{to}\n}}");
-        self.statements.push((key, moved));
-    }
-
-    fn remove(&mut self, key: ObjectKey, dice: &mut Dice) {
-        let name = self.blocks.remove(&key).unwrap().name;
-        self.removed.insert(key);
-        self.statements.retain(|(of, _)| *of != key);
-        if dice.happens(300) {
-            let lifecycle = "lifecycle { destroy = false }";
-            let removed = format!("removed {{\nfrom = terraform_data.{name}\n{lifecycle}\n}}");
-            self.statements.push((key, removed));
-        }
-        let arguments = self.blocks.values_mut().map(|block| &mut block.a);
-        for term in arguments.chain(self.outputs.values_mut().flatten()) {
-            if matches!(term, Term::Read(of, _) if *of == key) {
-                *term = Term::Literal(number(dice));
-            }
-        }
-    }
-
-    fn set_output(&mut self, dice: &mut Dice) {
-        let terms = (0..=dice.below(3)).map(|_| self.term(dice, OBJECTS)).collect();
-        self.outputs.insert(format!("o{}", dice.below(OUTPUTS)), terms);
-    }
-
-    pub(super) fn output_names() -> impl Iterator<Item = String> {
-        (0..OUTPUTS).map(|index| format!("o{index}"))
-    }
-
-    /// An output's terms, with the values of its variables.
-    pub(super) fn terms(&self, output: &str) -> Option<Vec<Term>> {
-        let resolved = |term: &Term| match term {
-            Term::Variable(index) => Term::Literal(self.variables[*index]),
-            term => *term,
+    /// Evaluates a term in a module instance. `extra` has objects that the commit may lack.
+    pub(super) fn sources(&self, term: Term, module: &[usize], extra: &[Tag]) -> Vec<Source> {
+        let read = match term {
+            Term::Literal(number) => return vec![Source::Literal(number)],
+            Term::Variable(index) => return vec![Source::Literal(self.variables[index])],
+            Term::Read(read) => read,
         };
-        Some(self.outputs.get(output)?.iter().map(resolved).collect())
-    }
-
-    /// An output's expression, with the values of its variables.
-    pub(super) fn definition(&self, output: &str) -> Option<String> {
-        Some(self.tuple(&self.terms(output)?))
-    }
-
-    fn tuple(&self, terms: &[Term]) -> String {
-        format!("[{}]", Vec::from_iter(terms.iter().map(|term| self.expression(*term))).join(", "))
-    }
-
-    fn expression(&self, term: Term) -> String {
-        match term {
-            Term::Literal(number) => format!("\"{number}\""),
-            Term::Variable(index) => format!("var.v{index}"),
-            Term::Read(key, attribute) => {
-                let Block { name, has_count, .. } = &self.blocks[&key];
-                let index = if *has_count { "[0]" } else { "" };
-                format!("terraform_data.{name}{index}.{}", attribute.path())
+        let (block, mut tags) = (&self.blocks[&read.block], self.instances(read.block));
+        tags.extend(extra.iter().filter(|tag| tag.block == read.block).cloned());
+        let shared = &module[..module.len().min(DEPTHS[read.block])];
+        tags.retain(|tag| {
+            let rest = tag.keys.strip_prefix(shared);
+            rest.is_some_and(|rest| read.span == Span::All || rest.iter().all(|key| *key == 0))
+        });
+        let sources = tags.into_iter().flat_map(|tag| match block.kind {
+            Kind::Data => {
+                [self.sources(block.a, tag.module(), extra), vec![Source::Literal(block.b)]]
+                    .concat()
             }
-        }
+            _ => vec![Source::Object(tag, read.attribute)],
+        });
+        sources.collect()
     }
 
-    pub(super) fn text(&self) -> String {
-        let mut text = String::new();
-        for (index, value) in self.variables.iter().enumerate() {
-            writeln!(text, "variable \"v{index}\" {{ default = \"{value}\" }}").unwrap();
-        }
-        for (key, Block { name, has_count, a, b, generation }) in &self.blocks {
-            let count = if *has_count { "count = 1\n" } else { "" };
-            let input = format!("{{ key = \"{key}\", a = {}, b = \"{b}\" }}", self.expression(*a));
-            let body = format!("{count}input = {input}\ntriggers_replace = {generation}");
-            writeln!(text, "resource \"terraform_data\" \"{name}\" {{\n{body}\n}}").unwrap();
-        }
-        // All outputs pass through one local value, of which each uses only its own part.
-        let parts =
-            self.outputs.iter().map(|(name, terms)| format!("{name} = {}", self.tuple(terms)));
-        writeln!(text, "locals {{ all = {{ {} }} }}", Vec::from_iter(parts).join(", ")).unwrap();
-        for name in self.outputs.keys() {
-            writeln!(text, "output \"{name}\" {{ value = local.all.{name} }}").unwrap();
-        }
-        self.statements.iter().for_each(|(_, statement)| writeln!(text, "{statement}").unwrap());
-        text
+    /// The references of a term, followed through data sources.
+    pub(super) fn reads(&self, term: Term) -> Vec<Read> {
+        let Term::Read(read) = term else { return Vec::new() };
+        let block = &self.blocks[&read.block];
+        let behind = if block.kind == Kind::Data { self.reads(block.a) } else { Vec::new() };
+        [vec![read], behind].concat()
+    }
+
+    /// Describes all that decides an output's value, other than the objects.
+    pub(super) fn definition(&self, output: usize) -> Option<Vec<String>> {
+        Some(self.outputs.get(&output)?.iter().map(|term| self.describe(*term)).collect())
+    }
+
+    pub(super) fn describe(&self, term: Term) -> String {
+        let Term::Read(read) = term else { return format!("{:?}", self.sources(term, &[], &[])) };
+        let block = &self.blocks[&read.block];
+        let selected = |header: &Header| match read.span {
+            Span::First => header.first(),
+            Span::All => format!("{} {:?}", header.first(), header.keys()),
+        };
+        let calls = Vec::from_iter(self.calls[..DEPTHS[read.block]].iter().map(selected));
+        let own = match block.kind {
+            Kind::Data => {
+                format!("{} {} {}", selected(&block.header), self.describe(block.a), block.b)
+            }
+            _ => block.header.first(),
+        };
+        format!("{read:?} {calls:?} {own}")
     }
 }

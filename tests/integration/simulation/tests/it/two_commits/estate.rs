@@ -1,5 +1,7 @@
-//! An estate in memory with the built-in provider, on which plans are made and applied through the handlers.
+//! An estate and its cloud in memory. Plans are made and applied through the handlers.
 
+use super::cloud::{Cloud, CloudProviders};
+use super::files::Files;
 use async_trait::async_trait;
 use bytes::Bytes;
 use engine_apply::context::Variables;
@@ -21,15 +23,13 @@ use handlers::plan::PlanRequest;
 use handlers::refresh::{RefreshSettings, SuspectedDrift};
 use handlers::source::{self, Modules};
 use language::files::Memory;
-use providers::builtin::BuiltinProvider;
-use providers::{Provider, ProviderError, Providers};
 use records::{BulkRead, Entry, Key, MemoryStore, Record, RecordStore, StoreError, Version};
 use simulation::dice::Dice;
 use std::collections::BTreeMap;
 use std::pin::Pin;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use values::address::ProviderAddress;
 
 struct Seeded(Mutex<Dice>);
 
@@ -61,26 +61,19 @@ impl Clock for StoppedClock {
     }
 }
 
-struct Builtin(Arc<BuiltinProvider>);
-
-#[async_trait]
-impl Providers for Builtin {
-    async fn start(&self, _: &ProviderAddress) -> Result<Arc<dyn Provider>, ProviderError> {
-        Ok(self.0.clone())
-    }
-}
-
 /// Delays each request for a random number of turns, so that those of concurrent applies interleave.
 struct Interleaving {
     records: MemoryStore,
     random: Arc<Seeded>,
+    /// Every delay is shorter than this.
+    delay: AtomicUsize,
     /// The successful writes, in order.
     writes: Mutex<Vec<(Key, Bytes, Version)>>,
 }
 
 impl Interleaving {
     async fn turn(&self) -> &MemoryStore {
-        let turns = self.random.0.lock().unwrap().below(12);
+        let turns = self.random.0.lock().unwrap().below(self.delay.load(Ordering::Relaxed));
         for _ in 0..turns {
             tokio::task::yield_now().await;
         }
@@ -134,41 +127,68 @@ impl RecordStore for Interleaving {
     }
 }
 
-pub(super) struct MemoryEstate(Arc<Interleaving>);
+pub(super) struct MemoryEstate {
+    store: Arc<Interleaving>,
+    cloud: Arc<Mutex<Cloud>>,
+}
 
 impl MemoryEstate {
     pub(super) fn new(dice: Dice) -> MemoryEstate {
         let random = Arc::new(Seeded(Mutex::new(dice)));
         let (records, writes) = (MemoryStore::new(), Mutex::default());
-        MemoryEstate(Arc::new(Interleaving { records, random, writes }))
+        let store = Arc::new(Interleaving { records, random, delay: AtomicUsize::new(1), writes });
+        MemoryEstate { store, cloud: Arc::default() }
     }
 
     /// Repeats all writes, so that the copy has the versions that plans have seen.
     pub(super) async fn copy(&self, dice: Dice) -> MemoryEstate {
         let copy = MemoryEstate::new(dice);
-        let writes = self.0.writes.lock().unwrap().clone();
+        let writes = self.store.writes.lock().unwrap().clone();
         for (key, body, expected) in writes {
-            copy.0.records.put_if_version(&key, body, &expected).await.unwrap();
+            copy.store.records.put_if_version(&key, body, &expected).await.unwrap();
         }
+        *copy.cloud.lock().unwrap() = self.cloud();
         copy
+    }
+
+    pub(super) fn cloud(&self) -> Cloud {
+        self.cloud.lock().unwrap().clone()
+    }
+
+    pub(super) fn delay_requests(&self) {
+        self.store.delay.store(12, Ordering::Relaxed);
+    }
+
+    /// Applies two plans concurrently. Each may start late.
+    pub(super) async fn apply_at_once(&self, plans: &[SavedPlan; 2]) -> [Vec<Verdict>; 2] {
+        self.delay_requests();
+        let apply = async |plan: &SavedPlan| {
+            let requests = self.store.random.0.lock().unwrap().below(50).saturating_sub(25);
+            for _ in 0..requests {
+                self.store.turn().await;
+            }
+            self.apply(plan).await
+        };
+        tokio::join!(apply(&plans[0]), apply(&plans[1])).into()
     }
 
     /// The keys of the successful writes, in the order in which they ended.
     pub(super) fn written(&self) -> Vec<Key> {
-        self.0.writes.lock().unwrap().iter().map(|(key, ..)| key.clone()).collect()
+        self.store.writes.lock().unwrap().iter().map(|(key, ..)| key.clone()).collect()
     }
 
     fn context(&self, files: Memory) -> OperationContext {
-        let (clock, random) = (Arc::new(StoppedClock), self.0.random.clone());
+        let (clock, random) = (Arc::new(StoppedClock), self.store.random.clone());
         let name = EstateName::new("default").unwrap();
-        let estate = Estate::open(self.0.clone(), "", name, clock.clone(), random.clone()).unwrap();
+        let estate =
+            Estate::open(self.store.clone(), "", name, clock.clone(), random.clone()).unwrap();
         let environment = Environment {
             files: Arc::new(files),
             working_directory: "/".into(),
             home_directory: None,
             clock,
-            random: random.clone(),
-            providers: Arc::new(Builtin(Arc::new(BuiltinProvider::new(random, None)))),
+            random,
+            providers: Arc::new(CloudProviders(self.cloud.clone())),
             hooks: Vec::new(),
             parallelism: 10,
             workspace: "default".into(),
@@ -187,10 +207,13 @@ impl MemoryEstate {
         self.context(Memory::default()).estate.read().await.unwrap().state
     }
 
-    pub(super) async fn plan(&self, configuration: &str) -> SavedPlan {
-        let context = self.context([("main.tf", configuration)].into_iter().collect());
+    pub(super) async fn plan(&self, files: &Files) -> SavedPlan {
+        let context = self.context(files.iter().map(|(path, text)| (&**path, &**text)).collect());
+        let (source, diagnostics) =
+            source::from_directory(&*context.environment.files, Modules::All);
+        assert!(!diagnostics.has_errors(), "{files:?}\n{diagnostics:?}");
         let request = PlanRequest {
-            source: source::from_directory(&*context.environment.files, Modules::All).0,
+            source,
             variables: Variables::new(),
             options: PlanOptions::default(),
             new_estate: NewEstate::NotDeclared,
@@ -198,8 +221,8 @@ impl MemoryEstate {
             refresh: RefreshSettings::WITHOUT_INDEX,
             suspected_drift: SuspectedDrift::default(),
         };
-        let outcome = handlers::plan::plan(&context, request).await.unwrap();
-        assert!(outcome.saved.plan.complete, "{configuration}\n{:?}", outcome.diagnostics);
+        let outcome = Box::pin(handlers::plan::plan(&context, request)).await.unwrap();
+        assert!(outcome.saved.plan.complete, "{files:?}\n{:?}", outcome.diagnostics);
         outcome.saved
     }
 

@@ -1,116 +1,219 @@
-//! Two commits, consecutive or on separate branches, are planned against one state and applied in either order or at once.
+//! Two commits, consecutive or on separate branches, are planned against one state, and applied in
+//! either order or at once. The [oracle] then looks at the cloud. Independent plans must both apply.
 //!
-//! Each plan is refused, or changes only what it showed, from the value that it showed. No object has two records. Plans that are
-//! independent both apply.
+//! `TWO_COMMITS_SEEDS=FIRST..END` selects the seeds. With a single seed, the commits are printed.
 
+mod cloud;
 mod commit;
+mod edit;
 mod estate;
+mod files;
 mod oracle;
+mod planned;
 
-use commit::{Commit, Edit};
+use commit::Commit;
+use edit::EditKind::{
+    Add, AddUser, Attach, Move, Remove, RemoveOutput, Rename, Repeat, Replace, Resize, SetA, SetB,
+    SetOutput, SetVariable,
+};
+use edit::{Author, Edit, EditKind};
 use estate::MemoryEstate;
-use oracle::{Planned, Records};
+use files::{Files, files};
+use oracle::{Checked, Fault, Outcome, Snapshot, require};
+use planned::{Planned, destroys};
 use simulation::dice::Dice;
 use std::collections::BTreeMap;
 
-#[derive(Clone, Copy, Debug)]
+const ANY: &[EditKind] = &[
+    Add,
+    AddUser,
+    Attach,
+    Move,
+    Remove,
+    RemoveOutput,
+    Rename,
+    Repeat,
+    Replace,
+    Resize,
+    SetA,
+    SetB,
+    SetOutput,
+    SetVariable,
+];
+const OF_OUTPUTS: &[EditKind] = &[SetVariable, SetOutput, RemoveOutput, SetB];
+
+/// The edits of the older and of the newer commit, and how many of 1000 such pairs are consecutive.
+const THEMES: [(&[EditKind], &[EditKind], u32); 10] = [
+    (ANY, ANY, 0),
+    (ANY, ANY, 300),
+    (&[SetB], &[SetB], 0),
+    (&[AddUser, SetA, Resize], &[SetB, Resize], 0),
+    (&[Replace, Remove], &[AddUser], 0),
+    (&[Replace, Remove, Move, Resize], &[SetOutput], 0),
+    (OF_OUTPUTS, OF_OUTPUTS, 300),
+    (&[Add], &[Move, Rename, Rename, Repeat, Remove], 1000),
+    (&[Resize, Resize, Add], &[Move, Move, Rename, Repeat, Remove], 0),
+    (&[Attach], &[Attach], 0),
+];
+
+/// Consecutive seeds share their first commit, which is applied only once.
+const SEEDS_PER_BASE: u64 = THEMES.len() as u64;
+
+#[derive(Clone, Copy, Debug, PartialEq)]
 enum Order {
     OlderFirst,
     NewerFirst,
     AtOnce,
 }
 
-const OF_OUTPUTS: &[Edit] = &[Edit::SetVariable, Edit::SetOutput, Edit::RemoveOutput];
+/// The applied commit.
+struct Base {
+    commit: Commit,
+    estate: MemoryEstate,
+    snapshot: Snapshot,
+}
 
-/// The edits of the older and of the newer commit, and how many of 1000 such pairs are consecutive. Edits that are drawn from all
-/// kinds alone would rarely meet.
-const THEMES: [(&[Edit], &[Edit], u32); 7] = [
-    (&Edit::ALL, &Edit::ALL, 0),
-    (&Edit::ALL, &Edit::ALL, 1000),
-    (&[Edit::SetB], &[Edit::SetB], 0),
-    (&[Edit::Add, Edit::SetA], &[Edit::SetB, Edit::SetB, Edit::Replace, Edit::Remove], 0),
-    (OF_OUTPUTS, &[Edit::SetB], 200),
-    (OF_OUTPUTS, OF_OUTPUTS, 500),
-    (&[Edit::Add], &[Edit::Rename, Edit::Rename, Edit::Remove], 1000),
-];
+struct Report {
+    order: Order,
+    are_independent: bool,
+    applied: usize,
+    checked: Checked,
+    details: String,
+}
 
-/// Checks one seed, and returns the situations that it reached.
-async fn check(seed: u64) -> Vec<&'static str> {
-    let mut dice = Dice::new(seed);
-    let base = Commit::first(&mut dice);
-    let (first, second, consecutive) = THEMES[dice.below(THEMES.len())];
-    let older = base.next(first, &mut dice);
-    let parent = if dice.happens(consecutive) { &older } else { &base };
-    let newer = parent.next(second, &mut dice);
-    let texts = [&base, &older, &newer].map(Commit::text);
-    let estate = MemoryEstate::new(dice.fork());
-    assert_eq!(estate.apply(&estate.plan(&texts[0]).await).await, []);
-    let before = Records::of(&*estate.state().await).unwrap();
-    let saved = [estate.plan(&texts[1]).await, estate.plan(&texts[2]).await];
-    let plans = [Planned::new(&base, &older, &saved[0]), Planned::new(&base, &newer, &saved[1])];
-    let are_independent = oracle::are_independent(&plans[0], &plans[1]);
-    for order in [Order::OlderFirst, Order::NewerFirst, Order::AtOnce] {
-        let estate = estate.copy(dice.fork()).await;
-        let (one, other) = (estate.apply(&saved[0]), estate.apply(&saved[1]));
-        let refusals: [_; 2] = match order {
-            Order::OlderFirst => [one.await, other.await],
-            Order::NewerFirst => {
-                let other = other.await;
-                [one.await, other]
+impl Base {
+    async fn new(number: u64) -> Base {
+        let commit = Author { dice: Dice::new(!number), focus: None }.first_commit();
+        let estate = MemoryEstate::new(Dice::new(!number));
+        assert_eq!(estate.apply(&estate.plan(&files(&commit)).await).await, []);
+        Base { commit, snapshot: Snapshot::new(estate.cloud(), &*estate.state().await), estate }
+    }
+
+    /// A commit with an edit of these kinds, and sometimes another of any kind.
+    fn next(
+        &self,
+        parent: &Commit,
+        kinds: &[EditKind],
+        author: &mut Author,
+    ) -> (Commit, Vec<Edit>) {
+        let (mut commit, mut edits) = (parent.clone(), Vec::new());
+        for kinds in [kinds].into_iter().chain(author.dice.happens(250).then_some(ANY)) {
+            let fitting = (0..20).find_map(|_| {
+                let edit = author.edit(&commit, kinds)?;
+                Some((edit.on(&commit, &self.commit)?, edit))
+            });
+            if let Some((next, edit)) = fitting {
+                commit = next;
+                edits.push(edit);
             }
-            Order::AtOnce => tokio::join!(one, other).into(),
+        }
+        (commit, edits)
+    }
+
+    async fn check(&self, seed: u64) -> Report {
+        let (base, mut dice) = (&self.commit, Dice::new(seed));
+        let author = &mut Author { dice: dice.fork(), focus: None };
+        let (first, second, consecutive) = THEMES[(seed % SEEDS_PER_BASE) as usize];
+        let (older, older_edits) = self.next(base, first, author);
+        let is_consecutive = dice.happens(consecutive);
+        let (newer, edits) = self.next(if is_consecutive { &older } else { base }, second, author);
+        let merged = edits.iter().try_fold(older.clone(), |commit, edit| edit.on(&commit, base));
+        let order = [Order::OlderFirst, Order::NewerFirst, Order::AtOnce][dice.below(3)];
+        let commits = if order == Order::NewerFirst { [&newer, &older] } else { [&older, &newer] };
+
+        let estate = self.estate.copy(dice.fork()).await;
+        let saved = [estate.plan(&files(commits[0])).await, estate.plan(&files(commits[1])).await];
+        let plans = [0, 1].map(|index| Planned::new(base, commits[index], &saved[index]));
+        let refusals = match order {
+            Order::AtOnce => estate.apply_at_once(&saved).await,
+            _ => [estate.apply(&saved[0]).await, estate.apply(&saved[1]).await],
         };
+
         let applied = plans.iter().zip(&refusals).filter(|(_, refusals)| refusals.is_empty());
         let applied = Vec::from_iter(applied.map(|(plan, _)| plan));
-        let least = match order {
-            _ if are_independent => 2,
-            Order::OlderFirst | Order::NewerFirst => 1,
-            Order::AtOnce => 0,
+        let count = applied.len();
+        let last = applied[usize::from(count == 2 && order != Order::AtOnce)..].to_vec();
+        let after = &Snapshot::new(estate.cloud(), &*estate.state().await);
+        let outcome = Outcome { before: &self.snapshot, after, applied, last };
+        let are_independent = plans[0].is_independent_of(&plans[1]);
+        let checked = async {
+            outcome.check()?;
+            if let Some(merged) = merged.filter(|_| count == 2) {
+                self.check_merge(&estate, &outcome, &merged).await?;
+            }
+            let may_be_refused =
+                !are_independent && (order == Order::AtOnce || refusals[0].is_empty());
+            require(count == 2 || may_be_refused, Fault::NeedlessRefusal, "a plan")?;
+            outcome.check_attachments()
         };
-        let checked = match applied.len() < least {
-            true => Err("a plan was refused without need".to_owned()),
-            false => Records::of(&*estate.state().await)
-                .and_then(|after| oracle::check(&before, &applied, &after)),
-        };
-        if let Err(violation) = checked {
-            let texts = texts.join("\n# The next plan's commit\n");
-            panic!(
-                "TWO_COMMITS_SEEDS={seed}..{}, {order:?}: {violation}\n{refusals:#?}\n{texts}",
-                seed + 1
-            );
-        }
+        let checked = checked.await;
+        let reasons =
+            refusals.map(|all| Vec::from_iter(all.into_iter().map(|it| (it.address, it.message))));
+        let details = format!(
+            "{}older: {older_edits:?}\nnewer: {edits:?}\nconsecutive: {is_consecutive}\n{reasons:?}",
+            String::from_iter(files(base).iter().map(|(path, text)| format!("# {path}\n{text}"))),
+        );
+        Report { order, are_independent, applied: count, checked, details }
     }
-    oracle::situations(&plans[0], &plans[1])
+
+    /// A plan of the merged commit destroys nothing that applying it alone would have kept.
+    async fn check_merge(
+        &self,
+        estate: &MemoryEstate,
+        outcome: &Outcome<'_>,
+        merged: &Commit,
+    ) -> Checked {
+        let saved = estate.plan(&files(merged)).await;
+        let mut destroyed = outcome.destroyed_by(&Planned::new(&self.commit, merged, &saved));
+        if !destroyed.is_empty() {
+            let saved = self.estate.plan(&files(merged)).await;
+            let alone = Planned::new(&self.commit, merged, &saved).changes;
+            destroyed.retain(|tag| !alone.iter().any(|(its, it)| its == tag && destroys(it)));
+        }
+        destroyed.first().map_or(Ok(()), |tag| Err((Fault::MergeDestroys, tag.to_string())))
+    }
 }
 
 #[tokio::test]
-async fn each_plan_is_refused_or_does_what_it_showed() {
-    let given = std::env::var("TWO_COMMITS_SEEDS").ok().map(|range| {
+async fn two_plans_are_as_safe_as_one_after_the_other() {
+    let seeds = std::env::var("TWO_COMMITS_SEEDS").map_or(0..50, |range| {
         let (first, end) = range.split_once("..").unwrap();
-        first.parse().unwrap()..end.parse().unwrap()
+        first.parse::<u64>().unwrap()..end.parse().unwrap()
     });
-    let fewest = if std::env::var_os("PLUMB_TEST_SOAK").is_some() { 20_000 } else { 20 };
-    let mut reached = BTreeMap::<&str, usize>::new();
-    for seed in given.clone().unwrap_or(0..fewest + 500) {
-        if given.is_none() && seed >= fewest && reached.len() == oracle::SITUATIONS {
-            break;
+    let mut faults = BTreeMap::<Fault, Vec<u64>>::new();
+    let mut counts = BTreeMap::<String, usize>::new();
+    let mut base = Base::new(seeds.start / SEEDS_PER_BASE).await;
+    for seed in seeds.clone() {
+        if seed > seeds.start && seed.is_multiple_of(SEEDS_PER_BASE) {
+            base = Base::new(seed / SEEDS_PER_BASE).await;
         }
-        for situation in Box::pin(check(seed)).await {
-            *reached.entry(situation).or_default() += 1;
+        print!("seed {seed}: ");
+        let Report { order, are_independent, applied, checked, details } =
+            Box::pin(base.check(seed)).await;
+        let pair = if are_independent { "independent" } else { "related" };
+        println!("{order:?}, {pair}, {applied} applied, {checked:?}");
+        *counts.entry(format!("{pair}, {applied} applied")).or_default() += 1;
+        if let Err((fault, _)) = checked {
+            faults.entry(fault).or_default().push(seed);
+        }
+        if seeds.end - seeds.start == 1 {
+            println!("{details}");
         }
     }
-    println!("{reached:#?}");
-    assert!(given.is_some() || reached.len() == oracle::SITUATIONS, "{reached:#?}");
+    println!("{counts:?}");
+    assert!(faults.is_empty(), "the seeds of each fault: {faults:?}");
 }
 
 #[tokio::test]
 async fn a_slow_write_of_an_unchanged_instance_does_not_delay_the_others() {
     let blocks = |body: &str| {
-        let block = |name| format!("resource \"terraform_data\" \"{name}\" {{\n{body}\n}}\n");
-        ('a'..='j').map(block).collect::<String>()
+        let block =
+            |name| format!("resource \"aws_network_interface\" \"{name}\" {{\n{body}\n}}\n");
+        Files::from([("main.tf".into(), ('a'..='j').map(block).collect())])
     };
     let estate = MemoryEstate::new(Dice::new(0));
     assert!(estate.apply(&estate.plan(&blocks("")).await).await.is_empty());
+    estate.delay_requests();
     let earlier = estate.written().len();
     let plan = estate.plan(&blocks("lifecycle { create_before_destroy = true }")).await;
     assert!(estate.apply(&plan).await.is_empty());

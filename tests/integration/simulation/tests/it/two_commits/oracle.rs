@@ -1,254 +1,227 @@
-//! What the records may hold after two plans. It knows the commits and the changes that the plans showed, but not their read sets.
+//! Judges the cloud and the records after two plans, from the commits and the shown changes.
 
-use super::commit::{Attribute, Commit, ObjectKey, Term};
-use engine_model::plan::changes::{Action, ResourceInstanceChange};
-use engine_model::saved_plan::SavedPlan;
+use super::cloud::{Cloud, ID_PREFIX, PARENT, text};
+use super::commit::{Attribute, OUTPUTS, Source, Tag};
+use super::planned::{Planned, destroys};
+use engine_model::plan::changes::Action;
 use engine_model::state::State;
 use std::collections::{BTreeMap, BTreeSet};
 use values::Value;
+use values::address::{ResourceInstance, ResourceMode};
 
-type Checked<T = ()> = Result<T, String>;
-/// An attribute of an object.
-type Place = (ObjectKey, Attribute);
-
-#[derive(Clone, Debug, PartialEq)]
-struct Object {
-    address: String,
-    attributes: BTreeMap<Attribute, String>,
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Fault {
+    TwoRecords,
+    ObjectRefersToDeleted,
+    OutputRefersToDeleted,
+    LostChange,
+    LostAttachment,
+    LostOutput,
+    /// The later plan wrote a value that the earlier one had outdated.
+    StaleValue,
+    MergeDestroys,
+    NeedlessRefusal,
 }
 
-pub(super) struct Records {
-    objects: BTreeMap<ObjectKey, Object>,
-    outputs: BTreeMap<String, Vec<String>>,
+pub(super) type Checked = Result<(), (Fault, String)>;
+
+pub(super) fn require(holds: bool, fault: Fault, subject: impl ToString) -> Checked {
+    if holds { Ok(()) } else { Err((fault, subject.to_string())) }
 }
 
-impl Records {
-    /// Fails if an object has two records.
-    pub(super) fn of(state: &State) -> Checked<Records> {
-        let mut objects = BTreeMap::new();
-        for (address, instance) in &state.instances {
+type Items = BTreeSet<String>;
+
+fn items(text: &str) -> Items {
+    text.split(',').map(str::to_owned).collect()
+}
+
+fn tag_of(object: &Value) -> Tag {
+    Tag::parse(&text(object, "tag").unwrap())
+}
+
+/// The cloud and the records at one time.
+pub(super) struct Snapshot {
+    cloud: Cloud,
+    /// The ID that each record has.
+    records: BTreeMap<ResourceInstance, String>,
+    outputs: [Option<Items>; OUTPUTS],
+}
+
+impl Snapshot {
+    pub(super) fn new(cloud: Cloud, state: &State) -> Snapshot {
+        let managed =
+            state.instances.iter().filter(|it| it.0.resource.mode == ResourceMode::Managed);
+        let records = managed.map(|(address, instance)| {
             let stored = &instance.current.as_ref().unwrap().attributes;
             let json: serde_json::Value = serde_json::from_str(stored).unwrap();
-            let input = &json["input"]["value"];
-            let values = [&json["id"], &input["a"], &input["b"]];
-            let values = values.map(|value| value.as_str().unwrap().to_owned());
-            let attributes = Attribute::ALL.into_iter().zip(values).collect();
-            let object = Object { address: address.to_string(), attributes };
-            let key: ObjectKey = input["key"].as_str().unwrap().parse().unwrap();
-            if let Some(other) = objects.insert(key, object) {
-                return Err(format!(
-                    "one object is recorded as {} and as {address}",
-                    other.address
-                ));
-            }
-        }
-        let outputs = state.outputs.iter().map(|(name, output)| {
-            let items = output.value.as_slice().unwrap().iter();
-            (name.to_string(), items.map(|item| item.as_str().unwrap().to_owned()).collect())
+            (address.clone(), json["id"].as_str().unwrap().to_owned())
         });
-        Ok(Records { objects, outputs: outputs.collect() })
+        let outputs = std::array::from_fn(|index| {
+            let parts = state.outputs.get(&*format!("o{index}"))?.value.as_slice().unwrap();
+            Some(parts.iter().flat_map(|it| items(it.as_str().unwrap_or("null"))).collect())
+        });
+        Snapshot { cloud, records: records.collect(), outputs }
     }
 
-    fn value(&self, term: Term) -> Option<String> {
-        match term {
-            Term::Literal(number) => Some(number.to_string()),
-            Term::Read(key, attribute) => {
-                Some(self.objects.get(&key)?.attributes[&attribute].clone())
+    fn object(&self, address: &ResourceInstance) -> Option<&Value> {
+        self.cloud.objects.get(self.records.get(address)?)
+    }
+
+    fn recorded(&self) -> impl Iterator<Item = &Value> {
+        self.records.values().filter_map(|id| self.cloud.objects.get(id))
+    }
+
+    fn tags(&self) -> Vec<Tag> {
+        self.recorded().map(tag_of).collect()
+    }
+
+    fn value(&self, source: &Source) -> Items {
+        match source {
+            Source::Literal(number) => [number.to_string()].into(),
+            Source::Object(tag, attribute) => {
+                let objects = self.recorded().filter(|object| tag_of(object) == *tag);
+                objects.flat_map(|it| items(&text(it, attribute.name()).unwrap())).collect()
             }
-            Term::Variable(_) => None,
         }
     }
+
+    fn all_exist(&self, items: &Items) -> bool {
+        items.iter().all(|it| !it.starts_with(ID_PREFIX) || self.cloud.objects.contains_key(it))
+    }
 }
 
-/// `None` if it is unknown, or there is no object.
-fn attribute_of(object: &Value, attribute: Attribute) -> Option<String> {
-    let value = match attribute {
-        Attribute::Id => object.attribute("id"),
-        Attribute::A => object.attribute("input")?.attribute("a"),
-        Attribute::B => object.attribute("input")?.attribute("b"),
-    };
-    value?.as_str().map(str::to_owned)
+/// The result of applying some plans. All others were refused.
+pub(super) struct Outcome<'a> {
+    pub(super) before: &'a Snapshot,
+    pub(super) after: &'a Snapshot,
+    pub(super) applied: Vec<&'a Planned<'a>>,
+    /// The applied plans that may count as the last one.
+    pub(super) last: Vec<&'a Planned<'a>>,
 }
 
-fn key_of(change: &ResourceInstanceChange) -> ObjectKey {
-    let object = if change.after.is_null() { &change.before } else { &change.after };
-    let key = object.attribute("input").unwrap().attribute("key").unwrap();
-    key.as_str().unwrap().parse().unwrap()
-}
-
-/// A commit, and what its plan showed.
-pub(super) struct Planned<'a> {
-    base: &'a Commit,
-    commit: &'a Commit,
-    changes: Vec<(ObjectKey, &'a ResourceInstanceChange)>,
-    shown_outputs: BTreeSet<String>,
-}
-
-impl<'a> Planned<'a> {
-    pub(super) fn new(base: &'a Commit, commit: &'a Commit, saved: &'a SavedPlan) -> Planned<'a> {
-        let changes = saved.plan.effective_changes().map(|change| (key_of(change), change));
-        let outputs = saved.plan.changes.outputs.iter();
-        let outputs = outputs.filter(|(_, change)| change.action != Action::NoOp);
-        let shown_outputs = outputs.map(|(name, _)| name.to_string()).collect();
-        Planned { base, commit, changes: changes.collect(), shown_outputs }
+impl Outcome<'_> {
+    pub(super) fn check(&self) -> Checked {
+        self.check_references()?;
+        self.check_changes()?;
+        // A rename without `moved` may give an unnamed object a twin, which a tag cannot tell apart.
+        let tags = self.after.tags();
+        if BTreeSet::from_iter(&tags).len() == tags.len() {
+            let is_serial = self.last.iter().any(|plan| self.wrote_current_values(plan, &tags));
+            require(is_serial || self.last.is_empty(), Fault::StaleValue, "an argument")?;
+            (0..OUTPUTS).try_for_each(|output| self.check_output(output))?;
+        }
+        Ok(())
     }
 
-    fn written(&self) -> BTreeSet<ObjectKey> {
-        self.changes.iter().map(|(key, _)| *key).collect()
+    fn check_references(&self) -> Checked {
+        let (after, mut ids) = (self.after, BTreeSet::new());
+        for (address, id) in &after.records {
+            require(ids.insert(id), Fault::TwoRecords, id)?;
+            let used = after.object(address).map(|object| items(&text(object, "a").unwrap()));
+            let is_sound = used.is_some_and(|used| after.all_exist(&used));
+            require(is_sound, Fault::ObjectRefersToDeleted, address)?;
+        }
+        after.outputs.iter().flatten().try_for_each(|output| {
+            require(after.all_exist(output), Fault::OutputRefersToDeleted, format!("{output:?}"))
+        })
     }
 
-    /// Everything but an update in place changes all attributes.
-    fn changed(&self) -> BTreeSet<Place> {
-        let mut places = BTreeSet::new();
-        for (key, change) in &self.changes {
-            let is_in_place = change.action == Action::Update && change.previous_address.is_none();
-            let differs = |attribute: &Attribute| {
-                let [before, after] = [&change.before, &change.after];
-                !is_in_place || attribute_of(before, *attribute) != attribute_of(after, *attribute)
+    /// Every shown change was made, from the shown value, and nothing else has changed.
+    fn check_changes(&self) -> Checked {
+        let (mut objects, mut records) =
+            (self.before.cloud.objects.clone(), self.before.records.clone());
+        let changes = self.applied.iter().flat_map(|plan| &plan.changes).map(|(_, change)| change);
+        let changes = Vec::from_iter(changes.filter(|change| change.action != Action::Read));
+        for change in changes.iter().filter(|change| !change.before.is_null()) {
+            let id = records.remove(change.previous_address.as_ref().unwrap_or(&change.address));
+            require(id == text(&change.before, "id"), Fault::LostChange, &change.address)?;
+            objects.retain(|other, _| !destroys(change) || Some(other) != id.as_ref());
+        }
+        for change in changes.iter().filter(|change| !change.after.is_null()) {
+            let found = self.after.object(&change.address).filter(|found| {
+                Attribute::ALL.map(Attribute::name).into_iter().all(|name| {
+                    text(&change.after, name).is_none_or(|shown| Some(shown) == text(found, name))
+                })
+            });
+            let found = found.ok_or_else(|| (Fault::LostChange, change.address.to_string()))?;
+            let id = text(found, "id").unwrap();
+            records.insert(change.address.clone(), id.clone());
+            objects.insert(id, found.clone());
+        }
+        require(objects == self.after.cloud.objects, Fault::LostChange, "the objects")?;
+        require(records == self.after.records, Fault::LostChange, "the records")
+    }
+
+    pub(super) fn check_attachments(&self) -> Checked {
+        let Cloud { objects, attached, .. } = &self.after.cloud;
+        attached.iter().try_for_each(|(parent, listed)| {
+            let own = objects.iter().filter(|(_, it)| text(it, PARENT).as_ref() == Some(parent));
+            require(own.map(|(id, _)| id).eq(listed), Fault::LostAttachment, parent)
+        })
+    }
+
+    fn wrote_current_values(&self, plan: &Planned<'_>, tags: &[Tag]) -> bool {
+        let mut written = plan
+            .changes
+            .iter()
+            .filter(|(_, it)| it.action == Action::Update || it.action.creates());
+        written.all(|(tag, _)| {
+            let sources = plan.commit.sources(plan.commit.blocks[&tag.block].a, tag.module(), tags);
+            let current: Items = sources.iter().flat_map(|it| self.after.value(it)).collect();
+            current == self.after.value(&Source::Object(tag.clone(), Attribute::A))
+        })
+    }
+
+    fn check_output(&self, output: usize) -> Checked {
+        let found = &self.after.outputs[output];
+        let mut authors = self.applied.clone();
+        authors.retain(|plan| plan.shows(output));
+        let is_redefined = self.applied.iter().any(|plan| plan.redefines(output));
+        if authors.iter().any(|plan| plan.redefines(output)) {
+            authors.retain(|plan| plan.redefines(output));
+        }
+        let has_value_of = |plan: &&Planned<'_>| {
+            let (Some(terms), Some(found)) = (plan.commit.outputs.get(&output), found) else {
+                return found.is_none() && !plan.commit.outputs.contains_key(&output);
             };
-            places.extend(Attribute::ALL.into_iter().filter(differs).map(|it| (*key, it)));
-        }
-        places
-    }
-
-    /// What the changed blocks refer to. Deleting an object also reads which objects depend on it.
-    fn read(&self) -> BTreeSet<Place> {
-        let mut places = BTreeSet::new();
-        for (key, change) in &self.changes {
-            if let Some(Term::Read(of, attribute)) = self.commit.blocks.get(key).map(|it| it.a) {
-                places.insert((of, attribute));
+            let sources = |extra: &[Tag]| {
+                Vec::from_iter(terms.iter().flat_map(|term| plan.commit.sources(*term, &[], extra)))
+            };
+            let mut allowed: Items =
+                sources(&self.after.tags()).iter().flat_map(|it| self.after.value(it)).collect();
+            let mut required = Items::new();
+            for source in sources(&[]) {
+                let [before, after] = [self.before, self.after].map(|it| it.value(&source));
+                let is_own = matches!(&source, Source::Object(tag, _) if plan.changes.iter().any(|it| it.0 == *tag));
+                // A plan cannot add its changes to an output whose definition it lacks.
+                if is_redefined && !is_own && before.is_subset(found) {
+                    allowed.extend(before);
+                } else {
+                    required.extend(after);
+                }
             }
-            if change.action == Action::Delete || change.action.is_replace() {
-                let blocks = self.base.blocks.iter();
-                let dependents =
-                    blocks.filter(|(_, it)| matches!(it.a, Term::Read(of, _) if of == *key));
-                places.extend(dependents.map(|(key, _)| (*key, Attribute::Id)));
-            }
-        }
-        places
-    }
-
-    fn redefines(&self, output: &str) -> bool {
-        self.commit.definition(output) != self.base.definition(output)
-    }
-}
-
-pub(super) fn are_independent(one: &Planned<'_>, other: &Planned<'_>) -> bool {
-    one.written().is_disjoint(&other.written())
-        && one.changed().is_disjoint(&other.read())
-        && other.changed().is_disjoint(&one.read())
-        && !Commit::output_names().any(|name| one.redefines(&name) && other.redefines(&name))
-}
-
-/// Checks the records after these plans were applied, and all others were refused.
-pub(super) fn check(before: &Records, applied: &[&Planned<'_>], after: &Records) -> Checked {
-    if let [one, other] = applied {
-        if !one.written().is_disjoint(&other.written()) {
-            return Err("both plans changed one object".into());
-        }
-        let reads_change = |a: &Planned<'_>, b: &Planned<'_>| !a.read().is_disjoint(&b.changed());
-        if reads_change(one, other) && reads_change(other, one) {
-            return Err("each plan read what the other changed".into());
-        }
-    }
-    check_objects(before, applied, after)?;
-    Commit::output_names().try_for_each(|name| check_output(&name, before, applied, after))
-}
-
-fn check_objects(before: &Records, applied: &[&Planned<'_>], after: &Records) -> Checked {
-    let changes = Vec::from_iter(applied.iter().flat_map(|plan| &plan.changes));
-    let keys = before.objects.keys().chain(after.objects.keys());
-    for key in keys.chain(changes.iter().map(|(key, _)| key)) {
-        let shown = Vec::from_iter(changes.iter().filter(|it| it.0 == *key).map(|it| it.1));
-        let found = after.objects.get(key);
-        let is_as_shown = match (shown.iter().find(|change| !change.after.is_null()), found) {
-            _ if shown.is_empty() => found == before.objects.get(key),
-            (Some(change), Some(found)) => {
-                let holds = |(attribute, value): (&Attribute, &String)| {
-                    attribute_of(&change.after, *attribute).is_none_or(|shown| shown == *value)
-                };
-                found.address == change.address.to_string() && found.attributes.iter().all(holds)
-            }
-            (change, found) => change.is_none() && found.is_none(),
+            required.is_subset(found) && found.is_subset(&allowed)
         };
-        if !is_as_shown {
-            return Err(format!("object {key} is not as the applied plans showed: {found:?}"));
-        }
+        let holds = if authors.is_empty() {
+            *found == self.before.outputs[output]
+        } else {
+            authors.iter().all(has_value_of)
+        };
+        require(holds, Fault::LostOutput, format!("o{output} = {found:?}"))
     }
-    Ok(())
-}
 
-fn check_output(
-    name: &str,
-    before: &Records,
-    applied: &[&Planned<'_>],
-    after: &Records,
-) -> Checked {
-    let found = after.outputs.get(name);
-    let definitions = BTreeSet::from_iter(applied.iter().map(|plan| plan.commit.definition(name)));
-    let shown = Vec::from_iter(applied.iter().filter(|plan| plan.shown_outputs.contains(name)));
-    let redefining = Vec::from_iter(shown.iter().copied().filter(|plan| plan.redefines(name)));
-    // A plan whose definition the other plan lacks may have been the first, and then has not seen that plan's changes.
-    let is_value_of = |plan: &Planned<'_>| match (plan.commit.terms(name), found) {
-        (Some(terms), Some(found)) if terms.len() == found.len() => {
-            terms.into_iter().zip(found).all(|(term, item)| {
-                let is_own =
-                    matches!(term, Term::Read(key, it) if plan.changed().contains(&(key, it)));
-                let is_earlier = definitions.len() > 1 && !is_own;
-                after.value(term).as_ref() == Some(item)
-                    || is_earlier && before.value(term).as_ref() == Some(item)
-            })
-        }
-        (terms, found) => terms.is_none() && found.is_none(),
-    };
-    let holds = match (&*redefining, &*shown) {
-        ([_, _], _) if definitions.len() > 1 => {
-            return Err(format!("both plans redefined the output {name}"));
-        }
-        ([plan, ..], _) => is_value_of(plan),
-        (_, []) => found == before.outputs.get(name),
-        _ => applied.iter().any(|plan| is_value_of(plan)),
-    };
-    holds.then_some(()).ok_or_else(|| format!("the output {name} has the wrong value {found:?}"))
-}
-
-pub(super) const SITUATIONS: usize = 5;
-
-/// The situations that the seeds must reach for the test to mean something.
-pub(super) fn situations(one: &Planned<'_>, other: &Planned<'_>) -> Vec<&'static str> {
-    let is_independent = are_independent(one, other);
-    let both_show = || one.shown_outputs.intersection(&other.shown_outputs);
-    let reads_written = |a: &Planned<'_>, b: &Planned<'_>| {
-        a.read().iter().any(|(key, _)| b.written().contains(key))
-    };
-    let creates = |plan: &Planned<'_>| {
-        let creates = plan.changes.iter().filter(|(_, change)| change.action == Action::Create);
-        BTreeMap::from_iter(creates.map(|(key, change)| (*key, change.address.clone())))
-    };
-    let others = creates(other);
-    let all: [_; SITUATIONS] = [
-        (
-            "an unread attribute changes",
-            is_independent && (reads_written(one, other) || reads_written(other, one)),
-        ),
-        (
-            "both change resources behind one output",
-            is_independent
-                && both_show().any(|name| !one.redefines(name) && !other.redefines(name)),
-        ),
-        (
-            "one redefines an output, and the other changes a resource behind it",
-            is_independent && both_show().any(|name| one.redefines(name) != other.redefines(name)),
-        ),
-        (
-            "both redefine one output",
-            one.written().is_disjoint(&other.written())
-                && both_show().any(|name| one.redefines(name) && other.redefines(name)),
-        ),
-        (
-            "both create one object, under different addresses",
-            creates(one).iter().any(|(key, at)| others.get(key).is_some_and(|other| other != at)),
-        ),
-    ];
-    all.into_iter().filter(|(_, is_reached)| *is_reached).map(|(name, _)| name).collect()
+    /// The objects that a plan of the merged commit destroys, although that commit declares them.
+    pub(super) fn destroyed_by(&self, merged: &Planned<'_>) -> BTreeSet<Tag> {
+        let tags = self.after.tags();
+        let destroyed = merged.changes.iter().filter(|(tag, change)| {
+            // One commit may change an argument that forces a replacement, and the other add a key.
+            let is_outdated = change.action.is_replace() && !self.before.tags().contains(tag);
+            let has_twin = tags.iter().filter(|other| *other == tag).count() > 1;
+            destroys(change)
+                && merged.commit.instances(tag.block).contains(tag)
+                && !is_outdated
+                && !has_twin
+        });
+        destroyed.map(|(tag, _)| tag.clone()).collect()
+    }
 }
