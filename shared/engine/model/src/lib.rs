@@ -5,6 +5,7 @@
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 
+pub mod address_prefix;
 pub mod applied;
 pub mod checks;
 pub mod difference;

@@ -27,10 +27,15 @@ pub fn complete(
             let assumed = assumptions.outputs.entry(name).or_default();
             assumed.is_pending = under_way.contains(&definition.transaction);
             assumed.recorded = Some(definition.digest);
+            assumed.recorded_with_data = definition.with_data;
         }
     }
+    let outputs = &assumptions.outputs;
+    assumptions.output_uses.retain(|name, _| {
+        outputs.get(name).is_some_and(|it| it.is_changed() || it.is_incomparable())
+    });
     let new = Vec::from_iter(saved.new_instances());
-    if new.is_empty() {
+    if new.is_empty() && assumptions.keys.is_empty() && assumptions.module_sets.is_empty() {
         return;
     }
     for (address, former) in new.iter().zip(former_addresses(configuration, &new)) {

@@ -241,7 +241,7 @@ impl Target {
             // A create also fails if the provider's own retry or another client took the name, and
             // their object may be identical.
             Some(Lookup::Found(found)) => {
-                let candidate = Objection::CreateFailed.against(found.shown_id(&claim));
+                let candidate = settling.candidate(&found, &claim, &Objection::CreateFailed);
                 self.doubt(&claim, vec![candidate]).await;
             }
             Some(Lookup::Inconclusive(_) | Lookup::Failed(_)) | None => {

@@ -4,6 +4,7 @@ use super::adoption::PlannedObject;
 use super::blank::is_blank;
 use super::lookup::{aws, text};
 use super::settling::Settling;
+use engine_evaluate::evaluation::EvalContext;
 use engine_evaluate::evaluation::fingerprints::Fields;
 use engine_evaluate::objects::codec::mark_by_schema;
 use engine_model::hashing::HashMap;
@@ -45,7 +46,7 @@ const NO_PLACE: [&str; 19] = [
 const PLACE: [&str; 7] = ["address", "endpoint", "host", "hostname", "project", "region", "url"];
 
 /// Attributes that a provider may fill from its environment, and that say where a new object is.
-const PLANNED_PLACES: [&str; 6] =
+pub(super) const PLANNED_PLACES: [&str; 6] =
     ["account_id", "location", "project", "region", "subscription_id", "zone"];
 
 /// How long a provider may take to report its account or region.
@@ -110,6 +111,29 @@ impl Destinations {
             None => Ok(()),
         }
     }
+}
+
+/// The values that select where a provider creates objects, as far as a plan knows them.
+pub(super) fn planned_destination(
+    context: &EvalContext,
+    address: &ProviderConfigAddress,
+) -> BTreeMap<String, String> {
+    let (pool, provider) = (&context.pool, &address.provider);
+    let Some((config, schemas)) = pool.configuration(address).zip(pool.schema(provider)) else {
+        return BTreeMap::new();
+    };
+    let config = mark_by_schema(&schemas.provider, &config);
+    let mut parts = arguments(&config, Credentials::of(provider));
+    if &*provider.ty == "aws" {
+        parts.retain(|name, _| ["endpoints", "profile", aws::REGION].contains(&name.as_str()));
+        let account =
+            ["assume_role", "assume_role_with_web_identity"].into_iter().find_map(|name| {
+                let role = text(config.attribute(name)?.as_slice()?.last()?, "role_arn")?;
+                role.split(':').nth(4).map(str::to_owned)
+            });
+        parts.extend(account.map(|account| ("account".to_owned(), account)));
+    }
+    parts
 }
 
 /// A place that the provider chose for the create, and would now choose differently.

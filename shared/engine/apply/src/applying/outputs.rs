@@ -156,7 +156,7 @@ fn merge(
             working.named(&ModuleInstance::root(), Named::Output(name.clone())).is_some()
         });
         let definition = assumptions.and_then(|it| it.outputs.get(&**name));
-        let is_ours = |it: &OutputDefinition| it.planned.as_ref() == definitions.get(&**name);
+        let is_ours = |it: &OutputDefinition| it.is_planned(definitions.get(&**name));
         // A replaced definition does not fit the latest records. For example, it would miss the instances of a renamed resource.
         let is_derived = is_evaluated && definition.is_none_or(is_ours);
         let value = match &latest {
@@ -262,14 +262,22 @@ type Moved = HashMap<ConfigResource, Vec<(ResourceInstance, Option<Value>)>>;
 
 fn moved(walk: &ApplyWalk, now: &State) -> Moved {
     let planned = &walk.plan.previous.instances;
+    // This plan's configuration knows a renamed instance by its old address.
+    let mut renames = walk.recorder.renames();
+    renames.retain(|from, _| walk.plan.prior.instances.contains_key(from));
+    let renamed = BTreeSet::from_iter(renames.values());
+    let at_new_address = |from: &ResourceInstance| Some(&**now.instances.get(renames.get(from)?)?);
     let appeared_or_changed = now.instances.iter().filter(|(address, instance)| {
         let before = planned.get(*address);
-        before.is_none_or(|b| b.version != instance.version && b.current != instance.current)
+        !renamed.contains(address)
+            && before.is_none_or(|b| b.version != instance.version && b.current != instance.current)
     });
     let vanished = planned.keys().filter(|address| !now.instances.contains_key(*address));
     let found = appeared_or_changed.map(|(address, instance)| (address, Some(&**instance)));
     let mut moved = Moved::default();
-    for (address, instance) in found.chain(vanished.map(|address| (address, None))) {
+    for (address, instance) in
+        found.chain(vanished.map(|address| (address, at_new_address(address))))
+    {
         let resource = address.config();
         let counts = walk.context.configuration.resource(&resource).is_some()
             && !walk.records.is_touched(address)

@@ -157,6 +157,7 @@ impl Context {
             if !diagnostics.has_errors() {
                 let context = self.planned(configuration, &plan, Operation::Plan, &pool);
                 diagnostics.extend(applying::check_order(&context, &plan));
+                applying::record_object_keys(&context, &plan);
                 plan.complete &= !diagnostics.has_errors();
             }
             (plan, without_repetitions(diagnostics))

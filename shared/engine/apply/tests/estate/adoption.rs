@@ -2,7 +2,8 @@
 
 use crate::support::{NOW, TestClock, address, clock, estate_with, object};
 use engine_model::environment::identifiers::{Principal, RunId};
-use engine_model::record_format::body::Decided;
+use engine_model::record_format::body::{Candidate, Decided};
+use engine_model::state::recorded_objects::ObjectId;
 use engine_transaction::estate::{AdoptionError, Estate, TransactionConfig};
 use records::{Key, MemoryStore, RecordStore};
 use serde_json::{Value, json};
@@ -201,4 +202,35 @@ async fn a_kept_file_becomes_the_record_where_it_belongs() {
     assert!(matches!(damaged, Err(AdoptionError::OtherFile { .. })), "{damaged:?}");
     scene.estate.adopt_file(&a, "kept.json", kept.as_bytes(), &scene.by).await.unwrap();
     assert!(scene.values().await.unwrap().contains("kept"));
+}
+
+#[tokio::test]
+async fn an_object_that_another_instance_records_is_neither_offered_nor_adopted() {
+    let (a, b) = (address("test_thing.a"), address("test_thing.b"));
+    let candidate = |id: &str| {
+        Candidate::found(Some(id.into()), String::new())
+            .identified(ObjectId::of_stored(&object(id)))
+    };
+    let own = object("i-1").provider.to_string();
+    // Under another provider, the same ID may belong to another object.
+    for (provider, is_same) in
+        [(own.as_str(), true), ("provider[\"example.com/other/test\"]", false)]
+    {
+        let (scene, mut neighbour) = (scene(), body("i-1", "r1"));
+        scene
+            .record(&json!({
+                "format": 1, "address": "test_thing.a", "kind": "shell", "revision": "",
+                "write_id": "w", "written_at": 1, "written_by": { "run": "r0", "principal": "ada" },
+                "doubt": { "transaction": "p", "object": "current", "since": 1 },
+                "doubt_details": { "transaction": "p", "candidates": [candidate("i-1")] }
+            }))
+            .await;
+        neighbour["address"] = json!("test_thing.b");
+        neighbour["object"]["provider"] = json!(provider);
+        scene.put(scene.estate.keys().instance(&b).unwrap(), &neighbour).await;
+        assert_eq!(scene.estate.read().await.unwrap().candidates(&a).is_empty(), is_same);
+        let adopted = scene.estate.adopt_object(&a, "i-1", &object("i-1"), &scene.by).await;
+        assert_eq!(matches!(adopted, Err(AdoptionError::RecordedElsewhere { .. })), is_same);
+        assert_eq!(scene.values().await.is_none(), is_same);
+    }
 }

@@ -37,6 +37,18 @@ impl<'a> FromIterator<&'a ModulePath> for SelfReferringModules {
     }
 }
 
+/// The instances that these changes delete or replace. One that also moves is listed under both
+/// addresses, because a dependent may know either.
+pub fn deleted_instances(
+    changes: &[ResourceInstanceChange],
+) -> impl Iterator<Item = &ResourceInstance> {
+    let deleting = changes.iter().filter(|change| {
+        change.deposed.is_none() && (change.action == Action::Delete || change.action.is_replace())
+    });
+
+    deleting.flat_map(|change| change.previous_address.iter().chain([&change.address]))
+}
+
 /// Instances that are deleted or moved away, by resource.
 pub struct Leaving<'a>(HashMap<ConfigResource, Places<'a>>);
 
@@ -64,19 +76,11 @@ impl<'a> Leaving<'a> {
         Leaving(all)
     }
 
-    /// The instances that these changes delete or replace. One that also moves is listed under both
-    /// addresses, because a dependent may know either.
     pub fn deleted_by(
         changes: &'a [ResourceInstanceChange],
         self_referring: &SelfReferringModules,
     ) -> Leaving<'a> {
-        let deleting = changes.iter().filter(|change| {
-            change.deposed.is_none()
-                && (change.action == Action::Delete || change.action.is_replace())
-        });
-        let addresses =
-            deleting.flat_map(|change| change.previous_address.iter().chain([&change.address]));
-        Leaving::new(addresses, self_referring)
+        Leaving::new(deleted_instances(changes), self_referring)
     }
 
     pub fn is_empty(&self) -> bool {

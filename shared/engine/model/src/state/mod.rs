@@ -2,6 +2,7 @@
 
 pub mod backend_location;
 pub mod existing_state;
+pub mod recorded_objects;
 
 use crate::checks::CheckResults;
 use crate::object::{DeposedKey, StoredObject};

@@ -1,13 +1,15 @@
 //! Digests of the root outputs' definitions.
 //!
-//! A definition is an output's expression, followed through variables, local values, modules and files, with all resources and data
-//! sources left unknown. Two plans with the same definition therefore compute the same value from the same records.
+//! A definition is an output's expression, followed through variables, local values, modules, files
+//! and the arguments of data sources, with all results of providers left unknown. Two plans with
+//! the same definition therefore compute the same value from the same records and remote objects.
 
 use engine_evaluate::evaluation::{EvalContext, Expansion, ModuleScope, Named, RepetitionData};
 use engine_model::hashing::HashMap;
 use engine_model::plan::Plan;
 use engine_model::plan::changes::Action;
 use engine_model::saved_plan::inputs::OutputDefinition;
+use language::decode::interpreted;
 use language::diagnostics::Diagnostics;
 use language::evaluate::Memo;
 use language::evaluate::residual::{
@@ -23,7 +25,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
-use values::address::{InstanceKey, ModuleInstance};
+use values::address::{InstanceKey, ModuleInstance, Resource, ResourceMode};
 use values::{Type, Value};
 
 /// The planned definitions of the outputs that a plan has evaluated or removes.
@@ -31,24 +33,36 @@ pub(super) fn of_outputs(context: &EvalContext, plan: &Plan) -> BTreeMap<String,
     let (environment, used) = (&context.environment, context.inputs.directories());
     let working = used.working.then_some(&*environment.working_directory);
     let home = environment.home_directory.as_deref().filter(|_| used.home);
-    let definitions = Definitions {
-        context,
-        digester: Digester::new(Secrets::Included, working, home),
-        memo: Memo::default(),
-        caches: RefCell::default(),
-        known: RefCell::default(),
-    };
+    let [without_data, with_data] =
+        [DataSources::ByAddress, DataSources::WithArguments].map(|data_sources| Definitions {
+            context,
+            plan,
+            data_sources,
+            digester: Digester::new(Secrets::Included, working, home),
+            memo: Memo::default(),
+            caches: RefCell::default(),
+            known: RefCell::default(),
+        });
     let declared = &context.configuration.root.module.outputs;
     let outputs = plan.changes.outputs.iter().map(|(name, change)| {
         let output = declared.get(name).filter(|_| change.action != Action::Delete);
-        let planned = output.map(|output| {
-            let part = Part::Named(Named::Output(name.clone()));
-            let value = definitions.of(&ModuleInstance::root(), part);
-            let header = if output.sensitive { "sensitive" } else { "" };
-            let digest = Digest::of(header, [definitions.digester.digest(&value)]);
-            digest.0[..16].iter().fold(String::new(), |text, byte| text + &format!("{byte:02x}"))
-        });
-        (name.to_string(), OutputDefinition { planned, ..OutputDefinition::default() })
+        let digest = |definitions: &Definitions<'_>| {
+            output.map(|output| {
+                let part = Part::Named(Named::Output(name.clone()));
+                let value = definitions.of(&ModuleInstance::root(), part);
+                let header = if output.sensitive { "sensitive" } else { "" };
+                let digest = Digest::of(header, [definitions.digester.digest(&value)]);
+                digest.0[..16]
+                    .iter()
+                    .fold(String::new(), |text, byte| text + &format!("{byte:02x}"))
+            })
+        };
+        let planned = digest(&without_data);
+        let planned_with_data = digest(&with_data).filter(|it| Some(it) != planned.as_ref());
+        (
+            name.to_string(),
+            OutputDefinition { planned, planned_with_data, ..OutputDefinition::default() },
+        )
     });
     outputs.collect()
 }
@@ -61,10 +75,23 @@ enum Part {
     Call(Arc<str>, Option<Arc<str>>),
     /// The `for_each` of a module call.
     ForEach(Arc<str>),
+    /// The instances of a data source.
+    Data(Resource),
+    /// The `for_each` of a data source.
+    DataForEach(Resource),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum DataSources {
+    /// As in the digests of earlier releases, with which plans must stay comparable.
+    ByAddress,
+    WithArguments,
 }
 
 struct Definitions<'a> {
     context: &'a EvalContext,
+    plan: &'a Plan,
+    data_sources: DataSources,
     digester: Digester,
     memo: Memo,
     caches: RefCell<HashMap<ModuleInstance, Rc<ResidualCache>>>,
@@ -81,6 +108,29 @@ fn object(members: Vec<(Arc<str>, Residual)>) -> Residual {
     Residual { value, pending }
 }
 
+/// The value of a block, from that of each instance.
+fn instances(
+    expansion: &Expansion,
+    instance: impl Fn(InstanceKey) -> Residual,
+) -> Option<Residual> {
+    Some(match expansion {
+        Expansion::Single => instance(InstanceKey::None),
+        Expansion::Disabled => Residual::known(Value::dynamic_null()),
+        Expansion::ForEach(all) => {
+            let member = |key: &Arc<str>| (key.clone(), instance(InstanceKey::String(key.clone())));
+            object(all.keys().map(member).collect())
+        }
+        Expansion::Count(count) => {
+            let all = Vec::from_iter((0..*count).map(|index| instance(InstanceKey::Int(index))));
+            let value = Value::tuple(Vec::from_iter(all.iter().map(|it| it.value.clone())));
+            let all = all.into_iter().enumerate();
+            let pending = all.map(|(index, it)| (index.to_string().into(), it.pending));
+            Residual { value, pending: Pending::of_members(pending) }
+        }
+        Expansion::Unknown(_) => return None,
+    })
+}
+
 impl Definitions<'_> {
     fn of(&self, module: &ModuleInstance, part: Part) -> Residual {
         let key = (module.clone(), part);
@@ -93,6 +143,12 @@ impl Definitions<'_> {
             Part::Named(name) => self.named(module, name),
             Part::Call(name, output) => self.call(module, name, output.as_ref()),
             Part::ForEach(name) => self.for_each(module, name),
+            Part::Data(resource) => self.data_source(module, resource),
+            Part::DataForEach(resource) => {
+                let block =
+                    self.context.configuration.resource(&resource.in_module(&module.path()))?;
+                self.reduce(module, None, block.repetition.for_each()?)
+            }
         });
         let residual = residual.unwrap_or_else(|| unknown("unresolved", []));
         self.known.borrow_mut().insert(key, residual.clone());
@@ -107,12 +163,40 @@ impl Definitions<'_> {
         expression: &Expression,
     ) -> Option<Residual> {
         let data = callee.map(|callee| self.context.working.call_data(callee)).unwrap_or_default();
+        let call = callee.and_then(|callee| callee.0.last());
+        let each = call.map(|step| Part::ForEach(step.name.clone()));
+        self.in_scope(module, each, &data, |reducer| reducer.expression(expression))
+    }
+
+    fn in_scope(
+        &self,
+        module: &ModuleInstance,
+        each: Option<Part>,
+        data: &RepetitionData,
+        reduce: impl FnOnce(&mut Reducer<'_>) -> Residual,
+    ) -> Option<Residual> {
         let inner =
-            ModuleScope::new(self.context, self.context.node(&module.path())?, module, &data, None);
-        let call = callee.and_then(|callee| callee.0.last()).map(|step| &step.name);
-        let scope = DefinitionScope { definitions: self, module, call, data: &data, inner };
+            ModuleScope::new(self.context, self.context.node(&module.path())?, module, data, None);
+        let scope = DefinitionScope { definitions: self, module, each, data, inner };
         let cache = self.caches.borrow_mut().entry(module.clone()).or_default().clone();
-        Some(Reducer::new(&scope, &self.digester, &cache).expression(expression))
+        Some(reduce(&mut Reducer::new(&scope, &self.digester, &cache)))
+    }
+
+    fn data_source(&self, module: &ModuleInstance, resource: &Resource) -> Option<Residual> {
+        let (configuration, absolute) = (&self.context.configuration, resource.absolute(module));
+        let block = configuration.resource(&absolute.config())?;
+        let provider = configuration.provider_for(&absolute.config())?;
+        let schema = self.plan.schemas.get(&provider.provider, resource.mode, &resource.ty)?;
+        let body = interpreted(&block.config, &schema.block);
+        let expansion = self.context.working.expansion(&absolute)?;
+        instances(&expansion, |key| {
+            let (each, data) = (Some(Part::DataForEach(resource.clone())), expansion.data(&key));
+            let arguments = self.in_scope(module, each, &data, |it| it.body(&body, &|_| true));
+            unknown(
+                &format!("{provider} {absolute}"),
+                arguments.map(|it| self.digester.digest(&it)),
+            )
+        })
     }
 
     fn named(&self, module: &ModuleInstance, named: &Named) -> Option<Residual> {
@@ -171,32 +255,15 @@ impl Definitions<'_> {
                 |name: &Arc<str>| self.of(&module, Part::Named(Named::Output(name.clone())));
             object(names.iter().map(|name| (Arc::clone(name), value(name))).collect())
         };
-        Some(match &*self.context.working.call(parent, name)? {
-            Expansion::Single => instance(InstanceKey::None),
-            Expansion::Disabled => Residual::known(Value::dynamic_null()),
-            Expansion::ForEach(all) => {
-                let member =
-                    |key: &Arc<str>| (key.clone(), instance(InstanceKey::String(key.clone())));
-                object(all.keys().map(member).collect())
-            }
-            Expansion::Count(count) => {
-                let all =
-                    Vec::from_iter((0..*count).map(|index| instance(InstanceKey::Int(index))));
-                let value = Value::tuple(Vec::from_iter(all.iter().map(|it| it.value.clone())));
-                let all = all.into_iter().enumerate();
-                let pending = all.map(|(index, it)| (index.to_string().into(), it.pending));
-                Residual { value, pending: Pending::of_members(pending) }
-            }
-            Expansion::Unknown(_) => return None,
-        })
+        instances(&*self.context.working.call(parent, name)?, instance)
     }
 }
 
 struct DefinitionScope<'s, 'a> {
     definitions: &'s Definitions<'a>,
     module: &'s ModuleInstance,
-    /// The module call whose argument is reduced, if any.
-    call: Option<&'s Arc<str>>,
+    /// The `for_each` that `each.value` comes from, if any.
+    each: Option<Part>,
     data: &'s RepetitionData,
     inner: ModuleScope<'s>,
 }
@@ -214,11 +281,17 @@ impl DefinitionScope<'_, '_> {
             Subject::ModuleCall(name) => {
                 Some(of(Part::Call(name.clone(), self.selected_output(name, reference))))
             }
+            Subject::Resource(resource)
+                if resource.mode == ResourceMode::Data
+                    && self.definitions.data_sources == DataSources::WithArguments =>
+            {
+                Some(of(Part::Data(resource.clone())))
+            }
             Subject::Resource(resource) => {
                 Some(unknown(&resource.absolute(self.module).to_string(), []))
             }
-            Subject::EachValue => self.call.and_then(|call| {
-                let all = of(Part::ForEach(call.clone()));
+            Subject::EachValue => self.each.clone().and_then(|each| {
+                let all = of(each);
                 match all.value.is_wholly_known() {
                     true => evaluated(),
                     false => Some(all.member(self.data.each_key.as_ref()?.as_str()?)),

@@ -16,7 +16,7 @@ use provider_arguments::with_credential_sources;
 use std::collections::BTreeSet;
 
 /// Records the inputs of a plan after its walk, if the operation asks for them.
-pub(crate) fn record(context: &EvalContext, plan: &Plan) {
+pub(crate) fn record(context: &EvalContext, plan: &Plan, assumptions: Assumptions) {
     let Some(recording) = &context.inputs.recording else { return };
     let mut inputs = digests(context, plan);
     // Expressions that the walk has left to the apply may ask for further directories, and read further files.
@@ -34,7 +34,7 @@ pub(crate) fn record(context: &EvalContext, plan: &Plan) {
     inputs.programs = programs::read_once(context, plan);
     (inputs.written, inputs.named) = (written.archives(), written.of_programs(&inputs.programs));
     let outputs = definitions::of_outputs(context, plan);
-    inputs.assumptions = Some(Assumptions { outputs, ..Assumptions::default() });
+    inputs.assumptions = Some(Assumptions { outputs, ..assumptions });
     *write(&recording.result) = Some(inputs);
 }
 

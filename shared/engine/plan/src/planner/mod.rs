@@ -8,6 +8,7 @@ mod deletion;
 mod dependencies;
 mod dialect_change;
 mod early_reads;
+mod footprints;
 pub mod fresh_inputs;
 mod generated;
 mod generated_text;
@@ -18,6 +19,7 @@ mod import_key;
 mod import_targets;
 mod listing;
 mod managed;
+mod mentions;
 pub mod moves;
 mod needed_reads;
 mod neighbours;
@@ -287,10 +289,11 @@ pub async fn plan(
     if !errored && !diagnostics.has_errors() {
         let changes = &plan.changes;
         diagnostics.extend(removal::warning(&changes.resources, context.configuration.dialect()));
-        plan.reads = read_set::reads(&walk_state, &plan);
+        let (reads, assumptions) = read_set::reads(&walk_state, &plan);
+        plan.reads = reads;
         let context = context.clone();
         plan = evaluating(move || {
-            crate::input_digests::record(&context, &plan);
+            crate::input_digests::record(&context, &plan, assumptions);
             Plan { complete: !context.stop.is_stopping(), ..plan }
         })
         .await;

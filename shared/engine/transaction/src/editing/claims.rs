@@ -7,6 +7,8 @@ use engine_model::environment::identifiers::PlanId;
 use engine_model::plan::reads::LookedAt;
 use engine_model::plan::{Plan, PlanMode};
 use engine_model::record_format::body::ClaimedAction;
+use engine_model::record_format::body::fields::Footprint;
+use engine_model::saved_plan::inputs::{Assumptions, PlanInputs};
 use engine_model::saved_plan::{Bundle, ENGINE_VERSION, RecordedOptions, SavedPlan, SetMember};
 use std::collections::{BTreeMap, BTreeSet};
 use values::address::ResourceInstance;
@@ -41,6 +43,22 @@ impl Edits {
         members
     }
 
+    /// A bundle that has only the footprints of a move.
+    fn bundle(&self) -> Bundle {
+        let mut bundle = Bundle::default();
+        if self.vacated.is_some() {
+            let footprint = Footprint { vacates: self.vacated.clone(), ..Footprint::default() };
+            let footprints = self
+                .by_instance
+                .keys()
+                .map(|source| (source.to_string(), footprint.clone()))
+                .collect();
+            let assumptions = Some(Assumptions { footprints, ..Assumptions::default() });
+            PlanInputs { assumptions, ..PlanInputs::default() }.store(&mut bundle);
+        }
+        bundle
+    }
+
     /// The edits as a plan with their write set and no changes, so that a transaction can verify them like any plan.
     pub fn as_plan(&self, id: PlanId, estate: &Estate, reading: &EstateReading) -> SavedPlan {
         let now = estate.clock.seconds();
@@ -57,7 +75,7 @@ impl Edits {
             estate: estate.name.clone(),
             lineage: reading.header.as_ref().map(|header| header.lineage.clone()),
             serial: reading.state.serial,
-            bundle: Bundle::default(),
+            bundle: self.bundle(),
             providers: BTreeMap::new(),
             write_set: self.members(reading).into_keys().map(member).collect(),
             read_set: BTreeMap::new(),

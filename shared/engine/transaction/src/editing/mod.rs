@@ -24,6 +24,7 @@ pub use recording::record_import;
 pub use restoring::restore;
 pub use selection::{identifier, select};
 
+use engine_model::address_prefix::AddressPrefix;
 use engine_model::object::StoredObject;
 use std::collections::{BTreeMap, BTreeSet};
 use values::address::{AbsoluteResource, ProviderAddress, ResourceInstance};
@@ -51,6 +52,8 @@ pub struct Edits {
     by_instance: BTreeMap<ResourceInstance, Edit>,
     /// Resources that are edited as a whole. Their set of instances must not change during the edit.
     whole: BTreeSet<AbsoluteResource>,
+    /// The resource or module instance that is moved as a whole.
+    vacated: Option<AddressPrefix>,
     restoration: restoring::Restoration,
 }
 

@@ -2,6 +2,7 @@
 
 use super::{Edit, EditError, Edits};
 use crate::estate::EstateReading;
+use engine_model::address_prefix::AddressPrefix;
 use engine_model::target::Target;
 use std::collections::BTreeSet;
 use values::address::{AbsoluteResource, InstanceKey, ModuleInstance, ResourceInstance};
@@ -107,6 +108,8 @@ impl Records<'_> {
             }
             relocations.push(Relocation::new(module, &now));
         }
+        // A module can be moved into itself.
+        edits.vacated = (!to.0.starts_with(&from.0)).then(|| AddressPrefix::module(from));
         Ok((relocations, edits))
     }
 
@@ -128,6 +131,7 @@ impl Records<'_> {
         }
         let mut edits = Edits::default();
         edits.whole.extend([from.clone(), to.clone()]);
+        edits.vacated = Some(AddressPrefix::resource(from));
         for address in self.instances_of(from) {
             edits.add(address.clone(), Edit::Move(to.instance(address.key.clone())));
         }

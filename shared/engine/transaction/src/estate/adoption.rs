@@ -4,6 +4,7 @@
 use super::{Estate, EstateError, Swapped, swap_instance};
 use crate::estate::TransactionConfig;
 use crate::estate::history::Checkpoint;
+use engine_model::durations::has_remote_effects;
 use engine_model::environment::clock::moment;
 use engine_model::environment::identifiers::{PlanId, Principal, RunId, WriteId, hexadecimal};
 use engine_model::object::StoredObject;
@@ -11,8 +12,9 @@ use engine_model::record_format::body::{
     ClaimState, Decided, DecisionBody, DoubtDetails, FORMAT, InstanceBody, ObjectBody, Phase,
     RecordKind, TransactionBody, UnknownFields, WrittenBy, decode, encode,
 };
+use engine_model::state::recorded_objects::{ObjectId, RecordedObjects};
 use records::{Key, StoreError, Version};
-use values::address::ResourceInstance;
+use values::address::{ResourceInstance, ResourceMode};
 use values::remedy::{PLUMB, Remedy};
 
 /// An adoption or dismissal failed.
@@ -56,6 +58,14 @@ pub enum AdoptionError {
         dismiss = Remedy::Dismiss(.address)
     )]
     Deposed { address: Box<ResourceInstance> },
+    /// Another instance records the object to adopt.
+    #[error(
+        "{holder} already records that object, and deleting either instance would delete it for both. Nothing was \
+         changed. Adopt the object that belongs to {address}, or run `{dismiss}` if there is none. If two \
+         objects do share this ID, dismiss and then use `{PLUMB} import`",
+        dismiss = Remedy::Dismiss(.address)
+    )]
+    RecordedElsewhere { address: Box<ResourceInstance>, holder: Box<ResourceInstance> },
     /// A transaction has claimed the instance.
     #[error(
         "run {run} by {principal} has claimed {address} and is {phase}. Nothing was changed. Wait for it to finish; \
@@ -367,6 +377,35 @@ impl Estate {
         }
     }
 
+    /// Fails if adopting `body` would give its object a second record.
+    async fn check_unrecorded(
+        &self,
+        address: &ResourceInstance,
+        key: &Key,
+        body: &InstanceBody,
+    ) -> Result<(), AdoptionError> {
+        let Some(object) = body.object.clone() else { return Ok(()) };
+        let object = object.into_object(key)?;
+        if address.resource.mode != ResourceMode::Managed
+            || !has_remote_effects(&object.provider.provider)
+        {
+            return Ok(());
+        }
+        let state = self.read().await?.state;
+        let holders = RecordedObjects::like(address, &state).holders(&ObjectId::of_stored(&object));
+        // The result of a move takes the place of its source.
+        let is_source = |holder: &ResourceInstance| {
+            body.moved_from.as_ref().is_some_and(|from| from.address == holder.to_string())
+        };
+        match holders.iter().find(|holder| !is_source(holder)) {
+            Some(holder) if !holders.contains(&address) => Err(AdoptionError::RecordedElsewhere {
+                address: Box::new(address.clone()),
+                holder: Box::new((*holder).clone()),
+            }),
+            _ => Ok(()),
+        }
+    }
+
     /// Journals the decision and replaces `found` with `body`.
     async fn take(
         &self,
@@ -376,6 +415,7 @@ impl Estate {
         decision: Decided,
         by: &Principal,
     ) -> Result<Adopted, AdoptionError> {
+        Box::pin(self.check_unrecorded(address, &found.key, &body)).await?;
         let settles = body.written_by.transaction.clone();
         let is_object = matches!(decision, Decided::AdoptObject(_));
         let run = self.note(address, decision, by).await?;

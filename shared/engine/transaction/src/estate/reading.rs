@@ -2,9 +2,10 @@ use super::checks::read_checks;
 use super::outputs::read_output;
 use super::snapshot::Part;
 use super::{Estate, EstateError, EstateHeader};
+use engine_model::hashing::HashSet;
 use engine_model::object::DeposedKey;
 use engine_model::record_format::body::fields::{
-    LAST_REVISION, unreadable_in_estate, unreadable_in_instance,
+    FOOTPRINT, Footprint, LAST_REVISION, unreadable_in_estate, unreadable_in_instance,
 };
 use engine_model::record_format::body::{
     BodyError, Candidate, Claim, ClaimState, ClaimedAction, Doubt, DoubtDetails, InstanceBody,
@@ -68,8 +69,12 @@ pub struct StrayFacts {
 }
 
 impl RecordFacts {
-    /// The objects that its create in doubt may have made.
-    pub fn candidates(&self) -> Vec<Candidate> {
+    pub(crate) fn footprint(&self) -> Footprint {
+        FOOTPRINT.read(&self.unknown).unwrap_or_default()
+    }
+
+    /// The candidates of its doubt as they were found. Some may have been recorded since.
+    pub(crate) fn found_candidates(&self) -> Vec<Candidate> {
         DoubtDetails::candidates(self.doubt.as_ref(), &self.unknown)
     }
 
@@ -94,6 +99,37 @@ impl EstateReading {
             warnings.extend(unreadable.iter().map(|field| field.warning(address)));
         }
         warnings
+    }
+
+    /// The unrecorded objects that an instance's create in doubt may have made.
+    pub fn candidates(&self, address: &ResourceInstance) -> Vec<Candidate> {
+        let found = self.records.get(address).map(RecordFacts::found_candidates);
+        Candidate::unrecorded(found.unwrap_or_default(), address, &self.state)
+    }
+
+    /// Whether an instance exists, and has appeared or changed since an earlier state.
+    pub(crate) fn is_newer(&self, address: &ResourceInstance, earlier: &State) -> bool {
+        let [then, now] = [earlier, &*self.state]
+            .map(|state| state.instances.get(address).map(|it| &it.revision));
+        now.is_some() && now != then
+    }
+
+    /// The new address of each instance whose block was renamed or is repeated differently.
+    pub(crate) fn renames(&self) -> BTreeMap<ResourceInstance, ResourceInstance> {
+        let block = |at: &ResourceInstance| (at.containing(), std::mem::discriminant(&at.key));
+        let is_staying = |facts: &RecordFacts| {
+            !facts.revision.0.is_empty()
+                && facts.claim.as_ref().is_none_or(|claim| claim.moves_to.is_none())
+        };
+        let staying = self.records.iter().filter(|(_, facts)| is_staying(facts));
+        let remaining: HashSet<_> = staying.map(|(address, _)| block(address)).collect();
+        let renames = self.records.iter().filter_map(|(address, facts)| {
+            let from = facts.moved_from.as_ref()?;
+            let source: ResourceInstance = from.address.parse().ok()?;
+            let is_latest = self.records.get(&source)?.last_revision()? == from.revision;
+            (is_latest && !remaining.contains(&block(&source))).then(|| (source, address.clone()))
+        });
+        renames.collect()
     }
 
     /// Instances that may have an unrecorded object: those with a doubt, an unfinished claim to create, or a result that was stored

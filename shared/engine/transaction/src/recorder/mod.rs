@@ -5,6 +5,7 @@ pub mod in_memory;
 use async_trait::async_trait;
 use engine_model::checks::CheckResults;
 use engine_model::object::DeposedKey;
+use engine_model::record_format::body::fields::RecordedDefinition;
 use engine_model::record_format::body::transaction::InvocationStanding;
 use engine_model::record_format::body::{
     Candidate, Claim, ClaimedAction, ClaimedObject, ProvisionersStanding,
@@ -248,8 +249,14 @@ pub trait Recorder: Send + Sync {
     /// later, so the last run to write an output has seen all records.
     async fn records_now(&self) -> Result<RecordsNow, RecordError>;
 
-    /// The digests of the estate's output definitions by name, as [`Recorder::records_now`] last read them.
-    fn output_definitions(&self) -> BTreeMap<String, String> {
+    /// The estate's output definitions by name, as [`Recorder::records_now`] last read them.
+    fn output_definitions(&self) -> BTreeMap<String, RecordedDefinition> {
+        BTreeMap::new()
+    }
+
+    /// The new address of each instance whose block another run may have renamed, as
+    /// [`Recorder::records_now`] last read them.
+    fn renames(&self) -> BTreeMap<ResourceInstance, ResourceInstance> {
         BTreeMap::new()
     }
 

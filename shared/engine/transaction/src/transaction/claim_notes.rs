@@ -1,10 +1,14 @@
 //! The notes that a plan's claims carry for other transactions, besides the action.
 
+use super::members::Member;
 use engine_model::hashing::HashMap;
 use engine_model::plan::changes::Action;
-use engine_model::record_format::body::fields::{ALIASES, UPDATING, Updating};
-use engine_model::record_format::body::{InstanceBody, RecordKind};
+use engine_model::record_format::body::fields::{
+    ALIASES, FOOTPRINT, Footprint, UPDATING, Updating,
+};
+use engine_model::record_format::body::{ClaimedAction, InstanceBody, RecordKind};
 use engine_model::saved_plan::SavedPlan;
+use engine_model::saved_plan::inputs::Assumptions;
 use std::collections::BTreeMap;
 use values::address::ResourceInstance;
 
@@ -12,6 +16,7 @@ use values::address::ResourceInstance;
 pub(super) struct ClaimNotes {
     updates: HashMap<ResourceInstance, Updating>,
     aliases: BTreeMap<String, Vec<String>>,
+    footprints: BTreeMap<String, Footprint>,
 }
 
 impl ClaimNotes {
@@ -25,16 +30,46 @@ impl ClaimNotes {
         let updates = in_place.map(|change| {
             (change.address.clone(), Updating::new(saved.id.clone(), &change.before, &change.after))
         });
-        let aliases = saved.assumptions().unwrap_or_default().aliases;
-        ClaimNotes { updates: updates.collect(), aliases }
+        let Assumptions { aliases, footprints, .. } = saved.assumptions().unwrap_or_default();
+        ClaimNotes { updates: updates.collect(), aliases, footprints }
     }
 
     /// Adds the notes to a record that is being claimed. The aliases of an existing object stay.
-    pub(super) fn write(&self, address: &ResourceInstance, body: &mut InstanceBody) {
+    pub(super) fn write(
+        &self,
+        address: &ResourceInstance,
+        member: &Member,
+        body: &mut InstanceBody,
+    ) {
         UPDATING.write(&mut body.unknown, self.updates.get(address));
         let aliases = self.aliases.get(&body.address);
         if aliases.is_some() || body.kind == RecordKind::Shell {
             ALIASES.write(&mut body.unknown, aliases);
+        }
+        let footprint = Some(self.footprint(member, body)).filter(|it| *it != Footprint::default());
+        FOOTPRINT.write(&mut body.unknown, footprint.as_ref());
+    }
+
+    /// The plan may yet be refused, so its claim keeps the facts of the change that led to the
+    /// record's present state.
+    fn footprint(&self, member: &Member, body: &InstanceBody) -> Footprint {
+        let new = self.footprints.get(&body.address).cloned().unwrap_or_default();
+        let old = FOOTPRINT.read(&body.unknown).unwrap_or_default();
+        if member.revision.0.is_empty() {
+            return Footprint { vacates: new.vacates.or(old.vacates), ..new };
+        }
+        let sets_arguments = matches!(
+            member.action,
+            ClaimedAction::Create
+                | ClaimedAction::Update
+                | ClaimedAction::CreateThenDelete
+                | ClaimedAction::DeleteThenCreate
+        );
+        Footprint {
+            key: new.key.or(old.key),
+            uses: if sets_arguments { new.uses } else { old.uses },
+            renamed_from: old.renamed_from,
+            vacates: new.vacates,
         }
     }
 }

@@ -8,8 +8,7 @@ use crate::estate::{EstateReading, Swapped, swap_instance};
 use crate::transaction::conflicts::{busy, doubtful, moved};
 use engine_model::environment::identifiers::{PlanId, WriteId};
 use engine_model::record_format::body::{
-    Claim, ClaimState, ClaimedAction, DoubtDetails, InstanceBody, RecordKind, TransactionBody,
-    decode, encode,
+    Claim, ClaimState, ClaimedAction, InstanceBody, RecordKind, TransactionBody, decode, encode,
 };
 use engine_model::saved_plan::SavedPlan;
 use engine_model::verdict::{RejectCode, Verdict};
@@ -28,9 +27,9 @@ enum Outcome {
     Wait(Box<Verdict>),
     /// The record is claimed by another transaction, which has died.
     Dead(PlanId),
-    /// The plan saw no instance, but there is a live record. It may be the leftover source of a move, which counts as
-    /// absent.
-    PerhapsVoid(Box<Verdict>),
+    /// The decision depends on other records. A live record may be the leftover source of a move,
+    /// and the candidates of a doubt may have been recorded.
+    NeedsRecords,
 }
 
 impl Transaction {
@@ -44,8 +43,21 @@ impl Transaction {
         plan: &SavedPlan,
         settler: Option<&dyn Settler>,
     ) -> Result<Vec<Verdict>, TransactionError> {
+        self.claim_for(plan, members(plan), settler).await
+    }
+
+    /// Like [`Transaction::claim_plan`], for the plan of a state edit, which lists no changes.
+    ///
+    /// # Errors
+    /// As [`Transaction::claim`].
+    pub async fn claim_for(
+        &mut self,
+        plan: &SavedPlan,
+        members: BTreeMap<ResourceInstance, Member>,
+        settler: Option<&dyn Settler>,
+    ) -> Result<Vec<Verdict>, TransactionError> {
         self.notes = ClaimNotes::of(plan);
-        self.claim(members(plan), settler).await
+        self.claim(members, settler).await
     }
 
     /// Claims the write set, with one write for each instance. Returns a verdict for each instance that cannot be claimed, so an empty
@@ -79,7 +91,7 @@ impl Transaction {
             pending = Vec::new();
             let mut waiting = Vec::new();
             let mut dead = Vec::new();
-            let mut void = false;
+            let mut needs_records = false;
             for outcome in outcomes {
                 let (one, outcome) = outcome?;
                 match outcome {
@@ -88,11 +100,7 @@ impl Transaction {
                         verdicts.push(*verdict);
                         continue;
                     }
-                    Outcome::PerhapsVoid(verdict) if reading.is_some() => {
-                        verdicts.push(*verdict);
-                        continue;
-                    }
-                    Outcome::PerhapsVoid(_) => void = true,
+                    Outcome::NeedsRecords => needs_records = true,
                     Outcome::Wait(verdict) => waiting.push(*verdict),
                     Outcome::Dead(plan) if dead.contains(&plan) => {}
                     Outcome::Dead(plan) => dead.push(plan),
@@ -100,9 +108,13 @@ impl Transaction {
                 pending.push(one);
             }
             if !verdicts.is_empty() {
-                break;
+                // The refusal names every doubt, but waits for nothing.
+                if !needs_records {
+                    break;
+                }
+                (dead, waiting) = (Vec::new(), Vec::new());
             }
-            if void {
+            if needs_records {
                 reading = Some(self.estate.read().await?);
             }
             for plan in dead {
@@ -148,7 +160,8 @@ impl Transaction {
                 }
             }
             if let Some(doubt) = &body.doubt {
-                let candidates = DoubtDetails::candidates(Some(doubt), &body.unknown);
+                let Some(reading) = reading else { return Ok(Outcome::NeedsRecords) };
+                let candidates = reading.candidates(address);
                 return Ok(Outcome::Refused(Box::new(doubtful(address, doubt, &candidates))));
             }
             let revision = match body.kind {
@@ -166,8 +179,8 @@ impl Transaction {
                 );
                 let perhaps = member.revision.0.is_empty();
                 match verdict.map(Box::new) {
-                    Some(verdict) if perhaps && !void => return Ok(Outcome::PerhapsVoid(verdict)),
-                    Some(verdict) if !perhaps => return Ok(Outcome::Refused(verdict)),
+                    Some(_) if perhaps && reading.is_none() => return Ok(Outcome::NeedsRecords),
+                    Some(verdict) if !perhaps || !void => return Ok(Outcome::Refused(verdict)),
                     _ => {}
                 }
             }
@@ -179,7 +192,7 @@ impl Transaction {
             // Write the claim even if an earlier attempt left one: other transactions may have counted the old claim as ended, and the
             // earlier attempt may still remove it.
             body.claim = Some(claim(member, ours));
-            self.notes.write(address, &mut body);
+            self.notes.write(address, member, &mut body);
             body.write_id = WriteId::new(&*estate.random);
             let bytes = encode(&key, &body)?;
             // A delete or forget stores no result, so the record needs no room to grow.

@@ -3,7 +3,7 @@
 use crate::estate::{EstateReading, RecordFacts};
 use crate::transaction::cycles::closing_dependency;
 use crate::transaction::destroy_scope::DestroyScope;
-use crate::transaction::foreign_claims::{deleted, foreign_claims, self_referring};
+use crate::transaction::foreign_claims::{deleted, foreign_claims, overlaps, self_referring};
 use crate::transaction::namesakes::{Namesake, namesakes};
 use crate::transaction::output_definitions::Redefinitions;
 use crate::transaction::reads::{Difference, difference};
@@ -58,7 +58,7 @@ pub fn check_records(plan: &SavedPlan, reading: &EstateReading, others: &Others)
             }
         }
         if let Some(doubt) = &facts.doubt {
-            verdicts.push(doubtful(address, doubt, &facts.candidates()));
+            verdicts.push(doubtful(address, doubt, &reading.candidates(address)));
         }
     }
     let deleted = deleted(plan, reading);
@@ -78,12 +78,18 @@ pub fn check_records(plan: &SavedPlan, reading: &EstateReading, others: &Others)
     verdicts.extend(new_dependents(plan, reading, &deleted));
     verdicts.extend(newly_protected(plan, reading));
     verdicts.extend(lost_dependencies(plan, reading));
-    verdicts.extend(new_instances(plan, reading));
     verdicts.extend(closing_dependency(plan, reading, others).map(|(address, on)| {
         let and = format!("depends on {on}, which would form a cycle with the plan's dependencies");
         written_since(reading, address, &and)
     }));
     verdicts.extend(recorded_meanwhile(plan, assumptions.as_ref(), reading));
+    let rejects = verdicts.iter().filter(|it| it.code == Some(RejectCode::Stale));
+    let mut reported = BTreeSet::from_iter(rejects.filter_map(|it| it.address.clone()));
+    for overlap in overlaps(plan, assumptions.as_ref(), reading) {
+        if overlap.is_recorded && reported.insert(overlap.address.to_string()) {
+            verdicts.push(written_since(reading, overlap.address, &overlap.reason));
+        }
+    }
     let outputs = Redefinitions::new(plan, assumptions.as_ref(), &reading.state);
     verdicts.extend(outputs.conflicts(reading.header.as_ref()));
     let survivors = survivors(plan, reading, &verdicts);
@@ -244,22 +250,36 @@ fn doubtful_dependents(
             continue;
         }
         let message = format!(
-            "transaction {} may have created an unrecorded object that depends on {on}, which the plan deletes",
-            doubt.transaction
+            "transaction {} may have created an unrecorded object that {}",
+            doubt.transaction,
+            depends_on_deleted(&on)
         );
-        verdicts.push(with_candidates(address, message, &facts.candidates()));
+        verdicts.push(with_candidates(address, message, &reading.candidates(address)));
     }
     verdicts
 }
 
 /// The rejection for a record that was written since the plan was made, naming the run that wrote
 /// it.
-fn written_since(reading: &EstateReading, address: &ResourceInstance, and: &str) -> Verdict {
+pub(super) fn written_since(
+    reading: &EstateReading,
+    address: &ResourceInstance,
+    and: &str,
+) -> Verdict {
     let by = reading.records.get(address).map_or_else(String::new, |facts| {
         format!(" by run {} ({})", facts.written_by.run, facts.written_by.principal)
     });
     let message = format!("it was written{by} since the plan was made, and {and}");
     Verdict::reject(Stage::Records, RejectCode::Stale, message).on(address).remedy(PLAN_AGAIN)
+}
+
+fn depends_on_deleted(on: &ConfigResource) -> String {
+    match on.resource.mode {
+        ResourceMode::Data => {
+            format!("depends on {on}, which reads an object that the plan deletes")
+        }
+        _ => format!("depends on {on}, which the plan deletes"),
+    }
 }
 
 fn dependencies(instance: &InstanceState) -> impl Iterator<Item = &ConfigResource> {
@@ -288,14 +308,23 @@ fn new_dependents(
             .instances
             .get(address)
             .filter(|known| known.revision == instance.revision);
+        // The claim of a finished change also has the resources behind its data sources.
+        let claim = reading.records.get(address).and_then(|facts| facts.claim.as_ref());
+        let claim = claim.filter(|claim| known.is_none() && claim.state == ClaimState::Done);
+        let claimed = claim.and_then(|it| deleted.first_referring(address, &it.dependencies));
         let mut going = dependencies(instance)
+            .chain(&claimed)
             .filter(|on| deleted.may_refer_to(address, on) || renamed.may_refer_to(address, on))
             .peekable();
         going.peek()?;
         let known: BTreeSet<_> = known.into_iter().flat_map(|known| dependencies(known)).collect();
         let on = going.find(|on| !known.contains(on))?;
-        let does = if deleted.may_refer_to(address, on) { "deletes" } else { "moves" };
-        Some(written_since(reading, address, &format!("depends on {on}, which the plan {does}")))
+        let and = if deleted.may_refer_to(address, on) {
+            depends_on_deleted(on)
+        } else {
+            format!("depends on {on}, which the plan moves")
+        };
+        Some(written_since(reading, address, &and))
     });
     verdicts.collect()
 }
@@ -355,17 +384,19 @@ fn recorded_meanwhile(
     let is_known = |last: &String| assumptions.is_some_and(|it| it.removed.contains(last));
     let verdict = |Namesake { of, address, facts }: Namesake<'_, '_>| {
         let is_member = plan.write_set.contains_key(address) || plan.read_set.contains_key(address);
+        let is_newer = reading.is_newer(address, &plan.plan.previous);
+        let is_renamed = is_newer && plan.plan.previous.instances.contains_key(address);
         if facts.last_revision().is_some_and(|last| !is_known(&last)) {
             let and = format!("its object was removed or moved, but the plan would add it as {of}");
             Some(written_since(reading, address, &and))
-        } else if is_member {
+        } else if is_member && !is_renamed {
             // Its revision and its doubt have been checked.
             None
-        } else if reading.state.instances.contains_key(address) {
+        } else if is_newer {
             let and = format!("has the object that the plan would add as {of}");
             Some(written_since(reading, address, &and))
         } else {
-            Some(doubtful(address, facts.doubt.as_ref()?, &facts.candidates()))
+            Some(doubtful(address, facts.doubt.as_ref()?, &reading.candidates(address)))
         }
     };
     namesakes(plan, assumptions, reading).into_iter().filter_map(verdict).collect()
@@ -385,7 +416,7 @@ fn survivors(plan: &SavedPlan, reading: &EstateReading, earlier: &[Verdict]) -> 
         let seen = plan.plan.previous.instances.get(address);
         let now = reading.state.instances.get(address);
         if let Some(doubt) = &facts.doubt {
-            verdicts.push(doubtful(address, doubt, &facts.candidates()));
+            verdicts.push(doubtful(address, doubt, &reading.candidates(address)));
         } else if now.is_some_and(|now| seen.is_none_or(|seen| seen.revision != now.revision)) {
             verdicts.push(written_since(reading, address, "the plan would not destroy its object"));
         }
@@ -395,22 +426,4 @@ fn survivors(plan: &SavedPlan, reading: &EstateReading, earlier: &[Verdict]) -> 
         verdicts.push(in_doubt(&stray.address, message));
     }
     verdicts
-}
-
-/// Rejects new instances of resources whose set of instance keys the plan read.
-fn new_instances(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> {
-    if plan.key_sets.is_empty() {
-        return Vec::new();
-    }
-    let new = reading.state.instances.keys().filter(|address| {
-        !plan.plan.previous.instances.contains_key(*address)
-            && !plan.write_set.contains_key(*address)
-            && !plan.read_set.contains_key(*address)
-            && plan.key_sets.contains(&address.containing())
-    });
-    new.map(|address| {
-        let and = format!("the plan depends on which instances of {} exist", address.containing());
-        written_since(reading, address, &and)
-    })
-    .collect()
 }

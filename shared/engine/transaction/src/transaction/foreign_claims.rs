@@ -2,13 +2,16 @@
 
 use super::destroy_scope::DestroyScope;
 use super::namesakes::namesakes;
+use super::overlap::Overlap;
 use super::reads::is_spared;
+use super::{prefixes, uses};
 use crate::estate::{EstateReading, RecordFacts};
 use engine_model::hashing::HashSet;
 use engine_model::plan::dependents::{Leaving, SelfReferringModules};
 use engine_model::plan::reads::LookedAt;
 use engine_model::record_format::body::Claim;
 use engine_model::saved_plan::SavedPlan;
+use engine_model::saved_plan::inputs::Assumptions;
 use values::address::{ResourceInstance, ResourceMode};
 
 /// Like `claims_in_the_way`, but including transactions that have ended.
@@ -18,7 +21,8 @@ pub(crate) fn foreign_claims<'r>(
 ) -> Vec<(&'r ResourceInstance, &'r Claim)> {
     let (deleted, assumptions) = (deleted(plan, reading), plan.assumptions());
     let namesakes = namesakes(plan, assumptions.as_ref(), reading).into_iter();
-    let namesakes: HashSet<_> = namesakes.map(|namesake| namesake.address).collect();
+    let mut contested: HashSet<_> = namesakes.map(|namesake| namesake.address).collect();
+    contested.extend(overlaps(plan, assumptions.as_ref(), reading).iter().map(|it| it.address));
     let existence = LookedAt::Paths(Vec::new());
     let destroyed = DestroyScope::of(plan);
     let in_the_way = |(address, facts): (&'r ResourceInstance, &'r RecordFacts)| {
@@ -28,7 +32,7 @@ pub(crate) fn foreign_claims<'r>(
         let read = read.or(plan.key_sets.contains(&address.containing()).then_some(&existence));
         let ours = plan.write_set.contains_key(address)
             || destroyed.as_ref().is_some_and(|scope| scope.contains(address))
-            || namesakes.contains(address)
+            || contested.contains(address)
             || read.is_some_and(|read| assumptions.is_none() || !is_spared(read, facts, claim));
         let depends = || deleted.first_referring(address, &claim.dependencies).is_some();
         (ours || depends()).then_some((address, claim))
@@ -36,8 +40,23 @@ pub(crate) fn foreign_claims<'r>(
     reading.records.iter().filter_map(in_the_way).collect()
 }
 
-pub(super) fn deleted<'p>(plan: &'p SavedPlan, reading: &EstateReading) -> Leaving<'p> {
-    Leaving::deleted_by(&plan.plan.changes.resources, &self_referring(plan, reading))
+pub(super) fn overlaps<'r>(
+    plan: &SavedPlan,
+    assumptions: Option<&Assumptions>,
+    reading: &'r EstateReading,
+) -> Vec<Overlap<'r>> {
+    let mut all =
+        prefixes::appearing(plan, assumptions.unwrap_or(&Assumptions::default()), reading);
+    all.extend(uses::users_of_deleted(plan, reading));
+    if let Some(assumptions) = assumptions {
+        all.extend(prefixes::vacating(plan, assumptions, reading));
+        all.extend(uses::deleted_by_others(plan, assumptions, reading));
+    }
+    all
+}
+
+pub(super) fn deleted<'a>(plan: &'a SavedPlan, reading: &'a EstateReading) -> Leaving<'a> {
+    uses::deleted_with_readers(&plan.plan, &reading.state, &self_referring(plan, reading))
 }
 
 /// The self-referring modules of the plan's configuration and of those that other runs have

@@ -1,10 +1,11 @@
 //! The instances of a plan's write set, with the action that each is claimed for.
 
+use engine_model::plan::Plan;
 use engine_model::record_format::body::{ClaimedAction, ClaimedObject};
 use engine_model::saved_plan::SavedPlan;
 use engine_model::state::Revision;
-use std::collections::BTreeMap;
-use values::address::ResourceInstance;
+use std::collections::{BTreeMap, BTreeSet};
+use values::address::{ConfigResource, ResourceInstance, ResourceMode};
 
 /// One instance of a write set.
 #[derive(Clone, Debug, PartialEq)]
@@ -17,7 +18,7 @@ pub struct Member {
     pub action: ClaimedAction,
     /// The target address, if this is the source of a move.
     pub moves_to: Option<ResourceInstance>,
-    /// The resources that it depends on after the change.
+    /// The resources that it depends on after the change, also through data sources.
     pub dependencies: Vec<String>,
 }
 
@@ -56,6 +57,7 @@ pub fn members(plan: &SavedPlan) -> BTreeMap<ResourceInstance, Member> {
     // Deposed objects come first, so that a change to the current object overrides them in the claim.
     let changes = plan.plan.changes.resources.iter();
     let (deposed, current): (Vec<_>, Vec<_>) = changes.partition(|c| c.deposed.is_some());
+    let mut dependencies = Dependencies::of(&plan.plan);
     for change in deposed.into_iter().chain(current) {
         let Some(member) = members.get_mut(&change.address) else { continue };
         let action = ClaimedAction::from(change.action);
@@ -63,7 +65,44 @@ pub fn members(plan: &SavedPlan) -> BTreeMap<ResourceInstance, Member> {
             member.action = action;
             member.object = change.deposed.as_ref().into();
         }
-        member.dependencies = change.dependencies.iter().map(ToString::to_string).collect();
+        member.dependencies = dependencies.through_data(&change.dependencies);
     }
     members
+}
+
+/// Follows dependencies through data sources. Other plans cannot, because a data source is recorded
+/// only at the commit.
+struct Dependencies<'p> {
+    of_data: BTreeMap<ConfigResource, &'p [ConfigResource]>,
+    known: BTreeMap<&'p [ConfigResource], Vec<String>>,
+}
+
+impl<'p> Dependencies<'p> {
+    fn of(plan: &'p Plan) -> Dependencies<'p> {
+        let read = plan
+            .refreshed
+            .iter()
+            .filter_map(|(at, it)| Some((at, &*it.current.as_ref()?.dependencies)));
+        let deferred = plan.changes.resources.iter().map(|it| (&it.address, &*it.dependencies));
+        let data = read.chain(deferred).filter(|(at, _)| at.resource.mode == ResourceMode::Data);
+        Dependencies {
+            of_data: data.map(|(at, on)| (at.config(), on)).collect(),
+            known: BTreeMap::new(),
+        }
+    }
+
+    fn through_data(&mut self, direct: &'p [ConfigResource]) -> Vec<String> {
+        let all = self.known.entry(direct).or_insert_with(|| {
+            let (mut pending, mut found) = (Vec::from_iter(direct), BTreeSet::new());
+            while let Some(on) = pending.pop() {
+                if found.insert(on) {
+                    pending.extend(self.of_data.get(on).copied().unwrap_or_default());
+                }
+            }
+            found.retain(|on| on.resource.mode == ResourceMode::Managed);
+            found.extend(direct);
+            found.into_iter().map(ToString::to_string).collect()
+        });
+        all.clone()
+    }
 }

@@ -7,9 +7,11 @@ use engine_model::hashing::HashMap;
 use engine_model::record_format::body::fields::ALIASES;
 use engine_model::saved_plan::SavedPlan;
 use engine_model::saved_plan::inputs::{Assumptions, object_name};
-use values::address::ResourceInstance;
+use engine_model::state::State;
+use values::address::{ResourceInstance, ResourceMode};
 
-/// A record that had no object when the plan was made, and that shares a name with a new instance. It may be that instance's own.
+/// A record that shares an address, an alias or a key with one of the plan's new objects. It may be
+/// that object's own.
 pub(super) struct Namesake<'p, 'r> {
     /// The plan's new instance.
     pub(super) of: &'p ResourceInstance,
@@ -18,6 +20,49 @@ pub(super) struct Namesake<'p, 'r> {
 }
 
 pub(super) fn namesakes<'p, 'r>(
+    plan: &'p SavedPlan,
+    assumptions: Option<&Assumptions>,
+    reading: &'r EstateReading,
+) -> Vec<Namesake<'p, 'r>> {
+    let mut all = by_name(plan, assumptions, reading);
+    all.extend(assumptions.into_iter().flat_map(|it| by_key(plan, it, reading)));
+    all.sort_by_key(|namesake| namesake.address);
+    all.dedup_by_key(|namesake| namesake.address);
+    all
+}
+
+/// A footprint shows the key from the claim on, and under any provider configuration. State edits
+/// and earlier releases write none, so the recorded attributes are compared too.
+fn by_key<'p, 'r>(
+    plan: &'p SavedPlan,
+    assumptions: &Assumptions,
+    reading: &'r EstateReading,
+) -> Vec<Namesake<'p, 'r>> {
+    let footprints = assumptions.footprints.iter();
+    let planned: HashMap<_, _> =
+        footprints.filter_map(|(address, it)| Some((it.key.as_ref()?, address))).collect();
+    let previous = &*plan.plan.previous;
+    let others = reading.records.iter().filter(|(address, _)| {
+        address.resource.mode == ResourceMode::Managed && !plan.write_set.contains_key(*address)
+    });
+    let namesakes = others.filter_map(|(address, facts)| {
+        let keys = assumptions.keys.get(&*address.resource.ty)?;
+        let like = |state: &State| {
+            let object = state.instances.get(address)?.current.as_ref()?;
+            keys.iter().find_map(|keys| keys.instance_like(object))
+        };
+        let claimed = facts.footprint().key.and_then(|key| planned.get(&key).copied());
+        let of = claimed
+            .or_else(|| reading.is_newer(address, previous).then(|| like(&reading.state))?)?;
+        let (of, _) = plan.write_set.get_key_value(&of.parse::<ResourceInstance>().ok()?)?;
+        // Importing the object at another address is one way to resolve a doubt.
+        let resolves_doubt = facts.doubt.is_some() && plan.plan.imports.contains_key(of);
+        (like(previous).is_none() && !resolves_doubt).then_some(Namesake { of, address, facts })
+    });
+    namesakes.collect()
+}
+
+fn by_name<'p, 'r>(
     plan: &'p SavedPlan,
     assumptions: Option<&Assumptions>,
     reading: &'r EstateReading,

@@ -3,20 +3,25 @@
 //! Outputs are not claimed, because several transactions may change resources behind one. Only a change of an output's definition
 //! excludes others. The estate's record has the definitions, and a transaction replaces them by compare-and-swap before it decides.
 
-use super::{Executing, Transaction, TransactionError};
-use crate::estate::{EstateHeader, EstateReading};
+use super::uses::deleted_by_prefix;
+use crate::estate::EstateHeader;
+use engine_model::address_prefix::AddressPrefix;
 use engine_model::plan::changes::Action;
-use engine_model::record_format::body::fields::RecordedDefinition;
+use engine_model::record_format::body::fields::{OutputUses, RecordedDefinition};
 use engine_model::saved_plan::SavedPlan;
-use engine_model::saved_plan::inputs::{Assumptions, OutputDefinition};
+use engine_model::saved_plan::inputs::{Assumptions, OutputDefinition, Reliance};
 use engine_model::state::State;
 use engine_model::verdict::{PLAN_AGAIN, RejectCode, Stage, Verdict};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The most prefixes that the estate's record lists for one output.
+const MOST_USES: usize = 32;
 
 /// A plan's output definitions, with the outputs as they are recorded now.
 pub(super) struct Redefinitions<'a> {
     plan: &'a SavedPlan,
     planned: BTreeMap<String, OutputDefinition>,
+    uses: BTreeMap<String, BTreeMap<AddressPrefix, Reliance>>,
     now: &'a State,
 }
 
@@ -41,7 +46,8 @@ impl<'a> Redefinitions<'a> {
             changes.map(|(name, _)| (name.to_string(), OutputDefinition::default())).collect()
         };
         let planned = assumptions.map_or_else(without_digests, |it| it.outputs.clone());
-        Redefinitions { plan, planned, now }
+        let uses = assumptions.map(|it| it.output_uses.clone()).unwrap_or_default();
+        Redefinitions { plan, planned, uses, now }
     }
 
     fn decide(
@@ -51,23 +57,29 @@ impl<'a> Redefinitions<'a> {
         now: Option<&RecordedDefinition>,
     ) -> Decision {
         let plan = &self.plan.plan;
-        let now = now.map(|now| &now.digest);
         let [shown, found] = [&*plan.previous, self.now]
             .map(|state| state.outputs.get(name).map(|output| output.value.unmark_deep()));
         let changes = plan.changes.outputs.get(name).is_some_and(|it| it.action != Action::NoOp);
         // An output without any definition may have been written by anything.
         let is_unexplained = now.is_none() && definition.recorded.is_none() && found.is_some();
-        if now == definition.planned.as_ref() && !is_unexplained {
-            return Decision::Keep;
+        if definition.is_planned(now) && !is_unexplained {
+            let adds_data = definition.planned_with_data.is_some()
+                && now.is_some_and(|now| now.with_data.is_none());
+            return if adds_data { Decision::Replace } else { Decision::Keep };
         }
-        let is_as_planned = match &definition.recorded {
-            Some(recorded) => {
-                now == Some(recorded) && (!definition.is_pending || changes && shown == found)
-            }
-            // The first apply after a migration or an upgrade adds the definitions, and need not have changed any.
-            None => shown == found && (now.is_none() || changes && found.is_some()),
+        // A definition without data sources is still comparable with one that differs elsewhere.
+        let is_incomparable = definition.is_incomparable()
+            && (definition.recorded.is_none()
+                || now.is_some_and(|now| definition.is_recorded(now)));
+        let is_as_planned = if is_incomparable {
+            // The first apply after a migration or an upgrade adds the definitions, and need not
+            // have changed any.
+            shown == found && (now.is_none() || changes && found.is_some())
+        } else {
+            now.is_some_and(|now| definition.is_recorded(now))
+                && (!definition.is_pending || changes && shown == found)
         };
-        let may_redefine = definition.recorded.is_none() || definition.is_changed();
+        let may_redefine = is_incomparable || definition.is_changed();
         match is_as_planned {
             true => Decision::Replace,
             false if changes && may_redefine => Decision::Conflict,
@@ -92,18 +104,47 @@ impl<'a> Redefinitions<'a> {
             let verdict = Verdict::reject(Stage::Records, RejectCode::Stale, message);
             verdict.on(format_args!("output.{name}")).remedy(PLAN_AGAIN)
         });
+        verdicts.chain(self.new_users(&recorded)).collect()
+    }
+
+    /// Rejects the outputs that use an object that the plan deletes, by a definition that it lacks.
+    fn new_users(&self, recorded: &BTreeMap<String, RecordedDefinition>) -> Vec<Verdict> {
+        let deleted = std::cell::LazyCell::new(|| deleted_by_prefix(&self.plan.plan));
+        let verdicts = recorded.iter().filter_map(|(name, now)| {
+            let uses = now.uses.as_ref().filter(|uses| uses.serial >= self.plan.serial)?;
+            let used = uses.instances.iter().find_map(|prefix| deleted.get(prefix))?;
+            let stays_foreign = self.planned.get(name).is_none_or(|own| {
+                !own.is_planned(Some(now))
+                    && matches!(self.decide(name, own, Some(now)), Decision::Keep)
+            });
+            let change = format!("{} has changed the output since the plan was made", now.by);
+            let message = format!("{change}, and it depends on {used}, which the plan deletes");
+            let verdict = Verdict::reject(Stage::Records, RejectCode::Stale, message);
+            stays_foreign.then(|| verdict.on(format_args!("output.{name}")).remedy(PLAN_AGAIN))
+        });
         verdicts.collect()
     }
 
-    fn replace_in(&self, header: &mut EstateHeader, by: &str) {
+    pub(super) fn replace_in(&self, header: &mut EstateHeader, by: &str) {
         let mut recorded = header.output_definitions();
         for (name, definition) in &self.planned {
             if let Decision::Replace = self.decide(name, definition, recorded.get(name)) {
                 match definition.planned.clone() {
                     Some(digest) => {
                         let (transaction, by) = (self.plan.id.clone(), by.to_owned());
-                        recorded
-                            .insert(name.clone(), RecordedDefinition { digest, transaction, by })
+                        let uses = match self.uses.get(name) {
+                            Some(uses) => (!uses.is_empty()).then(|| OutputUses {
+                                serial: header.serial,
+                                instances: shortened(uses.keys().cloned().collect()),
+                            }),
+                            // The value stays, and so do the objects that it uses.
+                            None => recorded.get(name).and_then(|earlier| earlier.uses.clone()),
+                        };
+                        let with_data = definition.planned_with_data.clone();
+                        recorded.insert(
+                            name.clone(),
+                            RecordedDefinition { digest, with_data, uses, transaction, by },
+                        )
                     }
                     None => recorded.remove(name),
                 };
@@ -113,41 +154,9 @@ impl<'a> Redefinitions<'a> {
     }
 }
 
-impl Transaction {
-    /// Makes the plan's output definitions the estate's. Call it after all checks have passed. It returns rejections and changes nothing
-    /// if another run has redefined one of them since `reading`. It costs a write only if a definition changes.
-    ///
-    /// # Errors
-    /// If the store fails.
-    pub async fn define_outputs(
-        &mut self,
-        plan: &SavedPlan,
-        reading: &EstateReading,
-    ) -> Result<Vec<Verdict>, TransactionError> {
-        let redefinitions = Redefinitions::new(plan, plan.assumptions().as_ref(), &reading.state);
-        let run = self.lease.body().await.run;
-        let by = format!("run {run} by {}", self.principal);
-        let header = self.estate.change_header(reading.header.clone(), |header| {
-            if redefinitions.conflicts(Some(header)).is_empty() {
-                redefinitions.replace_in(header, &by);
-            }
-        });
-        let header = header.await?;
-        let conflicts = redefinitions.conflicts(Some(&header));
-        // The serial must stay that of this transaction's beginning, by which it notices other runs.
-        if header.serial == self.header.serial {
-            self.header = header;
-        }
-        Ok(conflicts)
-    }
-}
-
-impl Executing {
-    /// Makes waiting plans treat all outputs as redefined, before their values are written without a configuration.
-    pub(crate) async fn forget_output_definitions(&self) -> Result<(), TransactionError> {
-        let estate = &self.transaction.estate;
-        let forget = |header: &mut EstateHeader| header.set_output_definitions(&BTreeMap::new());
-        estate.change_header(estate.read_header().await?, forget).await?;
-        Ok(())
-    }
+/// Widens a long list of instances to their blocks, or else to everything.
+fn shortened(instances: BTreeSet<AddressPrefix>) -> BTreeSet<AddressPrefix> {
+    let blocks: BTreeSet<_> = instances.iter().map(AddressPrefix::widened).collect();
+    let short = [instances, blocks].into_iter().find(|prefixes| prefixes.len() <= MOST_USES);
+    short.unwrap_or_else(|| [AddressPrefix::default()].into())
 }

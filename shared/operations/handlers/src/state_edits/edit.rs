@@ -106,7 +106,7 @@ impl Editor<'_> {
         let plan = edits.as_plan(transaction.plan().clone(), self.estate, reading);
         let checked = async {
             let mut verdicts =
-                transaction.claim(edits.members(reading), Some(&NoProviders)).await?;
+                transaction.claim_for(&plan, edits.members(reading), Some(&NoProviders)).await?;
             if !verdicts.is_empty() {
                 return Ok((None, verdicts));
             }

@@ -278,3 +278,13 @@ fn a_removal_that_the_plan_has_seen_does_not_refuse_it() {
     apply(&estate, &thing("other", "other", ""));
     estate.succeed(&["apply", "plan"]);
 }
+
+#[test]
+fn a_state_move_reserves_the_resource_that_it_renames() {
+    let with = |count: u32| thing("a", "x${count.index}", &format!("count = {count}"));
+    let estate = Estate::new(&with(1));
+    estate.succeed(APPLY);
+    plan(&estate, &with(2), "plan");
+    estate.succeed(&["state", "mv", "test_thing.a", "test_thing.b"]);
+    estate.run(&["apply", "plan"]).assert_failed(&["(stale)", "would add test_thing.a[1]"]);
+}

@@ -9,10 +9,10 @@ use crate::applying::settling::Settling;
 use engine_evaluate::objects::codec::mark_by_schema;
 use engine_model::object::Object;
 use engine_model::record_format::body::{Candidate, Claim};
+use engine_model::state::recorded_objects::{ObjectId, RecordedObjects};
 use providers::{ListRequest, ListedObject};
 use std::ops::ControlFlow;
 use std::time::Duration;
-use values::address::ResourceInstance;
 use values::{Path, Value};
 
 /// How many objects are examined, and for how long. A provider may read each one.
@@ -121,45 +121,35 @@ impl Settling<'_> {
         objects: Vec<Value>,
     ) -> Vec<Candidate> {
         let region = text(&planned.config, aws::REGION);
-        let recorded = self.recorded_ids();
+        let recorded = RecordedObjects::like(self.address, self.prior);
         let unrecorded = objects.into_iter().filter_map(|object| {
             let id = text(&object, "id");
-            if id.as_ref().is_some_and(|id| recorded.contains(id)) {
+            if !recorded.possible_holders(&ObjectId::of_value(self.configured, &object)).is_empty()
+            {
                 return None;
             }
             let object = Object::of(mark_by_schema(self.schema, &object));
             Some(Found { object, id: id.map(|id| in_region(id, region.as_ref())) })
         });
-        let candidate = |found: Found| Objection::HasNoKey.against(found.shown_id(claim));
+        let candidate = |found: Found| self.candidate(&found, claim, &Objection::HasNoKey);
         unrecorded.take(MAX_SHOWN).map(candidate).collect()
     }
 
-    fn recorded_ids(&self) -> engine_model::hashing::HashSet<String> {
-        self.recorded().filter_map(|(_, it)| Some(it.get("id")?.as_str()?.to_owned())).collect()
+    pub(in crate::applying) fn candidate(
+        &self,
+        found: &Found,
+        claim: &Claim,
+        objection: &Objection,
+    ) -> Candidate {
+        let object = ObjectId::of_value(self.configured, &found.object.value);
+        objection.against(found.shown_id(claim)).identified(object)
     }
 
-    /// The other instance that records this object. Objects of different regions can have the same ID, but not the same ARN.
+    /// Another instance that may record this object.
     pub(crate) fn recorded_elsewhere(&self, object: &Value) -> Option<String> {
-        let (id, arn) = (text(object, "id")?, text(object, "arn"));
-        let is_same = |other: &serde_json::Value| {
-            let of = |name| other.get(name).and_then(serde_json::Value::as_str);
-            of("id") == Some(&id) && (arn.is_none() || of("arn") == arn.as_deref())
-        };
-        let mut others = self.recorded().filter(|(address, _)| *address != self.address);
-        others.find(|(_, other)| is_same(other)).map(|(address, _)| address.to_string())
-    }
-
-    /// The attributes of the recorded objects of this type.
-    fn recorded(&self) -> impl Iterator<Item = (&ResourceInstance, serde_json::Value)> {
-        let resource = &self.address.resource;
-        let same_type = self.prior.instances.iter().filter(|(address, _)| {
-            (address.resource.mode, &address.resource.ty) == (resource.mode, &resource.ty)
-        });
-        same_type.flat_map(|(address, own)| {
-            let objects = own.current.iter().chain(own.deposed.values());
-            objects
-                .filter_map(move |it| Some((address, serde_json::from_str(&it.attributes).ok()?)))
-        })
+        let recorded = RecordedObjects::like(self.address, self.prior);
+        let holders = recorded.possible_holders(&ObjectId::of_value(self.configured, object));
+        holders.into_iter().find(|holder| *holder != self.address).map(ToString::to_string)
     }
 }
 

@@ -163,7 +163,7 @@ impl Settling<'_> {
             return Decision::Doubt(vec![Objection::RecordedAt(address).against(None)], Vec::new());
         }
         let id = found.shown_id(create.claim);
-        match self.judge(create, &found, id.clone()).await {
+        match self.judge(create, &found, id).await {
             Ok(decision) => decision,
             // The create would have overwritten the existing setting. The setting differs, so the request never arrived.
             Err(Objection::Contradicts(_)) if self.is_repeatable(create.claim) => {
@@ -177,7 +177,7 @@ impl Settling<'_> {
                 Decision::NotNow(errors)
             }
             Err(objection) => {
-                let candidates = vec![objection.against(id)];
+                let candidates = vec![self.candidate(&found, create.claim, &objection)];
                 match objection {
                     Objection::Unchecked(errors) => Decision::Doubt(candidates, errors),
                     _ => Decision::Doubt(candidates, Vec::new()),

@@ -195,6 +195,17 @@ pub(super) fn rule(ty: &str) -> Option<Rule> {
     RULES.iter().find(|(names, _)| names.contains(&name)).map(|(_, rule)| *rule)
 }
 
+/// The attributes in a type's key. `None` if it has no rule, or too few of them are set.
+pub(crate) fn key_attributes(ty: &str, is_set: &dyn Fn(&str) -> bool) -> Option<Vec<&'static str>> {
+    let placeholders = |id: &&'static str| Vec::from_iter(id.split(['{', '}']).skip(1).step_by(2));
+    let forms: Vec<Vec<&'static str>> = match rule(ty)?.method {
+        Method::ImportId(ids) => ids.iter().map(placeholders).collect(),
+        Method::DataSource { arguments, .. } => vec![arguments.to_vec()],
+    };
+    let has_value = |name: &&str| is_set(name) || FACTS.iter().any(|fact| fact.name == *name);
+    forms.iter().any(|names| names.iter().all(has_value)).then(|| forms.concat())
+}
+
 /// How the objects of one type are found, as `docs/reference/lookup-keys.md` lists it.
 pub struct LookupKey {
     pub ty: String,

@@ -8,10 +8,12 @@ pub mod credentials;
 pub mod effects;
 pub mod files;
 mod named_files;
+mod object_keys;
 pub mod provider_arguments;
 pub mod written;
 
-pub use assumptions::{Assumptions, OutputDefinition, object_name};
+pub use assumptions::{Assumptions, OutputDefinition, Reliance, object_name};
+pub use object_keys::{ObjectKeys, key_digest};
 pub use provider_arguments::{ArgumentDifferences, Providers, differences};
 pub use written::{WrittenFile, WrittenState};
 

@@ -30,6 +30,9 @@ pub(crate) fn former_addresses(
     configuration: &Configuration,
     addresses: &[&ResourceInstance],
 ) -> Vec<BTreeSet<ResourceInstance>> {
+    if addresses.is_empty() {
+        return Vec::new();
+    }
     let statements = statement::stated(configuration);
     let order = statement::in_order(&statements).unwrap_or_default();
     let former = |address: &&ResourceInstance| {

@@ -4,30 +4,37 @@
 //! All changes share one search, which visits each part of each log once. Sets are never copied
 //! from one value to the next, so a chain of n values costs O(n).
 
+mod outputs;
+mod paths;
 mod readers;
 mod secrets;
 
 pub(crate) use readers::{Readers, readers};
 
 use super::PlanWalk;
+use super::footprints;
+use super::mentions::Mentions;
 use engine_evaluate::evaluation::provider_instances::module_of_provider;
 use engine_evaluate::evaluation::{Expansion, Named, Reader};
+use engine_model::address_prefix::AddressPrefix;
 use engine_model::hashing::{HashMap, HashSet};
 use engine_model::plan::Plan;
 use engine_model::plan::actions::ActionInvocation;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::plan::dependents::Leaving;
 use engine_model::plan::reads::{LookedAt, ReadPath, Reads};
+use engine_model::saved_plan::inputs::Assumptions;
 use language::module::ModuleNode;
 use language::reads::{Extent, PartLog, PartReads, ReadStep};
 use language::reference::Subject;
+use paths::{instances, name_of, outermost, path_in};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::address::{
     AbsoluteResource, InstanceKey, ModuleInstance, ModuleStep, ProviderConfigAddress,
     ResourceInstance, ResourceMode,
 };
-use values::{Kind, Path, PathStep, Value};
+use values::{Path, Value};
 
 /// The purpose for which a value was read.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -70,15 +77,27 @@ struct Search<'a> {
     purpose: Use,
     found: BTreeMap<ResourceInstance, Found>,
     key_sets: BTreeSet<AbsoluteResource>,
+    module_sets: BTreeMap<AddressPrefix, BTreeSet<AddressPrefix>>,
 }
 
-/// The read set of a plan's changes, imports and invocations.
-pub(super) fn reads(walk: &PlanWalk, plan: &Plan) -> Reads {
+/// The read set of a plan's changes, imports and invocations, and its other assumptions.
+pub(super) fn reads(walk: &PlanWalk, plan: &Plan) -> (Reads, Assumptions) {
     let (changes, invocations) = (&plan.changes.resources, &plan.changes.actions.all);
     let logs = walk.context.logs.take();
     let mut search = Search::new(walk, &logs, Use::Planned);
-    plan.effective_changes().for_each(|change| search.change(change));
+    plan.effective_changes().for_each(|change| search.arguments(change));
     invocations.iter().for_each(|invocation| search.invocation(invocation));
+    search.run();
+    let mut assumptions = Assumptions::default();
+    if walk.context.inputs.recording.is_some() {
+        let mentions = &Mentions::new(&walk.context.configuration, plan);
+        assumptions.footprints = footprints::of_changes(&walk.context, plan, mentions);
+        assumptions.output_uses = search.outputs(plan, mentions);
+    }
+    // The sets that only a `for_each` reads are left out: another module instance changes none of
+    // the instances that the plan has.
+    assumptions.module_sets = std::mem::take(&mut search.module_sets);
+    plan.effective_changes().for_each(|change| search.change(change));
     search.dependents(changes);
     search.run();
     search.purpose = Use::Configuring;
@@ -86,7 +105,7 @@ pub(super) fn reads(walk: &PlanWalk, plan: &Plan) -> Reads {
     search.run();
     let mut reads = search.finish();
     secrets::mark(walk, &logs, &plan.refreshed, &mut reads);
-    reads
+    (reads, assumptions)
 }
 
 impl<'a> Search<'a> {
@@ -106,6 +125,7 @@ impl<'a> Search<'a> {
             purpose,
             found: BTreeMap::new(),
             key_sets: BTreeSet::new(),
+            module_sets: BTreeMap::new(),
         }
     }
 
@@ -117,6 +137,11 @@ impl<'a> Search<'a> {
         // If the resource is still declared, its expansion decides whether the instance should
         // exist.
         self.visit(Reader::Expansion(address.containing()), Steps::new(), Extent::Keys);
+        self.arguments(change);
+    }
+
+    fn arguments(&mut self, change: &ResourceInstanceChange) {
+        let address = &change.address;
         if change.deposed.is_none() && !matches!(change.action, Action::Delete | Action::Forget) {
             self.visit(Reader::Instance(address.clone()), Steps::new(), Extent::Value);
             self.visit(Reader::Import(address.clone()), Steps::new(), Extent::Value);
@@ -311,6 +336,12 @@ impl<'a> Search<'a> {
         let Some(child) = self.child(parent, name) else { return };
         self.visit(Reader::Call(parent.clone(), name.clone()), Steps::new(), Extent::Keys);
         let (instances, rest) = instances(&expansion, &path);
+        let is_keyed = !path.is_empty() && ReadStep::within_any_element(&path).is_none();
+        if matches!(*expansion, Expansion::Count(_) | Expansion::ForEach(_)) && !is_keyed {
+            let modules = instances.iter().map(|key| parent.child(name.clone(), key.clone()));
+            let known = self.module_sets.entry(AddressPrefix::call(parent, name));
+            known.or_insert_with(|| modules.map(|it| AddressPrefix::module(&it)).collect());
+        }
         if rest.is_empty() && extent == Extent::Keys {
             return;
         }
@@ -445,75 +476,6 @@ impl Found {
             Some(first) if first.is_root() => LookedAt::Whole,
             _ => LookedAt::Paths(paths.into_iter().map(read).collect()),
         }
-    }
-}
-
-/// Sorts the paths and drops those that are inside another.
-fn outermost(paths: impl Iterator<Item = Path>) -> Vec<Path> {
-    let sorted: BTreeSet<Path> = paths.collect();
-    let mut kept = Vec::<Path>::new();
-    for path in sorted {
-        // A path sorts directly before the paths inside it.
-        if kept.last().is_none_or(|outer| !path.starts_with(outer)) {
-            kept.push(path);
-        }
-    }
-    kept
-}
-
-/// Converts read steps to a path in `value`. The path stops where the value's structure is unknown.
-fn path_in(value: Option<&Value>, steps: &[ReadStep]) -> Path {
-    let mut path = Path::root();
-    let mut at = value.cloned();
-    for (index, step) in steps.iter().enumerate() {
-        let is_any = ReadStep::within_any_element(&steps[index..]).is_some();
-        let Some(value) = at.filter(|_| !is_any) else { break };
-        let next = match value.unmark().kind() {
-            Kind::Object(_) => PathStep::Attribute(name_of(step)),
-            Kind::Map(..) => PathStep::Key(name_of(step)),
-            Kind::List(..) | Kind::Tuple(_) => match position(step) {
-                Some(index) => PathStep::Index(index),
-                None => break,
-            },
-            _ => break,
-        };
-        at = Path(vec![next.clone()]).get(&value);
-        path.0.push(next);
-    }
-    path
-}
-
-fn position(step: &ReadStep) -> Option<usize> {
-    match step {
-        ReadStep::Index(index) => usize::try_from(*index).ok(),
-        ReadStep::Name(name) => name.parse().ok(),
-    }
-}
-
-/// A step as an attribute name. Numbers are converted to strings.
-fn name_of(step: &ReadStep) -> Arc<str> {
-    match step {
-        ReadStep::Name(name) => name.clone(),
-        ReadStep::Index(index) => index.to_string().into(),
-    }
-}
-
-/// Splits a path into the instances that it selects and the remaining steps. If it names no
-/// existing instance, it selects all.
-fn instances<'p>(
-    expansion: &Expansion,
-    path: &'p [ReadStep],
-) -> (Vec<InstanceKey>, &'p [ReadStep]) {
-    let named = match (expansion, path.first()) {
-        (Expansion::Single | Expansion::Unknown(_), _) => return (vec![InstanceKey::None], path),
-        (Expansion::Disabled, _) => None,
-        (Expansion::Count(_), Some(step)) => position(step).map(|at| InstanceKey::Int(at as u64)),
-        (Expansion::ForEach(_), Some(step)) => Some(InstanceKey::String(name_of(step))),
-        (_, None) => None,
-    };
-    match named {
-        Some(key) if expansion.contains(&key) => (vec![key], &path[1..]),
-        _ => (expansion.keys(), ReadStep::within_any_element(path).unwrap_or_default()),
     }
 }
 

@@ -19,7 +19,7 @@ use claims::Turns;
 use engine_model::checks::CheckResults;
 use engine_model::environment::identifiers::{PlanId, RunId, WriteId, hexadecimal};
 use engine_model::hashing::HashMap;
-use engine_model::record_format::body::fields::LAST_REVISION;
+use engine_model::record_format::body::fields::{LAST_REVISION, RecordedDefinition};
 use engine_model::record_format::body::transaction::InvocationStanding;
 use engine_model::record_format::body::{
     Candidate, Claim, ClaimState, ClaimedAction, Doubt, DoubtDetails, FORMAT, InstanceBody,
@@ -64,6 +64,7 @@ pub struct EstateRecorder {
     outputs: Mutex<BTreeMap<Arc<str>, OutputState>>,
     /// The estate's header as [`Recorder::records_now`] last read it.
     header: Mutex<Option<EstateHeader>>,
+    renames: Mutex<BTreeMap<ResourceInstance, ResourceInstance>>,
     journal: Mutex<Journal>,
 }
 
@@ -131,6 +132,7 @@ impl EstateRecorder {
             slots: Mutex::new(reading.records.iter().map(slot).collect()),
             outputs: Mutex::new(reading.state.outputs.clone()),
             header: Mutex::default(),
+            renames: Mutex::default(),
             journal: Mutex::default(),
             estate,
             written_by,
@@ -531,7 +533,8 @@ impl Recorder for EstateRecorder {
     }
 
     fn candidates(&self, address: &ResourceInstance) -> Vec<Candidate> {
-        self.slot(address).carried.as_deref().map(RecordFacts::candidates).unwrap_or_default()
+        let found = self.slot(address).carried.as_deref().map(RecordFacts::found_candidates);
+        Candidate::unrecorded(found.unwrap_or_default(), address, &self.known_instances())
     }
 
     fn claim(&self, address: &ResourceInstance) -> Option<Claim> {
@@ -577,6 +580,7 @@ impl Recorder for EstateRecorder {
             let outputs = estate.read_outputs(&known).await?;
             *lock(&self.outputs) = outputs;
             let reading = estate.read().await?;
+            *lock(&self.renames) = reading.renames();
             *lock(&self.header) = reading.header;
             Ok(RecordsNow { state: reading.state, alone })
         };
@@ -589,9 +593,12 @@ impl Recorder for EstateRecorder {
         })
     }
 
-    fn output_definitions(&self) -> BTreeMap<String, String> {
-        let all = lock(&self.header).as_ref().map(EstateHeader::output_definitions);
-        all.into_iter().flatten().map(|(name, definition)| (name, definition.digest)).collect()
+    fn output_definitions(&self) -> BTreeMap<String, RecordedDefinition> {
+        lock(&self.header).as_ref().map(EstateHeader::output_definitions).unwrap_or_default()
+    }
+
+    fn renames(&self) -> BTreeMap<ResourceInstance, ResourceInstance> {
+        lock(&self.renames).clone()
     }
 
     async fn write_outputs(

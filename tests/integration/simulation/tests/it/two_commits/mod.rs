@@ -10,6 +10,7 @@ mod estate;
 mod files;
 mod oracle;
 mod planned;
+mod stories;
 
 use commit::Commit;
 use edit::EditKind::{

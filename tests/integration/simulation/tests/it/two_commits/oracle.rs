@@ -1,7 +1,7 @@
 //! Judges the cloud and the records after two plans, from the commits and the shown changes.
 
 use super::cloud::{Cloud, ID_PREFIX, PARENT, text};
-use super::commit::{Attribute, OUTPUTS, Source, Tag};
+use super::commit::{Attribute, DEPTHS, OUTPUTS, Source, Tag};
 use super::planned::{Planned, destroys};
 use engine_model::plan::changes::Action;
 use engine_model::state::State;
@@ -217,7 +217,15 @@ impl Outcome<'_> {
             // One commit may change an argument that forces a replacement, and the other add a key.
             let is_outdated = change.action.is_replace() && !self.before.tags().contains(tag);
             let has_twin = tags.iter().filter(|other| *other == tag).count() > 1;
+            // Without `moved` or an object in it, no plan shows that a module was renamed.
+            let is_unseen_rename = (0..DEPTHS[tag.block]).any(|depth| {
+                let (then, now) = (&merged.base.calls[depth], &merged.commit.calls[depth]);
+                then.name != now.name
+                    && now.moves.first().is_none_or(|[from, _]| *from != then.name)
+                    && self.before.tags().iter().all(|it| DEPTHS[it.block] <= depth)
+            });
             destroys(change)
+                && !is_unseen_rename
                 && merged.commit.instances(tag.block).contains(tag)
                 && !is_outdated
                 && !has_twin

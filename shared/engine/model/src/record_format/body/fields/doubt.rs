@@ -1,6 +1,8 @@
 //! The objects that a create in doubt may have made.
 
 use crate::environment::identifiers::PlanId;
+use crate::state::State;
+use crate::state::recorded_objects::{ObjectId, RecordedObjects};
 use serde::{Deserialize, Serialize};
 use values::address::ResourceInstance;
 use values::quote::{quoted, shell_quoted};
@@ -16,6 +18,8 @@ pub struct Candidate {
     pub reason: String,
     #[serde(default)]
     basis: Basis,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    object: Option<ObjectId>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,12 +32,29 @@ enum Basis {
 
 impl Candidate {
     pub fn found(id: Option<String>, reason: String) -> Candidate {
-        Candidate { id, reason, basis: Basis::Found }
+        Candidate { id, reason, basis: Basis::Found, object: None }
+    }
+
+    /// Identifies the object, unless its ID must not be shown.
+    #[must_use]
+    pub fn identified(self, object: ObjectId) -> Candidate {
+        Candidate { object: self.id.is_some().then_some(object), ..self }
+    }
+
+    /// Drops the candidates of a doubt that other instances have recorded since they were found.
+    pub fn unrecorded(
+        mut candidates: Vec<Candidate>,
+        of: &ResourceInstance,
+        state: &State,
+    ) -> Vec<Candidate> {
+        let recorded = std::cell::LazyCell::new(|| RecordedObjects::like(of, state));
+        candidates.retain(|it| it.object.as_ref().is_none_or(|id| recorded.holders(id).is_empty()));
+        candidates
     }
 
     /// The object that may exist in a place where the apply could not look.
     pub fn unchecked(reason: String) -> Candidate {
-        Candidate { id: None, reason, basis: Basis::Unchecked }
+        Candidate { id: None, reason, basis: Basis::Unchecked, object: None }
     }
 
     /// The object that an earlier release recorded only because its name matched.

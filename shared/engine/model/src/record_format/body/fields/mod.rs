@@ -7,6 +7,7 @@ mod call;
 mod doubt;
 mod drift;
 mod field;
+mod footprint;
 mod history;
 mod output_definition;
 mod result;
@@ -16,8 +17,9 @@ pub use call::{CreateIntent, IntendedValues};
 pub use doubt::{Candidate, DoubtDetails};
 pub use drift::{ObjectDrift, ValueDrift};
 pub use field::{Declaration, Field, Need};
+pub use footprint::Footprint;
 pub use history::{Digest, HistorySummary};
-pub use output_definition::RecordedDefinition;
+pub use output_definition::{OutputUses, RecordedDefinition};
 pub use result::StoredResult;
 pub use updating::Updating;
 
@@ -88,6 +90,8 @@ fields! { unreadable_in_instance:
     /// created or imported.
     ALIASES: Vec<String> = "aliases", Essential,
         "a plan that was saved earlier can record the object twice, so discard such plans";
+    FOOTPRINT: Footprint = "footprint", Essential,
+        "a plan that was saved earlier can miss a conflict with this object, so discard such plans";
     /// The revision at which the last object was deleted, forgotten or moved away.
     LAST_REVISION: String = "last_revision", Essential,
         "a plan that was saved earlier can undo a removal or a move, so discard such plans";

@@ -1,0 +1,117 @@
+//! Works out the keys of the objects that a plan creates, imports or renames, so that two plans
+//! cannot record one object under two addresses.
+
+use super::destination::{PLANNED_PLACES, planned_destination};
+use super::lookup::aws;
+use engine_evaluate::evaluation::EvalContext;
+use engine_model::durations::has_remote_effects;
+use engine_model::locking::write;
+use engine_model::plan::Plan;
+use engine_model::plan::changes::ResourceInstanceChange;
+use engine_model::saved_plan::inputs::{ObjectKeys, key_digest};
+use providers::TypedSchema;
+use serde_json::{Value as Json, json};
+use std::collections::BTreeMap;
+use values::address::ResourceMode;
+use values::{Type, Value};
+
+/// The arguments that usually name an object, in a type whose key is unknown. The first counts.
+const NAMES: [&str; 3] = ["name", "filename", "path"];
+
+/// The values of a key, by JSON pointer.
+type Key = BTreeMap<String, Json>;
+
+/// Adds the keys to the inputs that planning has recorded.
+pub(crate) fn record_object_keys(context: &EvalContext, plan: &Plan) {
+    let Some(recording) = &context.inputs.recording else { return };
+    let mut inputs = write(&recording.result);
+    let Some(inputs) = inputs.as_mut() else { return };
+    let Some(assumptions) = &mut inputs.assumptions else { return };
+    let (mut groups, mut destinations) = (BTreeMap::<_, BTreeMap<_, _>>::new(), BTreeMap::new());
+    for change in plan.effective_changes() {
+        let Some(key) = key_of(context, change, &change.after) else { continue };
+        let is_new = change.action.creates() || plan.imports.contains_key(&change.address);
+        if !is_new && key_of(context, change, &change.before).as_ref() == Some(&key) {
+            continue;
+        }
+        let (address, provider, ty) =
+            (&change.address, &change.provider, &*change.address.resource.ty);
+        let destination =
+            destinations.entry(provider).or_insert_with(|| planned_destination(context, provider));
+        let mut destination = destination.clone();
+        if aws::is_global(ty) || key.get("/region").is_some_and(Json::is_string) {
+            destination.remove(aws::REGION);
+        }
+        let digest = key_digest(key.iter().map(|(at, value)| (at.as_str(), value)));
+        let footprint = assumptions.footprints.entry(address.to_string()).or_default();
+        footprint.key = Some(key_digest([(ty, &json!([destination, digest]))]));
+        let group = groups.entry((ty, provider, Vec::from_iter(key.into_keys()))).or_default();
+        group.insert(digest, address.to_string());
+    }
+    for ((ty, provider, attributes), instances) in groups {
+        let keys = ObjectKeys { provider: provider.to_string(), attributes, instances };
+        assumptions.keys.entry(ty.to_owned()).or_default().push(keys);
+    }
+}
+
+/// `None` if the object has no key, or the key is not known yet.
+fn key_of(context: &EvalContext, change: &ResourceInstanceChange, object: &Value) -> Option<Key> {
+    let (resource, provider) = (&change.address.resource, &change.provider.provider);
+    if object.is_null() || resource.mode != ResourceMode::Managed || !has_remote_effects(provider) {
+        return None;
+    }
+    let schemas = context.pool.schema(provider)?;
+    let block = context.configuration.resource(&change.address.config())?;
+    let paths = key_paths(&resource.ty, schemas.resources.get(&resource.ty)?, object)?;
+    let mut key = Key::new();
+    for path in paths.into_iter().chain(PLANNED_PLACES) {
+        let Some(value) = value_at(object, path) else { continue };
+        if value.is_wholly_known() {
+            let text = values::json::encode(&value.unmark_deep()).ok()?;
+            key.insert(format!("/{path}"), serde_json::from_str(&text).ok()?);
+        } else if block.config.attribute(path).is_some() {
+            return None;
+        }
+    }
+    Some(key)
+}
+
+/// The attributes that form an object's key. If the type has no known key, objects count as the
+/// same if they agree in a name and in all other arguments that are strings.
+fn key_paths<'a>(ty: &str, schema: &'a TypedSchema, object: &Value) -> Option<Vec<&'a str>> {
+    let is_set = |path: &str| {
+        value_at(object, path).is_some_and(|value| value.is_wholly_known() && !value.is_null())
+    };
+    if let Some(names) = aws::key_attributes(ty, &is_set) {
+        return Some(names);
+    }
+    if let Some(identity) = schema.identity() {
+        let mut required =
+            identity.attributes.iter().filter(|(_, it)| it.required_for_import).peekable();
+        if required.peek().is_some() && required.all(|(name, _)| is_set(name)) {
+            return Some(identity.attributes.keys().map(|name| &**name).collect());
+        }
+    }
+    if ty.starts_with("kubernetes_") && is_set("metadata/0/name") {
+        return Some(vec![
+            "api_version",
+            "kind",
+            "field_manager",
+            "metadata/0/name",
+            "metadata/0/namespace",
+        ]);
+    }
+    let arguments = schema.block.attributes.iter().filter(|(name, it)| {
+        (it.required || it.optional) && it.implied_type() == Type::String && &***name != "id"
+    });
+    let arguments = Vec::from_iter(arguments.map(|(name, _)| &**name));
+    let name = NAMES.into_iter().find(|name| arguments.contains(name))?;
+    is_set(name).then_some(arguments)
+}
+
+fn value_at(object: &Value, path: &str) -> Option<Value> {
+    path.split('/').try_fold(object.clone(), |value, step| match step.parse::<usize>() {
+        Ok(index) => value.as_slice()?.get(index).cloned(),
+        Err(_) => value.attribute(step),
+    })
+}

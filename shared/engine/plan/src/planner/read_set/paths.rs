@@ -1,0 +1,77 @@
+//! Resolves the steps of a read to instances, and to paths in their values.
+
+use engine_evaluate::evaluation::Expansion;
+use language::reads::ReadStep;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use values::address::InstanceKey;
+use values::{Kind, Path, PathStep, Value};
+
+/// Sorts the paths and drops those that are inside another.
+pub(super) fn outermost(paths: impl Iterator<Item = Path>) -> Vec<Path> {
+    let sorted: BTreeSet<Path> = paths.collect();
+    let mut kept = Vec::<Path>::new();
+    for path in sorted {
+        // A path sorts directly before the paths inside it.
+        if kept.last().is_none_or(|outer| !path.starts_with(outer)) {
+            kept.push(path);
+        }
+    }
+    kept
+}
+
+/// Converts read steps to a path in `value`. The path stops where the value's structure is unknown.
+pub(super) fn path_in(value: Option<&Value>, steps: &[ReadStep]) -> Path {
+    let mut path = Path::root();
+    let mut at = value.cloned();
+    for (index, step) in steps.iter().enumerate() {
+        let is_any = ReadStep::within_any_element(&steps[index..]).is_some();
+        let Some(value) = at.filter(|_| !is_any) else { break };
+        let next = match value.unmark().kind() {
+            Kind::Object(_) => PathStep::Attribute(name_of(step)),
+            Kind::Map(..) => PathStep::Key(name_of(step)),
+            Kind::List(..) | Kind::Tuple(_) => match position(step) {
+                Some(index) => PathStep::Index(index),
+                None => break,
+            },
+            _ => break,
+        };
+        at = Path(vec![next.clone()]).get(&value);
+        path.0.push(next);
+    }
+    path
+}
+
+fn position(step: &ReadStep) -> Option<usize> {
+    match step {
+        ReadStep::Index(index) => usize::try_from(*index).ok(),
+        ReadStep::Name(name) => name.parse().ok(),
+    }
+}
+
+/// A step as an attribute name. Numbers are converted to strings.
+pub(super) fn name_of(step: &ReadStep) -> Arc<str> {
+    match step {
+        ReadStep::Name(name) => name.clone(),
+        ReadStep::Index(index) => index.to_string().into(),
+    }
+}
+
+/// Splits a path into the instances that it selects and the remaining steps. If it names no
+/// existing instance, it selects all.
+pub(super) fn instances<'p>(
+    expansion: &Expansion,
+    path: &'p [ReadStep],
+) -> (Vec<InstanceKey>, &'p [ReadStep]) {
+    let named = match (expansion, path.first()) {
+        (Expansion::Single | Expansion::Unknown(_), _) => return (vec![InstanceKey::None], path),
+        (Expansion::Disabled, _) => None,
+        (Expansion::Count(_), Some(step)) => position(step).map(|at| InstanceKey::Int(at as u64)),
+        (Expansion::ForEach(_), Some(step)) => Some(InstanceKey::String(name_of(step))),
+        (_, None) => None,
+    };
+    match named {
+        Some(key) if expansion.contains(&key) => (vec![key], &path[1..]),
+        _ => (expansion.keys(), ReadStep::within_any_element(path).unwrap_or_default()),
+    }
+}

@@ -1,0 +1,123 @@
+//! Conflicts between a delete and a use of the object that no direct dependency shows: through a
+//! data source, by its ID, or in an output.
+
+use super::overlap::Overlap;
+use crate::estate::EstateReading;
+use engine_model::address_prefix::AddressPrefix;
+use engine_model::hashing::{HashMap, HashSet};
+use engine_model::plan::Plan;
+use engine_model::plan::dependents::{Leaving, SelfReferringModules, deleted_instances};
+use engine_model::record_format::body::ClaimedAction;
+use engine_model::saved_plan::SavedPlan;
+use engine_model::saved_plan::inputs::{Assumptions, Reliance};
+use engine_model::state::recorded_objects::ObjectId;
+use engine_model::state::{InstanceState, State};
+use std::collections::BTreeSet;
+use values::address::{ConfigResource, ResourceInstance, ResourceMode};
+
+/// The instances that a plan deletes or replaces, by each prefix that contains one.
+pub(super) fn deleted_by_prefix(plan: &Plan) -> HashMap<AddressPrefix, &ResourceInstance> {
+    let deleted = deleted_instances(&plan.changes.resources);
+    deleted.flat_map(|at| AddressPrefix::all_of(at).into_iter().map(move |it| (it, at))).collect()
+}
+
+/// The instances that a plan deletes or replaces, and the recorded data sources that read them.
+pub(super) fn deleted_with_readers<'a>(
+    plan: &'a Plan,
+    state: &'a State,
+    modules: &SelfReferringModules,
+) -> Leaving<'a> {
+    let mut readers = HashMap::<&ConfigResource, Vec<&ResourceInstance>>::default();
+    for (address, instance) in
+        state.instances.iter().filter(|it| it.0.resource.mode == ResourceMode::Data)
+    {
+        for on in instance.current.iter().flat_map(|object| object.dependencies.iter()) {
+            readers.entry(on).or_default().push(address);
+        }
+    }
+    let mut newest = Vec::from_iter(deleted_instances(&plan.changes.resources));
+    let mut all: HashSet<_> = newest.iter().copied().collect();
+    while !newest.is_empty() {
+        let leaving = Leaving::new(newest.iter().copied(), modules);
+        for on in BTreeSet::from_iter(newest.drain(..).map(ResourceInstance::config)) {
+            let candidates = readers.get(&on).into_iter().flatten().copied();
+            newest.extend(candidates.filter(|it| leaving.may_refer_to(it, &on) && all.insert(*it)));
+        }
+    }
+    Leaving::new(all.into_iter(), modules)
+}
+
+/// The records whose arguments have the ID of an object that the plan deletes.
+pub(super) fn users_of_deleted<'r>(
+    plan: &SavedPlan,
+    reading: &'r EstateReading,
+) -> Vec<Overlap<'r>> {
+    let deleted = deleted_by_prefix(&plan.plan);
+    let others = reading
+        .records
+        .iter()
+        .filter(|it| !deleted.is_empty() && !plan.write_set.contains_key(it.0));
+    let overlaps = others.filter_map(|(address, facts)| {
+        let used = *facts.footprint().uses.iter().find_map(|used| deleted.get(used))?;
+        let reason = format!("has the ID of {used}, which the plan deletes");
+        Some(Overlap {
+            address,
+            reason,
+            is_recorded: reading.is_newer(address, &plan.plan.previous),
+        })
+    });
+    overlaps.collect()
+}
+
+/// The objects that the plan's changes and redefined outputs use, and that other runs delete.
+pub(super) fn deleted_by_others<'r>(
+    plan: &SavedPlan,
+    assumptions: &Assumptions,
+    reading: &'r EstateReading,
+) -> Vec<Overlap<'r>> {
+    let mut users = HashMap::<&AddressPrefix, Vec<(String, Reliance)>>::default();
+    for (user, footprint) in &assumptions.footprints {
+        for used in &footprint.uses {
+            users.entry(used).or_default().push((user.clone(), Reliance::Object));
+        }
+    }
+    for (name, uses) in &assumptions.output_uses {
+        for (used, reliance) in uses {
+            users.entry(used).or_default().push((format!("output.{name}"), *reliance));
+        }
+    }
+    if users.is_empty() {
+        return Vec::new();
+    }
+    let (renames, recorded) = (reading.renames(), &reading.state.instances);
+    let resources: HashSet<_> = recorded.keys().map(ResourceInstance::containing).collect();
+    let others = reading.records.keys().filter(|address| !plan.write_set.contains_key(*address));
+    let overlaps = others.filter_map(|address| {
+        let users = users.get(&AddressPrefix::instance(address))?;
+        let (user, reliance) = users.iter().max_by_key(|(_, reliance)| *reliance)?;
+        let then = plan.plan.previous.instances.get(address)?;
+        let now = recorded.get(renames.get(address).unwrap_or(address));
+        let holds = match reliance {
+            Reliance::Resource => now.is_some() || resources.contains(&address.containing()),
+            Reliance::Instance => now.is_some(),
+            Reliance::Object => now.is_some_and(|now| has_same_id(then, now)),
+        };
+        let claim = reading.records.get(address)?.claim.as_ref();
+        let target = claim.and_then(|it| it.moves_to.as_ref()?.parse::<ResourceInstance>().ok());
+        let may_go = target.iter().chain([address]).any(|at| may_lose_object(reading, at));
+        let reason = format!("no longer has the object that the plan uses in {user}");
+        (!holds || may_go).then_some(Overlap { address, reason, is_recorded: !holds })
+    });
+    overlaps.collect()
+}
+
+fn has_same_id(then: &InstanceState, now: &InstanceState) -> bool {
+    let [then, now] = [then, now].map(|it| it.current.as_ref().map(ObjectId::of_stored));
+    then.zip(now).is_some_and(|(then, now)| then.may_be(&now))
+}
+
+/// While a replacement is under way, its claim has the action of the current call.
+fn may_lose_object(reading: &EstateReading, address: &ResourceInstance) -> bool {
+    let claim = reading.records.get(address).and_then(|facts| facts.claim.as_ref());
+    claim.is_some_and(|claim| !matches!(claim.action, ClaimedAction::Update | ClaimedAction::Move))
+}

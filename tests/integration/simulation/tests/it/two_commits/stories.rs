@@ -1,0 +1,178 @@
+//! Pairs of plans that the search cannot generate, or reaches too rarely for its few fixed seeds.
+
+use super::estate::MemoryEstate;
+use super::files::Files;
+use engine_model::saved_plan::SavedPlan;
+use engine_model::saved_plan::inputs::{Assumptions, OutputDefinition};
+use engine_model::verdict::RejectCode;
+use simulation::dice::Dice;
+
+/// Writes out the types `PLAIN`, `NAMED` and `DOCUMENT`, and adds a module with one object.
+fn files(root: &str) -> Files {
+    let module = "resource PLAIN x {}\noutput id { value = PLAIN.x.id }";
+    let expand = |text: &str| {
+        text.replace("PLAIN", "aws_network_interface")
+            .replace("NAMED", "aws_ecs_cluster")
+            .replace("DOCUMENT", "aws_iam_policy_document")
+    };
+    [("main.tf".into(), expand(root)), ("m/main.tf".into(), expand(module))].into()
+}
+
+fn block(header: &str, lines: &[&str]) -> String {
+    format!("{header} {{\n{}\n}}\n", lines.join("\n"))
+}
+
+fn each(keys: &[&str]) -> String {
+    format!("for_each = toset({keys:?})")
+}
+
+/// Whether the second plan applies after the first, and the first after the second.
+async fn orders(base: &str, first: &str, second: &str) -> [bool; 2] {
+    let estate = MemoryEstate::new(Dice::new(0));
+    assert_eq!(estate.apply(&estate.plan(&files(base)).await).await, []);
+    let plans = [estate.plan(&files(first)).await, estate.plan(&files(second)).await];
+    let mut applies = [false; 2];
+    for (index, applies) in applies.iter_mut().enumerate() {
+        let estate = estate.copy(Dice::new(1)).await;
+        assert_eq!(estate.apply(&plans[index]).await, []);
+        let refusals = estate.apply(&plans[1 - index]).await;
+        assert!(refusals.iter().all(|it| it.code == Some(RejectCode::Stale)), "{refusals:?}");
+        *applies = refusals.is_empty();
+    }
+    if applies == [false; 2] {
+        let refusals = estate.apply_at_once(&plans).await;
+        assert!(refusals.iter().any(|it| !it.is_empty()), "{first}\n{second}");
+    }
+    applies
+}
+
+/// The plan without the assumptions that release a992cdf4 did not record.
+fn as_released(mut plan: SavedPlan) -> SavedPlan {
+    let mut inputs = plan.inputs().unwrap();
+    let Assumptions { mut outputs, aliases, removed, .. } = inputs.assumptions.take().unwrap();
+    for OutputDefinition { recorded_with_data, planned_with_data, .. } in outputs.values_mut() {
+        (*recorded_with_data, *planned_with_data) = (None, None);
+    }
+    inputs.assumptions = Some(Assumptions { outputs, aliases, removed, ..Assumptions::default() });
+    inputs.store(&mut plan.bundle);
+    plan
+}
+
+#[tokio::test]
+async fn a_rename_reserves_its_source_and_not_its_target() {
+    let old = |keys: &[&str]| block("resource PLAIN old", &[&each(keys)]);
+    let moved = block("moved", &["from = PLAIN.old", "to = PLAIN.new"]);
+    let new = |keys: &[&str]| block("resource PLAIN new", &[&each(keys)]) + &moved;
+    assert_eq!(orders(&old(&["a"]), &old(&["a", "b"]), &new(&["a"])).await, [false; 2]);
+    assert_eq!(orders(&old(&[]), &old(&["b"]), &new(&["a"])).await, [false; 2]);
+    assert_eq!(orders(&old(&[]), &new(&["b"]), &new(&["a"])).await, [true; 2]);
+}
+
+#[tokio::test]
+async fn a_loop_over_a_module_reads_its_set_of_instances() {
+    let call = |keys: &[&str]| block("module m", &["source = \"./m\"", &each(keys)]);
+    let base = call(&["a", "b"]);
+    let user = |a: &str| base.clone() + &block("resource PLAIN user", &[a]);
+    for other in [call(&["a", "b", "c"]), call(&["a"])] {
+        assert!(!orders(&base, &other, &user("a = length(module.m)")).await[0], "{other}");
+        assert!(orders(&base, &other, &user("a = module.m[\"a\"].id")).await[0], "{other}");
+    }
+    let chained = block("resource PLAIN user", &["for_each = module.m", "a = each.value.id"]);
+    let [base, one, other] = [call(&["a"]), base, call(&["a", "c"])].map(|it| it + &chained);
+    assert_eq!(orders(&base, &one, &other).await, [true; 2]);
+}
+
+#[tokio::test]
+async fn a_replacement_conflicts_with_every_new_use_of_its_object() {
+    let with = |generation: u32| {
+        block("resource PLAIN key", &[&format!("generation = {generation}")])
+            + &block("resource PLAIN carrier", &["a = PLAIN.key.id"])
+            + &block("data DOCUMENT first", &["a = PLAIN.key.generation"])
+            + &block("data DOCUMENT second", &["a = data.DOCUMENT.first.json"])
+    };
+    for (value, are_independent) in [
+        ("data.DOCUMENT.second.json", false),
+        ("PLAIN.carrier.a", false),
+        ("jsonencode([\"object-0001/*\"])", false),
+        ("PLAIN.carrier.id", true),
+    ] {
+        for (header, name) in [("resource PLAIN user", "a"), ("output user", "value")] {
+            let user = with(1) + &block(header, &[&format!("{name} = {value}")]);
+            assert_eq!(orders(&with(1), &with(2), &user).await, [are_independent; 2], "{user}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_new_output_follows_a_removal_only_if_it_loops_over_the_resource() {
+    let with = |keys: &[&str]| block("resource PLAIN x", &[&each(keys)]);
+    for (value, expected) in [
+        ("value = [for it in PLAIN.x : it.id]", [true, false]),
+        ("value = PLAIN.x[lower(\"B\")].id", [false, false]),
+        ("value = PLAIN.x[\"a\"].id", [true, true]),
+    ] {
+        let (base, output) = (with(&["a", "b"]), block("output o", &[value]));
+        let found = orders(&base, &with(&["a"]), &(base.clone() + &output)).await;
+        assert_eq!(found, expected, "{value}");
+    }
+}
+
+#[tokio::test]
+async fn a_key_has_one_record_in_each_destination() {
+    let named = |label: &str, name: &str, region: &str| {
+        block("provider aws", &[&format!("alias = {label:?}"), &format!("region = {region:?}")])
+            + &block(
+                &format!("resource NAMED {label}"),
+                &[&format!("provider = aws.{label}"), &format!("name = {name:?}")],
+            )
+    };
+    let (one, other) = (named("one", "x", "north"), named("other", "x", "north"));
+    assert_eq!(orders("", &one, &other).await, [false; 2]);
+    assert_eq!(orders("", &one, &named("other", "x", "south")).await, [true; 2]);
+    let before = named("one", "y", "north");
+    assert_eq!(orders(&before, &one, &(other + &before)).await, [false; 2]);
+}
+
+#[tokio::test]
+async fn without_a_known_key_objects_are_compared_by_name_and_arguments() {
+    let one = block("resource PLAIN one", &["name = \"x\"", "a = 1"]);
+    for (a, differs) in [("a = 1", false), ("a = 2", true)] {
+        let other = block("resource PLAIN other", &["name = \"x\"", a]);
+        assert_eq!(orders("", &one, &other).await, [differs; 2]);
+    }
+}
+
+#[tokio::test]
+async fn a_key_is_recognised_in_the_record_of_an_earlier_release() {
+    let estate = MemoryEstate::new(Dice::new(0));
+    let one = estate.plan(&files("resource NAMED one { name = \"x\" }")).await;
+    let other = estate.plan(&files("resource NAMED other { name = \"x\" }")).await;
+    assert_eq!(estate.apply(&as_released(one)).await, []);
+    assert_eq!(estate.apply(&other).await[0].address.as_deref(), Some("aws_ecs_cluster.one"));
+}
+
+#[tokio::test]
+async fn definitions_of_an_earlier_release_stay_comparable() {
+    let with = |x: u32, y: u32, image: u32| {
+        files(&format!(
+            "resource PLAIN x {{ a = {x} }}\nresource PLAIN y {{ a = {y} }}\n\
+             data DOCUMENT image {{ a = {image} }}\n\
+             output o {{ value = \"${{PLAIN.x.a}}${{PLAIN.y.a}}${{data.DOCUMENT.image.a}}\" }}"
+        ))
+    };
+    let base = MemoryEstate::new(Dice::new(0));
+    assert_eq!(base.apply(&as_released(base.plan(&with(1, 1, 1)).await)).await, []);
+    let released = as_released(base.plan(&with(2, 1, 1)).await);
+    let current = base.plan(&with(1, 2, 1)).await;
+    let images = [base.plan(&with(1, 1, 2)).await, base.plan(&with(1, 1, 3)).await];
+    for (first, second, refusals, value) in [
+        (&released, &current, 0, "221"),
+        (&current, &released, 0, "221"),
+        (&images[0], &images[1], 1, "112"),
+    ] {
+        let estate = base.copy(Dice::new(1)).await;
+        assert_eq!(estate.apply(first).await, []);
+        assert_eq!(estate.apply(second).await.len(), refusals);
+        assert_eq!(estate.state().await.outputs["o"].value.as_str(), Some(value));
+    }
+}
