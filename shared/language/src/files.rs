@@ -35,6 +35,12 @@ pub trait FileSystem: Send + Sync {
     /// # Errors
     /// `NotFound` if the path does not exist.
     fn kind(&self, path: &Path) -> io::Result<FileKind>;
+    /// The file system that has `path`, if this one is confined and providers may write there. It
+    /// serves to compute the digests of their files. Functions must not use it.
+    #[doc(hidden)]
+    fn unconfined(&self, _path: &Path) -> Option<&dyn FileSystem> {
+        None
+    }
 }
 
 /// One entry of a directory.

@@ -4,6 +4,7 @@
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 
+pub mod account;
 pub mod change_rules;
 pub mod ephemeral;
 pub mod evaluation;

@@ -19,11 +19,17 @@ use values::{Type, Value};
 pub const RECEIVED: &str = "received.log";
 
 const ARCHIVE: &str = "archive_file";
+const CALLER: &str = "aws_caller_identity";
 const DATA_SOURCES: [&str; 5] =
     ["http", "aws_lambda_invocation", ARCHIVE, "test_ticket", "external"];
 
 fn is_enabled() -> bool {
     std::env::var_os("TEST_PROVIDER_CLOUD").is_some()
+}
+
+/// The account that `aws_caller_identity` reports. If it is empty, the read is denied.
+fn account() -> Option<String> {
+    std::env::var("TEST_PROVIDER_ACCOUNT").ok()
 }
 
 pub(crate) fn provider_arguments() -> BTreeMap<Arc<str>, Attribute> {
@@ -34,30 +40,40 @@ pub(crate) fn provider_arguments() -> BTreeMap<Arc<str>, Attribute> {
 }
 
 pub(crate) fn data_sources() -> impl Iterator<Item = &'static str> {
-    DATA_SOURCES.into_iter().filter(|_| is_enabled())
+    DATA_SOURCES.into_iter().chain(account().map(|_| CALLER)).filter(|_| is_enabled())
 }
 
 /// An `archive_file` is a copy of `source_file` at `output_path`. If `command` is set, a shell runs it, and `result` is
 /// its output. The other data sources only log their reads.
-pub(crate) fn data_schema() -> Schema {
-    let attributes = attributes([
+pub(crate) fn data_schema(ty: &str) -> Schema {
+    let mut attributes = attributes([
         ("command", plain(Type::String).optional()),
         ("method", plain(Type::String).optional()),
         ("source_file", plain(Type::String).optional()),
         ("output_path", plain(Type::String).optional()),
         ("result", plain(Type::String).computed()),
     ]);
+    attributes.extend(match ty {
+        CALLER => Some(("account_id".into(), plain(Type::String).computed())),
+        "test_ticket" => Some(("lease_id".into(), plain(Type::String).optional())),
+        _ => None,
+    });
     Schema { version: 0, block: Block { attributes, ..Block::default() } }
 }
 
 pub(crate) fn read(
     request: &wire::read_data_source::Request,
 ) -> Result<wire::read_data_source::Response, Status> {
-    let ty = data_schema().block.implied_type();
-    let config = decode(request.config.as_ref(), &ty)?;
+    let ty = data_schema(&request.type_name).block.implied_type();
+    let mut config = decode(request.config.as_ref(), &ty)?;
     if request.type_name == ARCHIVE {
         let path = |name| text(&config, name).unwrap_or_default();
         std::fs::copy(&*path("source_file"), &*path("output_path")).map_err(internal)?;
+    }
+    if request.type_name == CALLER {
+        let account = account().filter(|it| !it.is_empty());
+        let account = account.ok_or_else(|| Status::permission_denied("AccessDenied"))?;
+        config = with(&config, [("account_id", Value::string(account))]);
     }
     let run = |command: &str| Command::new("/bin/sh").args(["-c", command]).output();
     let result = match text(&config, "command") {

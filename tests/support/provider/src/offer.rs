@@ -21,7 +21,7 @@ pub(crate) fn schemas(protocol: u8) -> wire::get_provider_schema::Response {
         provider_meta: Some(schemas::to_wire(&provider_meta())),
         resource_schemas: [thing, unruly].into_iter().chain(nested).collect(),
         data_source_schemas: cloud::data_sources()
-            .map(|name| (name, cloud::data_schema()))
+            .map(|name| (name, cloud::data_schema(name)))
             .chain([(thing::TYPE, thing::data_schema())])
             .map(|(name, schema)| (name.into(), schemas::to_wire(&schema)))
             .collect(),

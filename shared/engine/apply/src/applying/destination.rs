@@ -4,16 +4,15 @@ use super::adoption::PlannedObject;
 use super::blank::is_blank;
 use super::lookup::{aws, text};
 use super::settling::Settling;
-use engine_evaluate::evaluation::fingerprints::Fields;
+use engine_evaluate::account::{AccountLookup, LookupFailure, digest};
 use engine_evaluate::objects::codec::mark_by_schema;
 use engine_model::hashing::HashMap;
 use engine_model::object::Object;
-use engine_model::record_format::body::{Claim, Coordinate, Destination};
+use engine_model::record_format::body::{Claim, Destination};
 use engine_model::saved_plan::inputs::credentials::Credentials;
 use language::diagnostics::Diagnostic;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
 use tokio::sync::OnceCell;
 use values::address::ProviderConfigAddress;
 use values::{Kind, Path, PathStep, Value};
@@ -47,9 +46,6 @@ const PLACE: [&str; 7] = ["address", "endpoint", "host", "hostname", "project", 
 /// Attributes that a provider may fill from its environment, and that say where a new object is.
 const PLANNED_PLACES: [&str; 6] =
     ["account_id", "location", "project", "region", "subscription_id", "zone"];
-
-/// How long a provider may take to report its account or region.
-const MAX_READ_TIME: Duration = Duration::from_secs(20);
 
 /// Why a provider cannot settle a call.
 pub(super) enum Unreachable {
@@ -140,59 +136,25 @@ async fn describe(settling: &Settling<'_>) -> Described {
     if &*provider.ty != "aws" || !schemas.data_sources.contains_key(aws::CALLER_IDENTITY) {
         return Ok(destination);
     }
-    // The provider reports the account and region that it uses, wherever they come from.
-    let coordinate = |name: String| Coordinate {
-        digest: digest([&name]),
-        name: (!is_in_secret(&name, &config, false)).then_some(name),
+    let (context, address) = (settling.context, settling.configured);
+    let lookup = AccountLookup { context, provider: settling.provider, address, config: &config };
+    let failed = |failure| match failure {
+        LookupFailure::Call(failure) => settling.diagnostics(failure),
+        LookupFailure::Late { data_source } => {
+            let detail = format!(
+                "{address} did not read {data_source} in time. Check that it can reach its endpoint, and apply again."
+            );
+            vec![Diagnostic::error("The provider did not report its account and region", detail)]
+        }
     };
-    // The data source fails for the made-up regions of services that imitate AWS.
-    let region = match text(&config, aws::REGION) {
-        Some(region) => Some(region),
-        None => read(settling, "aws_region", &["region", "name"]).await?,
-    };
-    destination.region = region.map(coordinate);
-    let skips = |name| config.attribute(name).and_then(|it| it.as_bool()) == Some(true);
-    // With both settings, the provider never asks STS, which the endpoint may not offer.
-    if !(skips("skip_credentials_validation") && skips("skip_requesting_account_id")) {
-        let account = read(settling, aws::CALLER_IDENTITY, &["account_id"]).await?;
-        destination.account = account.map(coordinate);
-    }
+    destination.region = lookup.aws_region().await.map_err(failed)?;
+    destination.account = lookup.account().await.map_err(failed)?;
     let selects_account = |name: &str| name == "profile" || name.starts_with("assume_role");
     let has_account = destination.account.is_some();
     destination
         .arguments
         .retain(|name, _| name == "endpoints" || !has_account && selects_account(name));
     Ok(destination)
-}
-
-/// The first of these attributes that a data source has.
-async fn read(
-    settling: &Settling<'_>,
-    data_source: &str,
-    attributes: &[&str],
-) -> Result<Option<String>, Vec<Diagnostic>> {
-    tokio::select! {
-        biased;
-        read = settling.read_data(data_source, Vec::new()) => match read {
-            Ok(read) => Ok(attributes.iter().find_map(|name| text(&read, name))),
-            Err(failure) => Err(settling.diagnostics(failure)),
-        },
-        () = settling.context.environment.clock.sleep(MAX_READ_TIME) => {
-            let detail = format!(
-                "{} did not read {data_source} in time. Check that it can reach its endpoint, and apply again.",
-                settling.configured
-            );
-            Err(vec![Diagnostic::error("The provider did not report its account and region", detail)])
-        }
-    }
-}
-
-/// Whether `text` is a part of a marked string in `value`, as an account is of a sensitive role.
-fn is_in_secret(text: &str, value: &Value, is_below_mark: bool) -> bool {
-    let is_marked = is_below_mark || !value.marks().is_empty();
-    let mut found = is_marked && value.as_str().is_some_and(|own| own.contains(text));
-    value.for_each_child(|_, child| found |= is_in_secret(text, child, is_marked));
-    found
 }
 
 /// The digests of the arguments that are set and may select a place. Without a list, whatever else is sensitive is a credential.
@@ -253,12 +215,4 @@ fn without_login(text: &str) -> String {
     let (authority, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
     let host = authority.rsplit_once('@').map_or(authority, |(_, host)| host);
     format!("{scheme}://{host}{path}")
-}
-
-fn digest<'t>(texts: impl IntoIterator<Item = &'t String>) -> String {
-    let mut fields = Fields::default();
-    for text in texts {
-        fields.add(text);
-    }
-    fields.finish().0.iter().take(16).map(|byte| format!("{byte:02x}")).collect()
 }

@@ -149,7 +149,7 @@ impl Target {
     async fn restore_files(self: &Arc<Self>, private: &[u8]) -> bool {
         let (written, files) =
             (WrittenFile::of_private_data(private), &*self.walk.context.environment.files);
-        let is_rebuilt = written.iter().any(|file| file.is_missing(files));
+        let is_rebuilt = written.iter().any(|file| file.needs_building(files));
         if is_rebuilt {
             let Some(config) = self.configuration().await else { return false };
             let (provider, address) = (&*self.provider, &self.address);

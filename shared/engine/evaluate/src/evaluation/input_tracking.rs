@@ -1,12 +1,14 @@
 //! Collects the inputs of a plan that is being made, and carries those of a saved plan to its validation and apply.
 
 use engine_model::locking::{read, write};
+use engine_model::record_format::body::Coordinate;
+use engine_model::saved_plan::inputs::effects::ReadFor;
 use engine_model::saved_plan::inputs::files::FileDigests;
 use engine_model::saved_plan::inputs::{PlanInputs, UsedDirectories};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, RwLock};
 use values::Value;
-use values::address::ResourceInstance;
+use values::address::{ProviderConfigAddress, ResourceInstance};
 
 /// How an operation deals with the inputs of a plan. By default it neither records nor checks them.
 #[derive(Clone, Default)]
@@ -23,6 +25,8 @@ pub struct InputTracking {
 #[derive(Default)]
 pub struct Recording {
     pub files: RwLock<FileDigests>,
+    /// The account of each provider instance that has reported one.
+    pub accounts: RwLock<BTreeMap<ProviderConfigAddress, Coordinate>>,
     directories: RwLock<UsedDirectories>,
     pub result: RwLock<Option<PlanInputs>>,
 }
@@ -46,8 +50,15 @@ impl InputTracking {
     }
 
     /// Whether a data source has effects, and this operation may therefore only use its planned result.
-    pub fn forbids_reading(&self, address: &ResourceInstance, arguments: &Value) -> bool {
-        self.planned.as_ref().is_some_and(|planned| planned.is_read_once(address, arguments))
+    pub fn forbids_reading(
+        &self,
+        address: &ResourceInstance,
+        arguments: &Value,
+        purpose: ReadFor,
+    ) -> bool {
+        self.planned
+            .as_ref()
+            .is_some_and(|planned| planned.is_read_once(address, arguments, purpose))
     }
 
     /// Notes that an expression has asked for a directory.

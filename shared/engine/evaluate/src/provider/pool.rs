@@ -151,16 +151,23 @@ impl ProviderPool {
         })
     }
 
+    /// The running instances of a provider block.
+    pub fn instances(
+        &self,
+        block: &ProviderConfigAddress,
+    ) -> Vec<(ProviderConfigAddress, Arc<dyn Provider>)> {
+        read(&self.running)
+            .iter()
+            .filter(|(instance, _)| instance.without_key() == *block)
+            .map(|(instance, provider)| (instance.clone(), provider.clone()))
+            .collect()
+    }
+
     /// Stops the processes of a configuration that is no longer needed.
     pub async fn retire(&self, address: &ProviderConfigAddress) {
         let _unborrowed = self.borrowed.write().await;
         // Each process stays in the pool until it has exited, so that an abort in the meantime stops it too.
-        let instances: Vec<_> = read(&self.running)
-            .iter()
-            .filter(|(instance, _)| instance.without_key() == *address)
-            .map(|(instance, provider)| (instance.clone(), provider.clone()))
-            .collect();
-        for (instance, provider) in instances {
+        for (instance, provider) in self.instances(address) {
             provider.close().await;
             write(&self.running).remove(&instance);
         }

@@ -1,5 +1,7 @@
 //! Computes the digests of a plan's inputs from the walk that made it.
 
+pub(crate) mod accounts;
+mod awaited;
 pub(crate) mod changes;
 mod definitions;
 pub(crate) mod programs;
@@ -10,6 +12,7 @@ use changes::{of_changes, of_outputs};
 use engine_evaluate::evaluation::EvalContext;
 use engine_model::locking::{read, write};
 use engine_model::plan::Plan;
+use engine_model::saved_plan::inputs::effects::leased;
 use engine_model::saved_plan::inputs::written::{WrittenFiles, writes_during_apply};
 use engine_model::saved_plan::inputs::{Assumptions, PlanInputs};
 use provider_arguments::with_credential_sources;
@@ -24,15 +27,17 @@ pub(crate) fn record(context: &EvalContext, plan: &Plan) {
         inputs = digests(context, plan);
     }
     inputs.files = read(&recording.files).clone();
+    inputs.programs = programs::read_once(context, plan);
     let written = WrittenFiles {
         configuration: &context.configuration,
         plan,
         files: &*context.environment.files,
         working_directory: &context.environment.working_directory,
-        digests: &inputs.files,
+        inputs: &inputs,
+        waiters: &awaited::waiters(&context.configuration),
     };
-    inputs.programs = programs::read_once(context, plan);
-    (inputs.written, inputs.named) = (written.archives(), written.of_programs(&inputs.programs));
+    (inputs.written, inputs.named) = written.find();
+    inputs.leased = leased(plan);
     let outputs = definitions::of_outputs(context, plan);
     inputs.assumptions = Some(Assumptions { outputs, ..Assumptions::default() });
     *write(&recording.result) = Some(inputs);
@@ -50,6 +55,7 @@ fn digests(context: &EvalContext, plan: &Plan) -> PlanInputs {
         has_unknown_files: changes.reads_unknown_file || writes_during_apply(plan),
         outputs: of_outputs(context, plan),
         providers: with_credential_sources(context, &used),
+        accounts: accounts::recorded(context, &used),
         has_credential_lists: true,
         ..PlanInputs::default()
     }

@@ -15,6 +15,7 @@ use engine_model::object::Object;
 use engine_model::plan::changes::{Action, ActionReason, ResourceInstanceChange};
 use engine_model::plan::deferral::Deferral;
 use engine_model::plan::{PlanMode, RefreshedInstance, Seen};
+use engine_model::saved_plan::inputs::effects::ReadFor;
 use engine_model::upstream_secrets;
 use providers::{Provider, ReadDataSourceRequest, TypedSchema};
 use std::sync::Arc;
@@ -32,7 +33,7 @@ pub(crate) async fn plan(
         return false;
     }
     let pending = dependency_pending(walk, declared, address)
-        || walk.context.inputs.forbids_reading(address, &config);
+        || walk.context.inputs.forbids_reading(address, &config, ReadFor::Changes);
     let known = config.is_wholly_known();
     if known && !pending {
         return read_now(walk, declared, address, data, &config).await;

@@ -56,6 +56,7 @@ use early_reads::EarlyReads;
 use engine_evaluate::ephemeral;
 use engine_evaluate::evaluation::cycles::has_cycles;
 use engine_evaluate::evaluation::named_values::named_value;
+use engine_evaluate::evaluation::provider_configuration::provider;
 use engine_evaluate::evaluation::{EvalContext, Named, Operation, evaluating, planned_checks};
 use engine_evaluate::graph::lifetimes::end_after_use;
 use engine_evaluate::graph::vertex::Vertex;
@@ -398,8 +399,11 @@ async fn visit(walk: Arc<PlanWalk>, vertex: Vertex) -> Walked {
         // Boxed because this future is by far the largest, and would set the size of every visit.
         Vertex::Resource(resource) => Box::pin(resource::visit(walk, resource)).await,
         Vertex::Provider(address) => {
-            engine_evaluate::evaluation::provider_configuration::provider(&walk.context, &address)
-                .await
+            let walked = provider(&walk.context, &address).await;
+            if walked == Walked::Done {
+                Box::pin(crate::input_digests::accounts::record(&walk.context, &address)).await;
+            }
+            walked
         }
         Vertex::Action(action) => Box::pin(actions::visit(walk, action)).await,
         Vertex::Triggers(resource) => Box::pin(actions::triggered(walk, resource)).await,

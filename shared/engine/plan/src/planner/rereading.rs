@@ -17,6 +17,7 @@ use engine_model::object::{DeposedKey, Object, ObjectStatus, StoredObject};
 use engine_model::plan::deferral::Deferral;
 use engine_model::plan::{Plan, PlanMode, RefreshedInstance, Seen};
 use engine_model::saved_plan::inputs::PlanInputs;
+use engine_model::saved_plan::inputs::effects::ReadFor;
 use futures::stream::{self, StreamExt};
 use language::diagnostics::Diagnostics;
 use providers::{Provider, TypedSchema};
@@ -127,8 +128,10 @@ pub async fn with_providers(
     for (address, instance) in plan.refreshed.iter().filter(|(address, _)| is_needed(address)) {
         let Some(object) = &instance.current else { continue };
         values.insert(address, &object.value);
-        let is_once =
-            instance.configuration.as_ref().is_some_and(|it| inputs.is_read_once(address, it));
+        let is_once = instance
+            .configuration
+            .as_ref()
+            .is_some_and(|it| inputs.is_read_once(address, it, ReadFor::Credentials));
         if address.resource.mode == ResourceMode::Data && !is_once {
             configuring
                 .entry(address.config())

@@ -106,7 +106,16 @@ impl Replanning {
             provider_waivers: waivers.to_vec(),
         };
         let (mut replanning, mut errors) = Box::pin(validation.run(configuration)).await;
+        let accounts = inputs.account_verdicts();
+        if accounts.iter().any(Verdict::is_reject) {
+            // Other findings would only list the objects that this provider has not read.
+            let unread = saved.write_set.keys().chain(saved.read_set.keys()).cloned().collect();
+            let effects = Effects::new(&saved.plan, &[], &unread);
+            let refused = Replanning { effects, findings: accounts, ..Replanning::failed() };
+            return (refused, Diagnostics::new());
+        }
         let findings = &mut replanning.findings;
+        findings.extend(accounts);
         for changed in validation.inputs.take_changed_providers() {
             findings.extend(input_verdicts::provider(&saved, &changed, waivers));
         }

@@ -1,8 +1,10 @@
-//! Data sources whose read has effects: those that `effects.txt` lists, and those that run a program.
+//! Data sources whose read has effects: those that `effects.txt` lists, those that run a
+//! program, and those that take a lease.
 
 use super::PlanInputs;
+use crate::plan::Plan;
 use language::module::ResourceBlock;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 use values::Value;
 use values::address::{Resource, ResourceInstance, ResourceMode};
@@ -40,17 +42,44 @@ pub fn may_write_files(block: &ResourceBlock) -> bool {
         || runs_program(block)
 }
 
+/// The data source instances whose planned result carries a lease. Each read issues another one.
+pub fn leased(plan: &Plan) -> BTreeSet<String> {
+    let data = plan.refreshed.iter().filter(|(at, _)| at.resource.mode == ResourceMode::Data);
+    let leased = data.filter(|(address, read)| {
+        let id = read.current.as_ref().and_then(|it| it.value.attribute("lease_id"));
+        id.as_ref().and_then(Value::as_str).is_some_and(|id| !id.is_empty())
+            || matches!(row(&address.resource), Some(["leases"]))
+    });
+    leased.map(|(address, _)| address.to_string()).collect()
+}
+
+/// The purpose for which a data source would be read again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ReadFor {
+    Changes,
+    /// Provider blocks and ephemeral resources, which need a lease that has not expired.
+    Credentials,
+}
+
 impl PlanInputs {
     /// Whether validation and the apply use the planned result of a data source with these arguments, instead of reading it.
-    pub fn is_read_once(&self, address: &ResourceInstance, arguments: &Value) -> bool {
+    pub fn is_read_once(
+        &self,
+        address: &ResourceInstance,
+        arguments: &Value,
+        purpose: ReadFor,
+    ) -> bool {
         let has_effects = match row(&address.resource) {
             Some(["unless", argument, harmless @ ..]) => {
                 let value = arguments.attribute(argument);
                 let value = value.as_ref().and_then(Value::as_str);
                 value.is_some_and(|value| !harmless.iter().any(|it| it.eq_ignore_ascii_case(value)))
             }
+            Some(["leases"]) | None => {
+                self.programs.contains(&address.config().to_string())
+                    || purpose == ReadFor::Changes && self.leased.contains(&address.to_string())
+            }
             Some(_) => true,
-            None => self.programs.contains(&address.config().to_string()),
         };
         let ty = &*address.resource.ty;
         self.read_once.contains(ty) || has_effects && !self.read_again.contains(ty)

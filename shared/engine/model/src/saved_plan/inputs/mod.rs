@@ -6,6 +6,7 @@
 mod assumptions;
 pub mod credentials;
 pub mod effects;
+mod file_users;
 pub mod files;
 mod named_files;
 pub mod provider_arguments;
@@ -15,6 +16,7 @@ pub use assumptions::{Assumptions, OutputDefinition, object_name};
 pub use provider_arguments::{ArgumentDifferences, Providers, differences};
 pub use written::{WrittenFile, WrittenState};
 
+use crate::record_format::body::Coordinate;
 use crate::saved_plan::input_digest::Parts;
 use crate::saved_plan::{Bundle, ChangeKey, SavedPlan, SavedPlanError};
 use files::FileDigests;
@@ -35,6 +37,9 @@ pub struct PlanInputs {
     pub outputs: Parts,
     /// The provider configurations that changes and invocations use.
     pub providers: Providers,
+    /// The accounts of those provider instances, if they are known.
+    #[serde(default)]
+    pub accounts: BTreeMap<String, Coordinate>,
     pub files: FileDigests,
     /// Whether `providers` follows the lists of [`credentials`]. A plan of an earlier release is validated by the rule that it
     /// was recorded with.
@@ -48,6 +53,9 @@ pub struct PlanInputs {
     /// The data source blocks that run a program, and that more than provider blocks and ephemeral resources use.
     #[serde(default)]
     pub programs: BTreeSet<String>,
+    /// The data source instances whose result carries a lease.
+    #[serde(default)]
+    pub leased: BTreeSet<String>,
     /// Types of data source that the user wants read only while planning.
     pub read_once: BTreeSet<String>,
     /// Types of data source that the user wants read again, although that has effects.

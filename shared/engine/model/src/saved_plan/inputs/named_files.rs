@@ -9,6 +9,8 @@ use values::Value;
 
 /// The arguments that set the directory in which a program runs.
 const DIRECTORY_ARGUMENTS: [&str; 2] = ["working_dir", "working_directory"];
+/// The directories outside a checkout in which programs build files.
+const TEMPORARY_DIRECTORIES: [&str; 2] = ["/tmp", "/var/tmp"];
 const LONGEST_PATH: usize = 4096;
 
 /// A file or directory that a result names.
@@ -16,6 +18,8 @@ pub(super) struct Named {
     pub(super) path: String,
     /// The string of the result that names it.
     pub(super) place: values::Path,
+    /// Whether that string is this path and nothing else.
+    pub(super) is_whole_string: bool,
     pub(super) is_secret: bool,
 }
 
@@ -61,6 +65,7 @@ impl<'a> NamedFiles<'a> {
             }
             let is_secret = value.marks().is_secret();
             found.extend(paths.into_iter().map(|path| Named {
+                is_whole_string: Path::new(&path).ends_with(normal(Path::new(text.trim()))),
                 path,
                 place: place.clone(),
                 is_secret,
@@ -74,29 +79,38 @@ impl<'a> NamedFiles<'a> {
         self.used.contains_key(&normal(Path::new(path)))
     }
 
-    /// The path as it is in every checkout. `None` if it is absolute and outside the root module.
+    /// The path as it is in every checkout. `None` if it is absolute, and neither in the root
+    /// module nor in a temporary directory.
     pub(super) fn in_any_checkout(&self, path: &str) -> Option<String> {
         let path = Path::new(path);
         let relative = path.strip_prefix(self.working_directory).unwrap_or(path);
-        relative.is_relative().then(|| relative.display().to_string())
+        (relative.is_relative() || is_temporary(path)).then(|| relative.display().to_string())
     }
 
     /// Adds a file, or a directory with the files in it that the plan uses.
     fn add(&self, path: &Path, to: &mut BTreeSet<String>) {
-        match self.files.kind(path) {
+        match disk_with(self.files, path).kind(path) {
             Ok(FileKind::File) => {}
-            Ok(FileKind::Directory) if self.could_be_built(path) => {
-                let used = self.used.range(path.to_owned()..);
-                let inside = used.take_while(|(it, _)| it.starts_with(path)).map(|(_, text)| text);
-                to.extend(inside.filter(|path| self.is_file(path)).cloned());
+            Ok(FileKind::Directory) if self.could_be_built(path) => self.add_used_in(path, to),
+            Ok(FileKind::Directory)
+                if is_temporary(path) && !self.working_directory.starts_with(path) =>
+            {
+                return self.add_used_in(path, to);
             }
             _ => return,
         }
         to.insert(self.used.get(path).cloned().unwrap_or_else(|| path.display().to_string()));
     }
 
+    fn add_used_in(&self, directory: &Path, to: &mut BTreeSet<String>) {
+        let used = self.used.range(directory.to_owned()..);
+        let inside = used.take_while(|(it, _)| it.starts_with(directory)).map(|(_, text)| text);
+        to.extend(inside.filter(|path| self.is_file(path)).cloned());
+    }
+
     pub(super) fn is_file(&self, path: &str) -> bool {
-        self.files.kind(Path::new(path)).is_ok_and(|kind| kind == FileKind::File)
+        let path = Path::new(path);
+        disk_with(self.files, path).kind(path).is_ok_and(|kind| kind == FileKind::File)
     }
 
     /// Whether a directory could be a program's output, which `.` and `/var` are not.
@@ -104,6 +118,16 @@ impl<'a> NamedFiles<'a> {
         let relative = directory.strip_prefix(self.working_directory).unwrap_or(directory);
         relative.is_relative() && relative.file_name().is_some()
     }
+}
+
+/// The file system on which a provider finds a path. Unlike a function, it is not confined.
+pub(super) fn disk_with<'a>(files: &'a dyn FileSystem, path: &Path) -> &'a dyn FileSystem {
+    files.unconfined(path).unwrap_or(files)
+}
+
+/// Whether an absolute path is in one of the system's temporary directories.
+pub fn is_temporary(path: &Path) -> bool {
+    TEMPORARY_DIRECTORIES.iter().any(|directory| path.starts_with(directory))
 }
 
 /// The lines of a text, and its strings if it is JSON.
@@ -124,7 +148,7 @@ fn normal(path: &Path) -> PathBuf {
 }
 
 /// The strings in a value, each with its path and the marks of all that contains it.
-fn strings(value: &Value) -> Vec<(values::Path, Value)> {
+pub(super) fn strings(value: &Value) -> Vec<(values::Path, Value)> {
     let (mut open, mut found) = (vec![(values::Path::root(), value.clone())], Vec::new());
     while let Some((path, value)) = open.pop() {
         value.for_each_child(|step, child| {

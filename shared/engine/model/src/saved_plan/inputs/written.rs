@@ -1,10 +1,16 @@
 //! The files that data sources write: archives, and the files that a program's result names.
 
+pub use super::file_users::Waiters;
+pub use super::named_files::is_temporary;
+
+use super::PlanInputs;
 use super::effects::{may_write_files, path_argument, runs_program};
-use super::files::{FileDigests, of_bytes};
-use super::named_files::NamedFiles;
+use super::file_users::FileUsers;
+use super::files::of_bytes;
+use super::named_files::{Named, NamedFiles, disk_with};
 use crate::plan::Plan;
 use crate::plan::changes::Action;
+use crate::plan::reads::LookedAt;
 use crate::saved_plan::input_digest::InputDigest;
 use language::files::{FileKind, FileSystem};
 use language::module::{Configuration, ResourceBlock};
@@ -14,7 +20,7 @@ use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::Arc;
 use values::Value;
-use values::address::{ConfigResource, ResourceInstance, ResourceMode};
+use values::address::{ConfigResource, Resource, ResourceInstance, ResourceMode};
 
 /// A file that a data source has written.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -62,12 +68,25 @@ impl WrittenFile {
         serde_json::from_slice(private).unwrap_or_default()
     }
 
+    /// The path, absolute or relative to the root module. It may be sensitive.
+    pub fn path(&self) -> &Path {
+        Path::new(&self.path)
+    }
+
     pub(super) fn digest(&self) -> &InputDigest {
         &self.digest
     }
 
     pub fn is_missing(&self, files: &dyn FileSystem) -> bool {
-        files.kind(Path::new(&self.path)).is_err_and(|error| error.kind() == ErrorKind::NotFound)
+        let kind = disk_with(files, self.path()).kind(self.path());
+        kind.is_err_and(|error| error.kind() == ErrorKind::NotFound)
+    }
+
+    /// Whether the file is missing, or another run of a deployment has left its own file at this
+    /// path outside the checkout.
+    pub fn needs_building(&self, files: &dyn FileSystem) -> bool {
+        self.is_missing(files)
+            || files.unconfined(self.path()).is_some() && self.state(files) != WrittenState::Same
     }
 
     pub fn state(&self, files: &dyn FileSystem) -> WrittenState {
@@ -96,6 +115,7 @@ impl WrittenFile {
 
 /// The digest of a file, and whether it is a directory.
 fn content_digest(files: &dyn FileSystem, path: &str) -> Option<(InputDigest, bool)> {
+    let files = disk_with(files, Path::new(path));
     match files.kind(Path::new(path)).ok()? {
         FileKind::File => Some((of_bytes(&files.read(Path::new(path)).ok()?), false)),
         FileKind::Directory => Some((of_bytes(&[]), true)),
@@ -110,82 +130,128 @@ pub struct WrittenFiles<'a> {
     pub plan: &'a Plan,
     pub files: &'a dyn FileSystem,
     pub working_directory: &'a Path,
-    pub digests: &'a FileDigests,
+    /// The plan's other inputs.
+    pub inputs: &'a PlanInputs,
+    pub waiters: &'a Waiters,
+}
+
+/// The signs that a plan's changes use a file.
+struct Usage<'a> {
+    named: NamedFiles<'a>,
+    users: FileUsers,
+    needed: BTreeSet<&'a ConfigResource>,
+    has_actions: bool,
+}
+
+impl Usage<'_> {
+    /// Whether a data source's result may reach a provider without showing in planned values.
+    fn has_hidden_user(&self, source: &ConfigResource) -> bool {
+        self.has_actions || self.users.of(source).iter().any(|user| user.has_hidden_inputs)
+    }
 }
 
 impl WrittenFiles<'_> {
-    /// The file of each archive.
-    pub fn archives(&self) -> BTreeMap<String, WrittenFile> {
-        let awaited = self.only_awaited();
-        let written = self.plan.refreshed.iter().filter_map(|(address, planned)| {
-            let arguments = planned.configuration.as_ref()?;
-            let path = arguments.attribute(path_argument(&address.resource)?)?;
-            let reaches_change = self.plan.reads.instances.contains_key(address)
-                || awaited.contains(&address.config());
-            let file = self.file(path.as_str()?, path.marks().is_secret(), reaches_change)?;
-            Some((address.to_string(), file))
-        });
-        written.collect()
+    /// The file of each archive and the files of each program, by data source instance.
+    pub fn find(&self) -> (BTreeMap<String, WrittenFile>, BTreeMap<String, Vec<WrittenFile>>) {
+        let (mut archives, mut programs) = (BTreeMap::new(), BTreeMap::new());
+        if self.waiters.is_empty() {
+            return (archives, programs);
+        }
+        let named = NamedFiles::new(self.files, self.working_directory);
+        let usage = Usage {
+            named: named.used_by(self.plan, &self.inputs.files),
+            users: FileUsers::find(self.configuration, self.plan, self.inputs, self.waiters),
+            needed: self.needed_blocks(),
+            has_actions: !self.plan.changes.actions.all.is_empty(),
+        };
+        for address in self.plan.refreshed.keys() {
+            if self.configuration.resource(&address.config()).is_some_and(runs_program) {
+                let files = self.of_program(address, &usage).filter(|all| !all.is_empty());
+                programs.extend(files.map(|files| (address.to_string(), files)));
+            } else if let Some(file) = self.of_archive(address, &usage) {
+                archives.insert(address.to_string(), file);
+            }
+        }
+        (archives, programs)
     }
 
-    /// The files that the result of each program names. `read_once` is [`PlanInputs::programs`](super::PlanInputs::programs). Other
-    /// programs run again for providers, and may rewrite a file that holds a token.
-    pub fn of_programs(&self, read_once: &BTreeSet<String>) -> BTreeMap<String, Vec<WrittenFile>> {
-        let is_program = |at: &ResourceInstance| {
-            self.configuration.resource(&at.config()).is_some_and(runs_program)
+    fn of_archive(&self, address: &ResourceInstance, usage: &Usage<'_>) -> Option<WrittenFile> {
+        let place = values::Path::attribute(path_argument(&address.resource)?);
+        let arguments = self.plan.refreshed.get(address)?.configuration.as_ref()?;
+        let value = archive_path(&address.resource, arguments)?;
+        let (path, block) = (value.as_str()?, address.config());
+        let users = usage.users.of(&block);
+        let is_used = match self.plan.reads.instances.get(address) {
+            // If only the archive's hash is read, a provisioner's script may still upload it.
+            Some(read) => {
+                read.covers(&place)
+                    || !read.is_compared()
+                    || usage.named.is_used(path)
+                    || usage.has_hidden_user(&block)
+            }
+            None => usage.named.is_used(path) && !self.inputs.files.has_content(path),
         };
-        let programs = Vec::from_iter(self.plan.refreshed.iter().filter(|(at, _)| is_program(at)));
-        if programs.is_empty() {
-            return BTreeMap::new();
+        let is_used =
+            is_used || users.iter().any(|it| it.awaited.contains(&block) || it.mentions(path));
+        self.file(path, value.marks().is_secret(), is_used)
+    }
+
+    fn of_program(
+        &self,
+        address: &ResourceInstance,
+        usage: &Usage<'_>,
+    ) -> Option<Vec<WrittenFile>> {
+        let (block, named) = (address.config(), &usage.named);
+        let users = usage.users.of(&block);
+        let waiting = Vec::from_iter(users.iter().filter(|user| user.awaited.contains(&block)));
+        // A program that runs again for providers may rewrite a file that holds a token.
+        if waiting.is_empty() && !self.inputs.programs.contains(&block.to_string()) {
+            return None;
         }
-        let (awaited, needed) = (self.only_awaited(), self.needed_blocks());
-        let named =
-            NamedFiles::new(self.files, self.working_directory).used_by(self.plan, self.digests);
-        let has_actions = !self.plan.changes.actions.all.is_empty();
-        let written = programs.into_iter().filter_map(|(address, planned)| {
-            let block = address.config();
-            let is_awaited = awaited.contains(&block);
-            if !is_awaited && !read_once.contains(&block.to_string()) {
-                return None;
-            }
-            let is_needed = has_actions || needed.contains(&block);
-            let read = self.plan.reads.instances.get(address);
-            // By path: whether it is secret, and whether the plan is seen to use it.
-            let mut paths = BTreeMap::<String, (bool, bool)>::new();
-            let result = &planned.current.as_ref()?.value;
-            for found in named.in_result(planned.configuration.as_ref()?, result) {
-                let is_read = read.is_some_and(|read| read.covers(&found.place));
-                let path = match is_read || named.is_used(&found.path) {
-                    true => Some(found.path),
-                    false => named.in_any_checkout(&found.path),
-                };
-                let Some(path) = path else { continue };
-                let is_seen = is_read || named.is_used(&path);
-                let (is_secret, is_used) = paths.entry(path).or_default();
-                *is_secret |=
-                    found.is_secret || read.is_some_and(|read| read.is_sensitive(&found.place));
-                *is_used |= is_seen;
-            }
-            // A change may also open a file under another name, or in a provisioner's command.
-            let may_use_any = (is_awaited || read.is_some_and(|read| read.is_compared()))
-                && !paths.iter().any(|(path, (_, is_used))| *is_used && named.is_file(path));
-            let files = paths.iter().filter_map(|(path, (is_secret, is_used))| {
-                self.file(path, *is_secret, is_needed && (*is_used || may_use_any))
+        let planned = self.plan.refreshed.get(address)?;
+        let read = self.plan.reads.instances.get(address);
+        let has_hidden_user = usage.has_hidden_user(&block);
+        // By path: whether it is secret, and whether the plan is seen to use it.
+        let mut paths = BTreeMap::<String, (bool, bool)>::new();
+        let result = &planned.current.as_ref()?.value;
+        for found in named.in_result(planned.configuration.as_ref()?, result) {
+            let is_mentioned = users.iter().any(|user| user.mentions(&found.path));
+            let is_read = read.is_some_and(|read| {
+                read.covers(&found.place)
+                    && (has_hidden_user || is_mentioned || reads_path_alone(read, &found))
             });
-            Some((address.to_string(), Vec::from_iter(files))).filter(|(_, all)| !all.is_empty())
+            let path = if is_read || named.is_used(&found.path) {
+                Some(found.path)
+            } else {
+                named.in_any_checkout(&found.path)
+            };
+            let Some(path) = path else { continue };
+            let is_seen = is_read || is_mentioned || named.is_used(&path);
+            let (is_secret, is_used) = paths.entry(path).or_default();
+            *is_secret |=
+                found.is_secret || read.is_some_and(|read| read.is_sensitive(&found.place));
+            *is_used |= is_seen;
+        }
+        // A change that waits for the program without naming one of its files may open any of them.
+        let may_use_any = waiting
+            .iter()
+            .any(|user| !paths.keys().any(|path| user.mentions(path) && named.is_file(path)));
+        let is_needed = usage.has_actions || usage.needed.contains(&block);
+        let files = paths.iter().filter_map(|(path, (is_secret, is_used))| {
+            self.file(path, *is_secret, is_needed && (*is_used || may_use_any))
         });
-        written.collect()
+        Some(files.collect())
     }
 
     fn file(&self, path: &str, is_sensitive: bool, reaches_change: bool) -> Option<WrittenFile> {
-        let is_read_by_function = self.digests.has_content(path);
+        let is_read_by_function = self.inputs.files.has_content(path);
         if !reaches_change && !is_read_by_function {
             return None;
         }
         Some(WrittenFile {
             reaches_change,
             is_read_by_function,
-            is_read_by_every_invocation: self.digests.is_read_by_every_invocation(path),
+            is_read_by_every_invocation: self.inputs.files.is_read_by_every_invocation(path),
             ..WrittenFile::read(self.files, path, is_sensitive)?
         })
     }
@@ -196,19 +262,23 @@ impl WrittenFiles<'_> {
         keeps_object.flat_map(|change| change.dependencies.iter())
     }
 
-    /// The blocks that changes depend on without reading them.
-    fn only_awaited(&self) -> BTreeSet<&ConfigResource> {
-        let read = self.plan.reads.instances.keys();
-        let read: BTreeSet<_> = read.map(ResourceInstance::config).collect();
-        self.dependencies().filter(|block| !read.contains(*block)).collect()
-    }
-
     /// The data sources that changes depend on, directly or through data sources that write no files. A change that uploads an
     /// archive does not need the files in it.
     fn needed_blocks(&self) -> BTreeSet<&ConfigResource> {
         let writes = |block: &_| self.configuration.resource(block).is_some_and(may_write_files);
         data_sources_behind(self.plan, self.dependencies(), |block| !writes(block))
     }
+}
+
+/// Whether changes read a file's path by itself, and not as a part of a larger value.
+fn reads_path_alone(read: &LookedAt, file: &Named) -> bool {
+    let LookedAt::Paths(paths) = read else { return false };
+    file.is_whole_string && paths.iter().any(|read| read.path == file.place)
+}
+
+/// The path that a data source with these arguments writes, if it is an archive.
+pub fn archive_path(resource: &Resource, arguments: &Value) -> Option<Value> {
+    arguments.attribute(path_argument(resource)?)
 }
 
 /// The data sources among `blocks`, and those that they depend on. The search continues only through those that `passes` selects.
@@ -242,7 +312,7 @@ pub fn private_data(
     working_directory: &Path,
 ) -> Arc<[u8]> {
     let mut written = Vec::new();
-    if let Some(path) = path_argument(&block.address).and_then(|name| arguments.attribute(name)) {
+    if let Some(path) = archive_path(&block.address, arguments) {
         written.extend(
             path.as_str().and_then(|it| WrittenFile::read(files, it, path.marks().is_secret())),
         );

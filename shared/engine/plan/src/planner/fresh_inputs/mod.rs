@@ -9,6 +9,7 @@ mod scope;
 
 pub(crate) use arguments::{Cause, ChangedProvider};
 
+use crate::input_digests::accounts;
 use crate::planner::PlannedValues;
 use arguments::ArgumentChecks;
 use engine_evaluate::ephemeral;
@@ -18,6 +19,7 @@ use engine_evaluate::graph::{Graph, VertexId, Walked, walk};
 use engine_model::hashing::{HashMap, HashSet};
 use engine_model::locking::{read, write};
 use engine_model::plan::Plan;
+use engine_model::verdict::Verdict;
 use engine_model::waiver::Waiver;
 use language::diagnostics::Diagnostic;
 use language::module::Configuration;
@@ -63,6 +65,8 @@ struct Progress {
     /// The changed values that are not sensitive.
     changed: ChangedInputs,
     arguments: ArgumentChecks,
+    /// The verdicts on provider instances that have not reported their planned account.
+    accounts: BTreeMap<ProviderConfigAddress, Verdict>,
 }
 
 /// Which values of data sources a scope has.
@@ -139,11 +143,39 @@ impl FreshInputs {
         if self.is_configured(address) && caller.pool.running(address).is_some() {
             return Walked::Done;
         }
-        let Some(walked) = Box::pin(self.configure_block(caller, address)).await else {
+        let Some(mut walked) = Box::pin(self.configure_block(caller, address)).await else {
             return Walked::Failed;
         };
+        if walked == Walked::Done {
+            walked = Box::pin(self.check_accounts(caller, address)).await;
+        }
         write(&self.progress).started.insert(address.clone(), walked == Walked::Done);
         walked
+    }
+
+    /// Fails if a configured provider uses another account than the plan was made for.
+    async fn check_accounts(&self, caller: &EvalContext, block: &ProviderConfigAddress) -> Walked {
+        let mut walked = Walked::Done;
+        for (address, verdict) in accounts::check(caller, block).await {
+            let mut progress = write(&self.progress);
+            if verdict.is_reject() {
+                let detail = format!(
+                    "The provider's changes were not made, because {}. Use credentials of the planned account.",
+                    verdict.message
+                );
+                caller.report([Diagnostic::error("The plan was made for another account", detail)]);
+                progress.accounts.insert(address, verdict);
+                walked = Walked::Failed;
+            } else {
+                progress.accounts.entry(address).or_insert(verdict);
+            }
+        }
+        walked
+    }
+
+    /// The verdicts on the accounts of the providers that were configured so far.
+    pub(crate) fn account_verdicts(&self) -> Vec<Verdict> {
+        read(&self.progress).accounts.values().cloned().collect()
     }
 
     /// Opens an ephemeral resource and gives its value to the caller.

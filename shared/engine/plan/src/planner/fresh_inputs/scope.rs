@@ -10,6 +10,7 @@ use engine_evaluate::graph::{Graph, Walked};
 use engine_model::hashing::HashSet;
 use engine_model::locking::write;
 use engine_model::plan::deferral::Deferral;
+use engine_model::saved_plan::inputs::effects::ReadFor;
 use engine_model::value_paths::{changed_paths, restore_path};
 use language::module::{Configuration, ResourceBlock};
 use std::sync::{Arc, RwLock};
@@ -155,7 +156,9 @@ impl Scope {
             })
             .await?
         };
-        if !config.is_wholly_known() || self.context.inputs.forbids_reading(address, &config) {
+        if !config.is_wholly_known()
+            || self.context.inputs.forbids_reading(address, &config, ReadFor::Credentials)
+        {
             return Some(None);
         }
         let provider = declared.provider_of(&self.context, address);

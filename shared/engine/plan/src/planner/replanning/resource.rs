@@ -13,6 +13,7 @@ use engine_model::locking::write;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::plan::deferral::{Deferral, reason_of};
 use engine_model::plan::{PlanMode, RefreshedInstance, Seen};
+use engine_model::saved_plan::inputs::effects::ReadFor;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::Value;
@@ -270,8 +271,8 @@ impl Walk {
         }
         let read_once = self.read_once(address);
         let Basis::Fresh { reuse, adjust } = &self.pass.basis else { return true };
-        let is_readable =
-            config.is_wholly_known() && !walk.context.inputs.forbids_reading(address, &config);
+        let is_readable = config.is_wholly_known()
+            && !walk.context.inputs.forbids_reading(address, &config, ReadFor::Changes);
         if read_once.is_none() && !is_readable {
             working.set_instance(address, Value::unknown(declared.schema.ty().clone()));
             return true;
@@ -296,7 +297,9 @@ impl Walk {
     fn read_once(&self, address: &ResourceInstance) -> Option<RefreshedInstance> {
         let planned = self.pass.saved.plan.refreshed.get(address)?;
         let inputs = &self.plan.context.inputs;
-        inputs.forbids_reading(address, planned.configuration.as_ref()?).then(|| planned.clone())
+        inputs
+            .forbids_reading(address, planned.configuration.as_ref()?, ReadFor::Changes)
+            .then(|| planned.clone())
     }
 
     async fn read_data_source(

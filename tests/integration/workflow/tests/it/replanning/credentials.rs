@@ -16,7 +16,7 @@ fn run(estate: &Estate, arguments: &[&str]) -> Ran {
 }
 
 /// An estate that also has the test provider under the type `aws`, whose list has `token`.
-fn with_listed_provider(configuration: &str) -> Estate {
+pub(super) fn with_listed_provider(configuration: &str) -> Estate {
     let estate = Estate::new(configuration);
     let folder = estate.path().join("plugins");
     std::fs::create_dir(&folder).unwrap();

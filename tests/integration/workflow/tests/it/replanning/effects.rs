@@ -51,6 +51,20 @@ fn a_request_without_effects_is_repeated() {
     assert!(reads("http", "", "") > 1);
 }
 
+#[test]
+fn a_result_with_a_lease_is_read_again_only_for_providers() {
+    for (lease, expected) in [("database/creds/app/1", 1), ("", 2)] {
+        let estate = Estate::new(&format!(
+            "data \"test_ticket\" \"login\" {{ lease_id = {lease:?} }}\n\
+             resource \"test_thing\" \"user\" {{ name = data.test_ticket.login.result }}\n"
+        ));
+        succeed(&estate, &["plan", "-out=plan.bin"]);
+        succeed(&estate, &["apply", "plan.bin"]);
+        assert_eq!(estate.started("data"), expected);
+    }
+    assert!(reads("test_ticket", "lease_id = \"database/creds/app/1\"", "") > 1);
+}
+
 fn archived(reference: &str) -> Estate {
     let estate = Estate::new(&format!(
         r#"
@@ -95,6 +109,16 @@ fn an_archive_that_another_plan_has_rewritten_refuses_the_plan() {
         succeed(&estate, &["plan"]);
         run(&estate, &["apply", "plan.bin"]).assert_failed(&["code.zip has other content"]);
         assert!(estate.names().is_empty());
+    }
+}
+
+#[test]
+fn an_archive_of_which_only_the_hash_is_read_matters_only_to_a_provisioner() {
+    let hash = "name = data.archive_file.code.result";
+    for (more, applies) in [("", true), ("provisioner \"local-exec\" { command = \":\" }", false)] {
+        let estate = archived(&format!("{hash}\n{more}"));
+        estate.write("code.zip", "other");
+        assert_eq!(run(&estate, &["apply", "plan.bin"]).status.success(), applies, "{more}");
     }
 }
 

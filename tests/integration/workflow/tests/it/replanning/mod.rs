@@ -1,5 +1,6 @@
 //! A saved plan is refused exactly if planning its changes again gives other changes.
 
+mod accounts;
 mod credentials;
 mod digest;
 mod effects;

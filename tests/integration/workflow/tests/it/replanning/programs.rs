@@ -127,7 +127,10 @@ fn a_named_file_is_checked_and_built_again_however_the_result_names_it() {
         ),
         ("printf dist", "name = \"${data.external.build.result}/app.zip\""),
         ("echo wrote dist/app.zip", literal),
-        ("printf dist/app.zip", "name = sha1(data.external.build.command)"),
+        (
+            "printf dist/app.zip",
+            "name = sha1(data.external.build.command)\n  depends_on = [data.external.build]",
+        ),
     ] {
         let estate = planned(&format!("{build}; {print}"), &thing("function", arguments));
         estate.write("dist/app.zip", "other");
@@ -140,6 +143,42 @@ fn a_named_file_is_checked_and_built_again_however_the_result_names_it() {
         estate.write("source", "reviewed");
         succeed(&estate, APPLY);
         assert_eq!((runs(&estate), &*content(&estate, "dist/app.zip")), (3, "reviewed"), "{print}");
+    }
+}
+
+/// Returns a tag and the name of a log.
+const PUSH: &str = r#"echo pushed > build.log; echo '{"tag": "v1", "log": "build.log"}'"#;
+const BY_TAG: &str = "name = jsondecode(data.external.build.result).tag";
+
+#[test]
+fn a_file_that_no_change_uses_refuses_nothing_and_is_not_built_again() {
+    let local = "locals {\n  all = { name = \"a\", build = data.external.build.result }\n}\n";
+    for users in [
+        thing("service", BY_TAG),
+        thing("service", "name = sha1(data.external.build.command)"),
+        thing("service", "name = local.all.name") + local,
+    ] {
+        let estate = planned(PUSH, &users);
+        estate.write("build.log", "other");
+        succeed(&estate, &["validate", "-plan=plan.bin"]);
+        delete(&estate, "build.log");
+        succeed(&estate, APPLY);
+        assert_eq!(runs(&estate), 1, "{users}");
+    }
+}
+
+#[test]
+fn depends_on_and_a_path_in_a_command_count_as_uses() {
+    let waits = "depends_on = [data.external.build]";
+    let command = "provisioner \"local-exec\" { command = \": < ${path.module}/build.log\" }";
+    for users in [
+        thing("service", &format!("{BY_TAG}\n{waits}")),
+        thing("service", BY_TAG) + &thing("other", &format!("name = \"other\"\n{waits}")),
+        thing("service", &format!("name = sha1(data.external.build.command)\n{command}")),
+    ] {
+        let estate = planned(PUSH, &users);
+        estate.write("build.log", "other");
+        run(&estate, APPLY).assert_failed(&["build.log has other content"]);
     }
 }
 

@@ -1,0 +1,114 @@
+//! The blocks that depend on a data source which writes files, and the paths that they mention.
+
+use super::PlanInputs;
+use super::named_files::strings;
+use crate::plan::Plan;
+use crate::saved_plan::ChangeKey;
+use language::module::Configuration;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Component, Path, PathBuf};
+use values::Value;
+use values::address::ConfigResource;
+
+/// For every data source that may write files: the blocks that wait for it with `depends_on`.
+pub type Waiters = BTreeMap<ConfigResource, BTreeSet<ConfigResource>>;
+
+/// A block with changes that leave an object, or a data source that such changes read.
+#[derive(Default)]
+pub(super) struct User {
+    /// The words of its values and provisioners, each as a [`reversed`] path.
+    words: BTreeSet<PathBuf>,
+    /// Whether it has provisioners or arguments that the plan does not show.
+    pub(super) has_hidden_inputs: bool,
+    /// The data sources that its changes wait for with `depends_on`.
+    pub(super) awaited: BTreeSet<ConfigResource>,
+}
+
+impl User {
+    /// Whether the block names a file, perhaps from another directory.
+    pub(super) fn mentions(&self, path: &str) -> bool {
+        let path = reversed(path);
+        let longer = self.words.range(path.clone()..).next();
+        // A word without an extension, such as "app", is too common to stand for `build/app`.
+        let has_extension =
+            path.iter().next().is_some_and(|it| Path::new(it).extension().is_some());
+        longer.is_some_and(|word| word.starts_with(&path))
+            || has_extension && path.ancestors().any(|shorter| self.words.contains(shorter))
+    }
+
+    fn add_value(&mut self, value: &Value) {
+        strings(value).iter().filter_map(|(_, it)| it.as_str()).for_each(|it| self.add_text(it));
+    }
+
+    fn add_text(&mut self, text: &str) {
+        let words = text.split(|it: char| it.is_whitespace() || "\"'`\\,;:=@<>|&(){}".contains(it));
+        let paths = words.chain([text]).map(reversed);
+        self.words.extend(paths.filter(|path| path.file_name().is_some()));
+    }
+}
+
+/// The names of a path from last to first, so that paths with the same ending sort together.
+fn reversed(path: &str) -> PathBuf {
+    Path::new(path).components().rev().filter(|it| matches!(it, Component::Normal(_))).collect()
+}
+
+#[derive(Default)]
+pub(super) struct FileUsers {
+    users: BTreeMap<ConfigResource, User>,
+    by_source: BTreeMap<ConfigResource, BTreeSet<ConfigResource>>,
+}
+
+impl FileUsers {
+    pub(super) fn find(
+        configuration: &Configuration,
+        plan: &Plan,
+        inputs: &PlanInputs,
+        waiters: &Waiters,
+    ) -> FileUsers {
+        let mut found = FileUsers::default();
+        for change in plan.effective_changes().filter(|change| !change.after.is_null()) {
+            let block = change.address.config();
+            let Some(user) = found.add(&block, &change.dependencies, waiters) else { continue };
+            user.add_value(&change.after);
+            user.has_hidden_inputs |=
+                inputs.changes.contains_key(&ChangeKey::of(change).to_string());
+            let waits =
+                |on: &&ConfigResource| waiters.get(*on).is_some_and(|it| it.contains(&block));
+            user.awaited.extend(change.dependencies.iter().filter(waits).cloned());
+            let created = configuration.resource(&block).filter(|_| change.action.creates());
+            for provisioner in created.iter().flat_map(|it| it.provisioners.iter()) {
+                user.add_text(&configuration.sources.snippet(provisioner.config.span));
+            }
+        }
+        for address in plan.reads.instances.keys() {
+            if let Some(read) = plan.refreshed.get(address)
+                && let Some((arguments, object)) =
+                    read.configuration.as_ref().zip(read.current.as_ref())
+                && let Some(user) = found.add(&address.config(), &object.dependencies, waiters)
+            {
+                user.add_value(arguments);
+            }
+        }
+        found
+    }
+
+    /// The users of a data source.
+    pub(super) fn of(&self, source: &ConfigResource) -> Vec<&User> {
+        let blocks = self.by_source.get(source).into_iter().flatten();
+        blocks.filter_map(|block| self.users.get(block)).collect()
+    }
+
+    /// `None` if none of the block's dependencies writes files.
+    fn add(
+        &mut self,
+        block: &ConfigResource,
+        dependencies: &[ConfigResource],
+        waiters: &Waiters,
+    ) -> Option<&mut User> {
+        for source in dependencies.iter().filter(|on| waiters.contains_key(*on)) {
+            self.by_source.entry(source.clone()).or_default().insert(block.clone());
+            self.users.entry(block.clone()).or_default();
+        }
+        self.users.get_mut(block)
+    }
+}
