@@ -83,7 +83,9 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
     if approved_by.is_none() && step.origin()?.needs_approval(policy) {
         return Err(ApprovalError::Missing { run: step.run.run.clone() }.into());
     }
-    let (bytes, checkout) = Box::pin(planned(step, deployment, Phase::Apply)).await?;
+    let Some((bytes, checkout)) = Box::pin(planned(step, deployment, Phase::Apply)).await? else {
+        return Ok(Answer::Busy { run: step.run.clone(), until: retry_at(environment) });
+    };
     let (bundle, run_settings) = (&checkout.bundle, &checkout.settings);
     let settings = &run_settings.estate;
     let file = UnverifiedPlan::parse(&bytes).map_err(RunError::from)?;

@@ -1,5 +1,6 @@
 //! The unpacked source archive of a step, with the settings and programs that belong to it.
 
+use crate::disk_lock::{DiskAccess, DiskLock};
 use crate::preparation_record::Preparation;
 use crate::terragrunt;
 use engine_model::record_format::key::encode;
@@ -32,6 +33,7 @@ pub(crate) struct Checkout {
     pub(crate) path: SearchPath,
     /// A lock that keeps other steps out of the checkout's directory.
     turn: Option<OwnedMutexGuard<()>>,
+    disk_lock: Option<DiskLock>,
 }
 
 impl Checkout {
@@ -64,7 +66,26 @@ impl Checkout {
 
     pub(crate) fn new(step: &Step<'_>, bundle: OpenBundle, settings: RunSettings) -> Checkout {
         let path = SearchPath::without_tools(step.environment);
-        Checkout { bundle, settings, preparation: Preparation::default(), path, turn: None }
+        Checkout {
+            bundle,
+            settings,
+            preparation: Preparation::default(),
+            path,
+            turn: None,
+            disk_lock: None,
+        }
+    }
+
+    /// Takes the [`DiskLock`] under `plumb serve`, unless the step holds it already.
+    pub(crate) async fn lock_disk(&mut self, step: &Step<'_>, access: DiskAccess) {
+        if step.environment.local.is_some() && self.disk_lock.is_none() {
+            self.disk_lock = Some(DiskLock::take(access).await);
+        }
+    }
+
+    /// Whether another step may have overwritten this one's files outside the checkout.
+    pub(crate) fn has_shared_disk(&self) -> bool {
+        self.disk_lock.as_ref().is_some_and(DiskLock::was_shared)
     }
 
     /// Moves the checkout to a fixed path under `plumb serve`. A `prepare` command or Terragrunt may put that path into the plan, so

@@ -6,14 +6,20 @@ mod prepare;
 mod purpose;
 mod usage;
 
+use crate::disk_lock::DiskAccess;
 use crate::long_runner::restartable_step;
+use crate::outside_files::Collector;
 use purpose::Purpose;
 use run_model::reference::{Answer, Invocation};
 use run_model::runner::{Runner, StepAnswer, StepName};
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
+use run_step::output::StepOutput;
 use run_step::step::{Step, step};
 use std::ops::ControlFlow::{Break, Continue};
+
+const PLANNING_ALONE: &str = "A data source wrote a file outside the checkout while another step was running, so \
+    the plan is made again while other steps wait. To avoid this, write the file below ${path.module}.";
 
 /// Plans a run's configuration, and stores the plan.
 ///
@@ -54,14 +60,31 @@ pub(crate) async fn make_plan(
 ) -> Result<Answer, StepError> {
     step.origin()?.check_archive(&step.run)?;
     let (deployment, purpose) = (&step.environment.deployment().await?, Purpose::of(step));
-    // Box the futures: they are large, and a step has a limited stack.
-    let mut prepared = match Box::pin(prepare::prepare(step, deployment, purpose)).await? {
-        Continue(prepared) => prepared,
-        Break(answer) => return Ok(answer),
-    };
-    let planned = match Box::pin(planning::plan(step, deployment, purpose, &mut prepared)).await? {
-        Continue(planned) => planned,
-        Break(answer) => return Ok(answer),
-    };
-    Box::pin(conclude::conclude(step, deployment, purpose, &prepared, planned, runner)).await
+    let mut access = DiskAccess::Shared;
+    loop {
+        // Box the futures: they are large, and a step has a limited stack.
+        let mut prepared =
+            match Box::pin(prepare::prepare(step, deployment, purpose, access)).await? {
+                Continue(prepared) => prepared,
+                Break(answer) => return Ok(answer),
+            };
+        let disk = step.environment.disk(&prepared.checkout.bundle);
+        let outside = Collector::start(step.environment, disk)?;
+        let planned =
+            match Box::pin(planning::plan(step, deployment, purpose, &mut prepared)).await? {
+                Continue(planned) => planned,
+                Break(answer) => return Ok(answer),
+            };
+        if purpose == Purpose::Apply {
+            prepared.checkout.preparation.outside =
+                outside.collect(&planned.saved, &prepared.source.configuration);
+        }
+        if !(prepared.checkout.has_shared_disk() && outside.has_affected(&planned.saved)) {
+            let concluding =
+                conclude::conclude(step, deployment, purpose, &prepared, planned, runner);
+            return Box::pin(concluding).await;
+        }
+        step.note(StepOutput::default().line(PLANNING_ALONE), |_| {}).await?;
+        access = DiskAccess::Exclusive;
+    }
 }

@@ -13,14 +13,19 @@ use run_step::error::StepError;
 use run_step::run_settings::Phase;
 use run_step::step::Step;
 use run_store::artifact;
+use std::time::Duration;
+
+/// How much of an invocation a step spends waiting for the disk, before it tries again later.
+const MAX_DISK_WAIT: Duration = Duration::from_secs(120);
 
 /// The run's plan file, and the source archive as planning left it. The references come from a function that runs providers, so they
 /// have to match each other and the run's trusted `Origin`.
+/// Returns `None` if other steps keep the disk busy.
 pub(crate) async fn planned(
     step: &Step<'_>,
     deployment: &Deployment,
     phase: Phase,
-) -> Result<(Bytes, Checkout), StepError> {
+) -> Result<Option<(Bytes, Checkout)>, StepError> {
     let reference = step.plan()?;
     let bytes = artifact::get(&*step.stores.artifacts, &reference.artifact).await?;
     let plan = UnverifiedPlan::parse(&bytes).map_err(RunError::from)?;
@@ -44,5 +49,14 @@ pub(crate) async fn planned(
         None => Preparation::default(),
     };
     checkout.adopt(step, preparation).await?;
-    Ok((bytes, checkout))
+    let outside = std::mem::take(&mut checkout.preparation.outside);
+    if let Some(access) = outside.access {
+        tokio::select! {
+            biased;
+            () = checkout.lock_disk(step, access) => {}
+            () = step.environment.clock.sleep(MAX_DISK_WAIT) => return Ok(None),
+        }
+    }
+    outside.restore(&step.environment.disk(&checkout.bundle));
+    Ok(Some((bytes, checkout)))
 }

@@ -1,6 +1,7 @@
 //! What `validate` and `apply` need to know about how the checkout was prepared for planning: its tools, deleted files and
 //! Terragrunt settings. This is stored with the files that planning wrote.
 
+use crate::outside_files::OutsideFiles;
 use crate::terragrunt::Unit;
 
 use run_model::deployment::Tool;
@@ -17,6 +18,7 @@ pub(crate) struct Preparation {
     /// The files of the source archive that were deleted.
     pub(crate) removed: Vec<String>,
     pub(crate) unit: Option<Unit>,
+    pub(crate) outside: OutsideFiles,
 }
 
 #[derive(Serialize, Deserialize)]

@@ -49,7 +49,9 @@ async fn work(step: &mut Step<'_>) -> Result<Answer, StepError> {
     let (environment, estate) = (step.environment, step.run.estate.0.clone());
     let plan = step.plan()?.clone();
     let deployment = environment.deployment().await?;
-    let (bytes, checkout) = Box::pin(planned(step, &deployment, Phase::Plan)).await?;
+    let Some((bytes, checkout)) = Box::pin(planned(step, &deployment, Phase::Plan)).await? else {
+        return Ok(Answer::Busy { run: step.run.clone(), until: retry_at(environment) });
+    };
     // The plan of an adoption or a dismissal changes nothing. `apply` checks the one record that it concerns.
     if step.options().unresolved().is_some() {
         step.advance(StepOutput::default(), Event::Validated).await?;

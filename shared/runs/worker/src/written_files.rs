@@ -29,6 +29,10 @@ pub(crate) async fn collect(
     }
     let file = BundleFile { content: checkout.preparation.to_json()?.into(), executable: false };
     written.extend([(PREPARATION.to_owned(), file)]);
+    let outside = checkout.preparation.outside.stored.iter().enumerate();
+    written.extend(outside.map(|(index, file)| {
+        (outside_entry(index), BundleFile { content: file.content.clone(), executable: false })
+    }));
     Ok(Some(written))
 }
 
@@ -51,9 +55,13 @@ pub(crate) async fn restore(
     let stored = read(step, &ArtifactReference { key: key(plan_key), digest }).await?;
     // Plans of earlier releases were stored without a `Preparation`.
     let preparation = stored.get(PREPARATION).map(|file| Preparation::parse(&file.content));
-    let preparation = preparation.transpose()?.unwrap_or_default();
+    let mut preparation = preparation.transpose()?.unwrap_or_default();
+    for (index, file) in preparation.outside.stored.iter_mut().enumerate() {
+        let entry = stored.get(&outside_entry(index)).ok_or(StepError::Mismatched)?;
+        file.content = entry.content.clone();
+    }
 
-    let files = stored.iter().filter(|(path, _)| *path != PREPARATION);
+    let files = stored.iter().filter(|(path, _)| !path.starts_with(PREPARATION));
     let mut written = BundleFiles::default();
     written.extend(files.map(|(path, file)| (path.to_owned(), file.clone())));
     change(&bundle.root, &preparation.removed, &written)?;
@@ -85,6 +93,11 @@ fn change(root: &Path, removed: &[String], written: &BundleFiles) -> Result<(), 
         let _ = folders.try_for_each(|folder| std::fs::remove_dir(root.join(folder)));
     }
     Ok(written.write_over(root)?)
+}
+
+/// The entry with the content of one of the [`Preparation`]'s outside files.
+fn outside_entry(index: usize) -> String {
+    format!("{PREPARATION}.{index}")
 }
 
 fn key(plan_key: &str) -> String {

@@ -17,6 +17,7 @@ mod preview_mirror;
 pub mod provider_cache;
 pub mod provider_mirror;
 pub mod provider_sources;
+pub mod step_disk;
 pub mod step_folder;
 pub mod tools;
 pub mod trial;

@@ -7,6 +7,7 @@ use super::function::{
 };
 use super::provider_cache::ProviderUse;
 use super::provider_mirror::{self, PackageFolder};
+use super::step_disk::StepDisk;
 use async_trait::async_trait;
 use backends::remote_state::StateFiles;
 use backends::resolver::KnownEstates;
@@ -49,6 +50,11 @@ impl FunctionEnvironment {
 
     fn scratch_of_all_steps(&self) -> PathBuf {
         self.local.as_ref().map_or_else(|| self.scratch.clone(), |local| local.scratch())
+    }
+
+    /// The disk of a step that works in this checkout.
+    pub fn disk(&self, bundle: &OpenBundle) -> StepDisk {
+        StepDisk::new(bundle, &self.scratch_of_all_steps())
     }
 
     /// The context in which a step works on an estate, with the provider packages and the cache access that this use allows.
@@ -141,7 +147,7 @@ impl FunctionEnvironment {
         inputs: &EstateInputs,
         hooks: Vec<Arc<dyn Hook>>,
     ) -> Result<OperationContext, FunctionEnvironmentError> {
-        let (project, parallelism, files) = (self.project()?, self.parallelism()?, bundle.files());
+        let (project, parallelism) = (self.project()?, self.parallelism()?);
         let (clock, random) = (self.clock.clone(), self.random.clone());
         let records = stores.records.clone();
         let opened = Estate::open(records, "", name, clock.clone(), random.clone())
@@ -150,7 +156,7 @@ impl FunctionEnvironment {
             estate: opened.with_artifacts(stores.artifacts.clone()).with_journals(stores.journals),
             contract: stores.contract.clone(),
             environment: Environment {
-                files,
+                files: Arc::new(self.disk(bundle)),
                 working_directory: bundle.directory.clone(),
                 home_directory: self
                     .inherited

@@ -33,4 +33,8 @@ impl FileSystem for ObservedFiles {
         }
         kind
     }
+
+    fn unconfined(&self, path: &Path) -> Option<&dyn FileSystem> {
+        self.files.unconfined(path)
+    }
 }

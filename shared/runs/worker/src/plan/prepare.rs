@@ -2,15 +2,18 @@
 
 use super::purpose::Purpose;
 use crate::checkout::Checkout;
+use crate::disk_lock::DiskAccess;
 use crate::state_source::DeployedState;
 use crate::{dependencies, preparation};
 use backends::RunError;
 use engine_apply::context::Variables;
+use engine_model::saved_plan::inputs::effects::may_write_files;
 use engine_model::state::existing_state::NewEstate;
 use handlers::OperationContext;
 use handlers::source::Source;
 use language::diagnostics::Diagnostics;
 use run_model::deployment::Deployment;
+use run_model::kind::RunKind;
 use run_model::reference::Answer;
 use run_step::environment::estate_inputs::EstateInputs;
 use run_step::environment::provider_cache::ProviderUse;
@@ -38,9 +41,14 @@ pub(super) async fn prepare(
     step: &mut Step<'_>,
     deployment: &Deployment,
     purpose: Purpose,
+    access: DiskAccess,
 ) -> Result<ControlFlow<Answer, Prepared>, StepError> {
     let (environment, estate) = (step.environment, step.run.estate.0.clone());
     let mut checkout = Box::pin(Checkout::open(step, deployment)).await?;
+    // Unreviewed code and the commands that prepare a checkout may write anywhere.
+    if step.state.kind() == RunKind::Preview || checkout.bundle.settings.is_prepared() {
+        checkout.lock_disk(step, access).await;
+    }
     Box::pin(preparation::run_command(step, deployment, &checkout)).await?;
     let mut inputs = step.inputs(&checkout.settings.estate, &checkout.settings.estate.plan).await?;
     checkout.complete_environment(step, &mut inputs);
@@ -88,6 +96,13 @@ pub(super) async fn prepare(
         && context.estate.read_header().await.map_err(RunError::from)?.is_none();
     if is_scratch {
         (context.estate, context.contract) = (state.terraform.scratch_estate()?, None);
+    }
+    let has_writers = source
+        .configuration
+        .modules()
+        .any(|node| node.module.resources.values().any(may_write_files));
+    if has_writers {
+        checkout.lock_disk(step, access).await;
     }
     Ok(Continue(Prepared {
         context,

@@ -1,0 +1,65 @@
+//! The disk as the engine sees it in a step: confined for functions, but not for providers' files.
+
+use super::function::OpenBundle;
+use language::files::{DirectoryEntry, Disk, FileKind, FileSystem};
+use project_settings::paths::normalize;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+/// The directories below the scratch directory whose content the steps themselves unpack.
+const UNPACKED: [&str; 5] = ["built-in", "bundle", "preview-tools", "providers", "tools"];
+
+pub struct StepDisk {
+    confined: Arc<dyn FileSystem>,
+    whole: Disk,
+    /// The root module's directory.
+    directory: PathBuf,
+    root: PathBuf,
+    scratch: PathBuf,
+}
+
+impl StepDisk {
+    pub(super) fn new(bundle: &OpenBundle, scratch: &Path) -> StepDisk {
+        StepDisk {
+            confined: bundle.files(),
+            whole: Disk::new(&bundle.directory),
+            directory: bundle.directory.clone(),
+            root: resolve(&bundle.root),
+            scratch: resolve(scratch),
+        }
+    }
+
+    /// The real location of a path, unless that is in a checkout, a provider package or a tool.
+    pub fn outside(&self, path: &Path) -> Option<PathBuf> {
+        let real = resolve(&self.directory.join(path));
+        let mut names = real.strip_prefix(&self.scratch).into_iter().flatten();
+        let is_unpacked = names.any(|name| UNPACKED.iter().any(|it| name == *it));
+        (!is_unpacked && !real.starts_with(&self.root)).then_some(real)
+    }
+}
+
+/// Resolves links and `..` in a path that need not exist.
+fn resolve(path: &Path) -> PathBuf {
+    let below = |it: &Path| Some(it.canonicalize().ok()?.join(path.strip_prefix(it).ok()?));
+    normalize(path.ancestors().find_map(below).as_deref().unwrap_or(path))
+}
+
+impl FileSystem for StepDisk {
+    fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
+        self.confined.read(path)
+    }
+
+    fn read_directory(&self, path: &Path) -> io::Result<Vec<DirectoryEntry>> {
+        self.confined.read_directory(path)
+    }
+
+    fn kind(&self, path: &Path) -> io::Result<FileKind> {
+        self.confined.kind(path)
+    }
+
+    fn unconfined(&self, path: &Path) -> Option<&dyn FileSystem> {
+        self.outside(path)?;
+        Some(&self.whole)
+    }
+}
