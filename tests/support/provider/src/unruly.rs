@@ -1,6 +1,7 @@
 //! `test_unruly`: a resource without a remote object, whose provider violates the protocol rule that `breaks` names.
 //!
 //! - `legacy` makes it declare the legacy type system, as the legacy SDK does.
+//!   With `apply_empty`, a create returns `""` for a null `value`, and later plans keep that.
 //! - `needs` names a file. While that is missing, reads and plans are deferred, even if the client does not allow that.
 //!   The plan is also deferred if the name is unknown.
 //! - `handed` holds the private data that its last change received. Every call appends a letter to the private data.
@@ -53,6 +54,9 @@ fn corrupted(object: Value, rule: &str) -> Value {
     match rule {
         "null" => Value::null(OBJECT.clone()),
         "value" => with(&object, [("value", Value::string("another"))]),
+        "empty" if text(&object, "value").is_none() => {
+            with(&object, [("value", Value::string(""))])
+        }
         "unknown" => with(&object, [("value", Value::unknown(Type::String))]),
         "computed" => with(&object, [("handed", Value::unknown(Type::String))]),
         "password" => with(&object, [("password", Value::string("handed back"))]),
@@ -105,6 +109,9 @@ pub(crate) fn plan(
     let proposed = decode(request.proposed_new_state.as_ref(), &OBJECT)?;
     let unknown = || Value::unknown(Type::String);
     let mut planned = with(&proposed, [("password", Value::null(Type::String))]);
+    if broken(&prior, "apply") == "empty" {
+        planned = corrupted(planned, "empty");
+    }
     if proposed.is_null() {
         planned = if broken(&prior, "plan") == "kept" { prior.clone() } else { proposed.clone() };
     } else if prior.is_null() {

@@ -52,7 +52,11 @@ def aspects(theirs: Observation, ours: Observation) -> Iterator[tuple[str, set[s
     # compatibility.md lists the cycles that only Terraform has.
     if theirs.plan_code != ours.plan_code and "Error: Cycle" not in theirs.errors:
         yield of(plan_result)
-    yield from map(of, [planned_changes, planned_outputs])
+    if theirs.plan_code:
+        return
+    yield from map(of, [planned_actions, output_actions])
+    if theirs.plan:
+        yield from map(of, [planned_values, planned_outputs])
     if theirs.apply_code != ours.apply_code:
         yield of(apply_result)
     yield of(calls)
@@ -81,16 +85,25 @@ def apply_result(seen: Observation) -> Iterator[str]:
     yield fact("exit code", seen.apply_code, seen.errors)
 
 
-def planned_changes(seen: Observation) -> Iterator[str]:
+def planned_actions(seen: Observation) -> Iterator[str]:
+    for it in seen.changes:
+        origin = it.get("previous_resource", {}).get("addr") or it.get("importing")
+        # Terraform gives some creates a reason to replace.
+        reason = it.get("reason") if it["action"] != "create" else None
+        yield fact(it["resource"]["addr"], it["action"], reason, origin)
+
+
+def output_actions(seen: Observation) -> Iterator[str]:
+    return (fact(name, action) for name, action in seen.outputs.items() if action != "noop")
+
+
+def planned_values(seen: Observation) -> Iterator[str]:
     for it in seen.plan.get("resource_changes", []):
         change = it["change"]
-        origin = it.get("previous_address") or change.get("importing")
-        if change["actions"] == ["no-op"] and not origin:
+        if change["actions"] == ["no-op"]:
             continue
         name = it["address"] + (" (deposed)" if "deposed" in it else "")
-        # Terraform gives some creates a reason to replace.
-        reason = it.get("action_reason") if change["actions"] != ["create"] else None
-        yield fact(name, change["actions"], reason, origin, (change["before"] or {}).get("id"))
+        yield fact(name, change["actions"], (change["before"] or {}).get("id"))
         for attribute, value in (change["after"] or {}).items():
             yield fact(name, attribute, "=", [value])
         for mask in "after_unknown", "after_sensitive":
@@ -110,7 +123,7 @@ def calls(seen: Observation) -> Iterator[str]:
 
 def recorded_objects(seen: Observation) -> Iterator[str]:
     for resource in seen.state.get("resources", []):
-        for it in resource["instances"] if resource["mode"] == "managed" else []:
+        for it in resource["instances"]:
             name = instance_address(resource, it) + (" (deposed)" if "deposed" in it else "")
             values = {key: value for key, value in it["attributes"].items() if value is not None}
             yield fact(name, it.get("status", ""), values)

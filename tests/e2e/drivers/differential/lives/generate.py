@@ -31,12 +31,16 @@ TRAIT_CHANCES = {
 }
 
 
-def generate(seed: int, steps: int = 6, with_provider: bool = True) -> Life:
-    """The first step creates, the last destroys, and those between follow random edits."""
+def generate(seed: int, steps: int = 5, with_provider: bool = True) -> Life:
+    """The first step creates everything, and each later one follows some random edits."""
     author = Author(random.Random(seed), with_provider)
     life = [Step(copy.deepcopy(author.root))]
-    life += [author.next_step() for _ in range(steps - 2)]
-    return [*life, Step(author.root, ["-destroy"])]
+    life += [author.next_step() for _ in range(steps - 1)]
+    if author.chance(0.25):
+        life[-1].flags = ["-destroy"]
+    for step in life:
+        step.saves_plan = author.chance(0.3)
+    return life
 
 
 @dataclass
@@ -57,10 +61,10 @@ class Author:
         self.dice = dice
         self.uids = itertools.count(VARIABLE + 1)
         self.kinds = [Kind.BUILTIN] * 3 + [Kind.LOCAL]
-        if with_provider:
-            self.kinds += [Kind.THING, Kind.THING, Kind.DATA, dice.choice([Kind.DATA, Kind.LEGACY])]
+        if with_provider and self.chance(0.6):
+            self.kinds += [Kind.THING, Kind.DATA] + [dice.choice([Kind.THING, Kind.LEGACY])] * 2
         self.root = Module()
-        for _ in range(dice.randint(3, 5)):
+        for _ in range(dice.randint(4, 6)):
             self.add(self.root, 0)
 
     def chance(self, probability: float) -> bool:
@@ -77,7 +81,7 @@ class Author:
 
     def flags(self, root: Module) -> list[str]:
         modes = [[], ["-refresh-only"], ["-refresh=false"], ["-destroy"]]
-        flags: list[str] = self.dice.choices(modes, [74, 14, 5, 7])[0]
+        flags: list[str] = self.dice.choices(modes, [75, 15, 5, 5])[0]
         instances = list(root.instances())
         managed = [address + key for node, address, key in instances if node.kind.is_managed]
         if managed and not flags and self.chance(0.12):
@@ -106,7 +110,8 @@ class Author:
 
     def add(self, module: Module, depth: int, kind: Kind | None = None) -> Node:
         uid = next(self.uids)
-        kind = kind or self.dice.choice(self.kinds + [Kind.MODULE] * (2 - depth))
+        if kind is None:
+            kind = Kind.MODULE if self.chance(0.13 * (2 - depth)) else self.dice.choice(self.kinds)
         traits = {trait for trait, chance in TRAIT_CHANCES.items() if self.chance(chance)}
         node = Node(uid, kind, f"n{uid}", self.repetition(kind), traits)
         module.nodes.insert(self.dice.randint(len(module.nodes) // 2, len(module.nodes)), node)

@@ -137,6 +137,12 @@ class Step:
     # A shell pattern for the provisioners that fail.
     failing: str = ""
     drift: Drift | None = None
+    # A saved plan shows its values and its graph, but takes three more processes.
+    saves_plan: bool = True
 
 
 Life = list[Step]
+
+
+def kinds(life: Life) -> set[Kind]:
+    return {node.kind for step in life for node in step.root.all_nodes()}

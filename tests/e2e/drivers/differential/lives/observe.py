@@ -11,7 +11,7 @@ from typing import Any
 
 from ..folder import Folder
 from . import render
-from .model import Life, Step
+from .model import Kind, Life, Step, kinds
 from .provider import Provider
 
 RANDOM_ID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
@@ -19,10 +19,10 @@ ENVIRONMENT = {
     "CHECKPOINT_DISABLE": "1",
     # These save CPU time in Terraform's short processes.
     "TF_DISABLE_PLUGIN_TLS": "1",
-    "GOGC": "off",
-    "GOMEMLIMIT": "1GiB",
+    "GOGC": "400",
     "GOMAXPROCS": "1",
 }
+APPLY = ("apply", "-json", "-parallelism=30")
 
 Json = dict[str, Any]
 
@@ -31,9 +31,13 @@ Json = dict[str, Any]
 class Observation:
     """The results of one step. Random ids are replaced by the place where they first appeared."""
 
-    plan_code: int
+    plan_code: int = 0
     apply_code: int = 0
     errors: str = ""
+    # The changes that the plan announced, and the action for each output.
+    changes: list[Json] = field(default_factory=list)
+    outputs: Json = field(default_factory=dict)
+    # The JSON of a saved plan.
     plan: Json = field(default_factory=dict)
     # The type, address and action of each start and end of a change, in order.
     events: list[list[str]] = field(default_factory=list)
@@ -41,22 +45,46 @@ class Observation:
     graph: str = ""
     state: Json = field(default_factory=dict)
 
+    def add(self, done: subprocess.CompletedProcess[str], plans: bool) -> None:
+        """Adds the results of a command that ran with -json."""
+        self.errors += done.stderr
+        for event in (json.loads(it) for it in done.stdout.splitlines() if it.startswith("{")):
+            match event["type"]:
+                case "planned_change" if plans:
+                    self.changes.append(event["change"])
+                case "outputs" if plans:
+                    outputs = event["outputs"].items()
+                    self.outputs |= {name: it["action"] for name, it in outputs if "action" in it}
+                case "apply_start" | "apply_complete" | "apply_errored":
+                    hook = event["hook"]
+                    self.events.append([event["type"], hook["resource"]["addr"], hook["action"]])
+                case "diagnostic" if event["@level"] == "error":
+                    self.errors += f"{event['@message']}: {event['diagnostic']['detail']}\n"
+
 
 def observe(
     life: Life, folder: Folder, is_terraform: bool, unapplied: Container[int] = ()
 ) -> Generator[Observation, None, None]:
     """Runs the steps on demand. Those whose index is in `unapplied` are only planned."""
+    # Terraform's plan files lack the values of module outputs, so only its direct apply keeps them.
+    may_save = not (is_terraform and {Kind.LEGACY, Kind.MODULE} <= kinds(life))
     with tempfile.TemporaryDirectory() as world:
         provider = Provider(Path(world))
         session = Session(folder, is_terraform, provider)
         for index, (step, files) in enumerate(zip(life, render.configurations(life), strict=True)):
             if step.drift:
                 provider.change(step.drift)
-            done = session.plan(files, step)
-            if done.returncode or index in unapplied:
-                yield Observation(done.returncode, errors=done.stderr)
+            if failure := session.prepare(files):
+                seen = failure
+            elif index in unapplied:
+                seen = session.plan(step)
+            elif step.saves_plan and may_save:
+                seen = session.plan_and_apply(step)
             else:
-                yield session.apply(step, index)
+                seen = session.apply_directly(step)
+            if not seen.plan_code and index not in unapplied:
+                seen.state = session.state(index)
+            yield seen
 
 
 def instance_address(resource: Json, instance: Json) -> str:
@@ -83,32 +111,44 @@ class Session:
             raise RuntimeError(f"{self.folder.program} {' '.join(arguments)}: {done.stderr}")
         return done.stdout
 
-    def plan(self, files: dict[str, str], step: Step) -> subprocess.CompletedProcess[str]:
+    def prepare(self, files: dict[str, str]) -> Observation | None:
+        """Writes the files, and runs `init` if there are new module calls. Returns its failure."""
         self.folder.write(files)
         calls = {(path, it) for path in files for it in re.findall(r'module ".*', files[path])}
         if self.installed is None or not calls <= self.installed:
             done = self.run("init", "-no-color")
             if done.returncode:
                 self.installed = None
-                return done
+                return Observation(plan_code=done.returncode, errors=done.stderr)
             self.installed = calls
-        return self.run("plan", "-no-color", f"-out={self.folder.plan_file}", *step.flags)
+        return None
 
-    def apply(self, step: Step, index: int) -> Observation:
-        file = self.folder.plan_file
-        seen = Observation(plan_code=0, plan=self.with_stable_ids(self.read("show", "-json", file)))
-        actions = [it["change"]["actions"] for it in seen.plan.get("resource_changes", [])]
-        if self.is_terraform and sum(len(it) for it in actions if it != ["no-op"]) > 1:
+    def plan(self, step: Step) -> Observation:
+        done = self.run("plan", "-json", f"-out={self.folder.plan_file}", *step.flags)
+        seen = Observation(plan_code=done.returncode)
+        seen.add(done, plans=True)
+        return seen
+
+    def plan_and_apply(self, step: Step) -> Observation:
+        seen, file = self.plan(step), self.folder.plan_file
+        if seen.plan_code:
+            return seen
+        seen.plan = self.with_stable_ids(self.read("show", "-json", file))
+        if self.is_terraform and seen.changes:
             seen.graph = self.run("graph", f"-plan={file}").stdout
-        done = self.run("apply", "-json", "-parallelism=30", file, failing=step.failing)
-        seen.apply_code, seen.errors = done.returncode, done.stderr
-        for event in (json.loads(it) for it in done.stdout.splitlines() if it.startswith("{")):
-            if event["type"] in ("apply_start", "apply_complete", "apply_errored"):
-                hook = event["hook"]
-                seen.events.append([event["type"], hook["resource"]["addr"], hook["action"]])
-            elif event["type"] == "diagnostic" and event["@level"] == "error":
-                seen.errors += f"{event['@message']}: {event['diagnostic']['detail']}\n"
-        seen.state = self.state(index)
+        done = self.run(*APPLY, file, failing=step.failing)
+        seen.apply_code = done.returncode
+        seen.add(done, plans=False)
+        return seen
+
+    def apply_directly(self, step: Step) -> Observation:
+        done = self.run(*APPLY, "-auto-approve", *step.flags, failing=step.failing)
+        seen = Observation()
+        seen.add(done, plans=True)
+        if any(action != "read" for _, _, action in seen.events):
+            seen.apply_code = done.returncode
+        else:
+            seen.plan_code = done.returncode
         return seen
 
     def state(self, index: int) -> Json:

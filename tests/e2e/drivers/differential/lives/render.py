@@ -5,7 +5,7 @@ import json
 import shlex
 import textwrap
 
-from .model import VARIABLE, Instances, Kind, Life, Module, Node, Trait, Use
+from .model import VARIABLE, Instances, Kind, Life, Module, Node, Trait, Use, kinds
 
 PROVIDER = 'variable "world" {}\nprovider "test" { world = var.world }'
 # The attribute that a reference reads if it does not read `id`.
@@ -14,15 +14,10 @@ RESULTS = {Kind.THING: "tags", Kind.LEGACY: "value", Kind.DATA: "tags"}
 UPDATED = {Kind.BUILTIN: "input", Kind.THING: "tags", Kind.LEGACY: "item"}
 
 
-def needs_provider(life: Life) -> bool:
-    kinds = {node.kind for step in life for node in step.root.all_nodes()}
-    return bool(kinds & {Kind.THING, Kind.LEGACY, Kind.DATA})
-
-
 def configurations(life: Life) -> list[dict[str, str]]:
     """The files of each step, by path."""
     # The state can need the provider, or hold sensitive values, after their nodes are gone.
-    head = [PROVIDER] if needs_provider(life) else []
+    head = [PROVIDER] if kinds(life) & {Kind.THING, Kind.LEGACY, Kind.DATA} else []
     nodes = (node for step in life for node in step.root.all_nodes())
     sensitive = any(Trait.SENSITIVE in node.traits for node in nodes)
     return [files(step.root, head, sensitive) for step in life]
@@ -182,6 +177,9 @@ def reproduction(life: Life) -> str:
             verb = "delete" if step.drift.deletes else "retag"
             lines.append(f"# {verb} the remote objects named {step.drift.names}")
         failing = f"FAIL={shlex.quote(step.failing)} " if step.failing else ""
-        plan = shlex.join(["plumb", "plan", "-out=plan", *step.flags])
-        lines.append(f"$ {plan} && {failing}plumb apply plan")
+        if step.saves_plan:
+            plan = shlex.join(["plumb", "plan", "-out=plan", *step.flags])
+            lines.append(f"$ {plan} && {failing}plumb apply plan")
+        else:
+            lines.append(f"$ {failing}{shlex.join(['plumb', 'apply', *step.flags])}")
     return "\n".join(lines)
