@@ -15,6 +15,7 @@ use engine_model::object::DeposedKey;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::plan::deferral::Deferred;
 use engine_model::plan::{Plan, PlanMode};
+use engine_model::target::Target;
 use engine_plan::planner::leading_instance;
 use engine_transaction::transaction::Progress;
 use language::module::Configuration;
@@ -28,9 +29,14 @@ pub(crate) struct ApplyGraph {
 }
 
 /// Builds the graph. If an earlier invocation has already deposed an object, its key is reused.
-pub(crate) fn build(context: &EvalContext, plan: &Plan, resumed: Option<&Progress>) -> ApplyGraph {
+pub(crate) fn build(
+    context: &EvalContext,
+    plan: &Plan,
+    targets: &[Target],
+    resumed: Option<&Progress>,
+) -> ApplyGraph {
     let random = &context.environment.random;
-    assemble(&context.configuration, plan, resumed, || {
+    assemble(&context.configuration, plan, targets, resumed, || {
         let mut bytes = [0; 4];
         random.fill(&mut bytes);
         DeposedKey::new(bytes)
@@ -40,12 +46,13 @@ pub(crate) fn build(context: &EvalContext, plan: &Plan, resumed: Option<&Progres
 /// The graph with placeholder deposed keys. It is for analysing a plan, and must not be walked to
 /// apply one.
 pub(crate) fn rehearse(configuration: &Configuration, plan: &Plan) -> Graph<Vertex> {
-    assemble(configuration, plan, None, || DeposedKey::new([0; 4])).graph
+    assemble(configuration, plan, &[], None, || DeposedKey::new([0; 4])).graph
 }
 
 fn assemble(
     configuration: &Configuration,
     plan: &Plan,
+    targets: &[Target],
     resumed: Option<&Progress>,
     new_key: impl Fn() -> DeposedKey,
 ) -> ApplyGraph {
@@ -97,6 +104,11 @@ fn assemble(
     let wanted: Vec<VertexId> = graph
         .ids()
         .filter(|id| match graph.vertex(*id) {
+            // Untargeted resources may still use the old object of a target's dependency. As in
+            // Terraform, it stays deposed unless other work waits for its deletion.
+            Vertex::Destroy(address, Some(key)) if deposed.get(address) == Some(key) => {
+                targets.is_empty() || targets.iter().any(|target| target.contains(address))
+            }
             Vertex::Change(_)
             | Vertex::Destroy(..)
             | Vertex::InvokedAfter(_)
@@ -140,11 +152,17 @@ fn add_keyed(graph: &mut Graph<Vertex>, plan: &Plan) {
     }
 }
 
+/// The graph that evaluates named values from the values of resources.
+pub(super) fn value_graph(configuration: &Configuration) -> Graph<Vertex> {
+    let mut graph = Graph::new();
+    let mut edges = ConfigurationEdges { configuration, graph: &mut graph };
+    edges.add_named_values();
+    add_resources(&mut edges, &BTreeSet::new());
+    graph
+}
+
 /// Adds a vertex for every resource, and the dependencies of those that have changes.
-pub(super) fn add_resources(
-    edges: &mut ConfigurationEdges<'_>,
-    changed: &BTreeSet<ConfigResource>,
-) {
+fn add_resources(edges: &mut ConfigurationEdges<'_>, changed: &BTreeSet<ConfigResource>) {
     let configuration = edges.configuration;
     for node in configuration.modules() {
         for resource in node.module.resources.keys() {

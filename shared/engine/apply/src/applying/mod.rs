@@ -19,6 +19,7 @@ mod leftovers;
 mod lookup;
 mod lost_inputs;
 mod members;
+mod module_outputs;
 mod outputs;
 mod parents;
 mod pausing;
@@ -74,6 +75,7 @@ use engine_model::plan::changes::{Action, ResourceInstanceChange, Summary};
 use engine_model::plan::{Plan, PlanMode};
 use engine_model::record_format::body::Claim;
 use engine_model::saved_plan::SavedPlan;
+use engine_model::target::Target;
 use engine_model::waiver::Waiver;
 use engine_plan::planner::fresh_inputs::{FreshInputs, ProviderInputs};
 use engine_transaction::recorder::{RecordError, Recorder, Step};
@@ -160,6 +162,7 @@ pub(crate) struct Invocation {
     pub(crate) validated: Arc<ValidatedUpdates>,
     /// The plan, if it has files that this invocation has not checked yet.
     pub(crate) with_files: Option<Arc<SavedPlan>>,
+    pub(crate) targets: Arc<[Target]>,
     /// Unlike the other fields, this is new for each walk. `None` if the records are not an estate's.
     pub(crate) parents: Option<Arc<Parents>>,
 }
@@ -333,13 +336,21 @@ pub(crate) async fn apply(
     plan: Arc<Plan>,
     recorder: Arc<dyn Recorder>,
     options: ApplyOptions,
-    Invocation { schedule, impure, attempts_without_progress, validated, with_files, parents }: Invocation,
+    Invocation {
+        schedule,
+        impure,
+        attempts_without_progress,
+        validated,
+        with_files,
+        targets,
+        parents,
+    }: Invocation,
     pass: Pass,
     inputs: ProviderInputs,
 ) -> (Option<Applied>, Diagnostics) {
-    context.impure = impure.as_ref().map(|impure| impure.values.clone());
+    context.impure = Some(impure.as_ref().map(|impure| impure.values.clone()).unwrap_or_default());
     let graph::ApplyGraph { mut graph, deposed } =
-        graph::build(&context, &plan, options.resumed.as_ref());
+        graph::build(&context, &plan, &targets, options.resumed.as_ref());
     let fresh_inputs = (inputs == ProviderInputs::Fresh).then(|| {
         let inputs = FreshInputs::new(&context.configuration, &plan, options.waivers.clone());
         inputs.attach_to_apply(&mut graph);
@@ -401,6 +412,7 @@ pub(crate) async fn apply(
             pausing = Some(if attempts_without_progress > 0 { new.without_waiting() } else { new });
         }
     }
+    context.kept_outputs = Box::pin(module_outputs::planned(&context, &plan, &graph)).await;
     let relocation = Relocation {
         context: &context,
         plan: &plan,

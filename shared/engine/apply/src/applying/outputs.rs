@@ -6,12 +6,12 @@
 //!
 //! A run can evaluate only its own definition of an output. If another run has redefined it since, that run's value stays.
 
-use super::ApplyWalk;
-use super::graph::add_resources;
+use super::graph::value_graph;
 use super::resource::{planned_expansion, value_of};
+use super::{ApplyWalk, module_outputs};
 use engine_evaluate::change_rules::without_unknowns;
 use engine_evaluate::evaluation::named_values::named_value;
-use engine_evaluate::evaluation::{EvalContext, Expansion, Named, Operation, Working, evaluating};
+use engine_evaluate::evaluation::{EvalContext, Expansion, Named, Working, evaluating};
 use engine_evaluate::graph::vertex::{ConfigurationEdges, Vertex};
 use engine_evaluate::graph::{Graph, Walked, walk};
 use engine_evaluate::objects::codec::mark_by_schema;
@@ -48,8 +48,9 @@ pub(super) async fn write(
     parents: &[(ResourceInstance, Value)],
 ) -> Option<Outputs> {
     let mut own = collect(walk, &walk.context.working, ending)?;
-    if !parents.is_empty() && ending == Ending::Done && !walk.context.diagnostics.has_errors() {
-        add_side_effects(walk, parents, &mut own).await;
+    let is_outdated = !parents.is_empty() || module_outputs::may_be_outdated(walk);
+    if is_outdated && ending == Ending::Done && !walk.context.diagnostics.has_errors() {
+        update_from_results(walk, parents, &mut own).await;
     }
     match derive_and_write(walk, &own, ending, parents).await {
         Ok(outputs) => Some(outputs),
@@ -60,8 +61,9 @@ pub(super) async fn write(
     }
 }
 
-/// Evaluates the outputs with the new values of parents. An output that fails with those keeps its value, and the next plan reports why.
-async fn add_side_effects(
+/// Evaluates the outputs with the new values of parents, and without keeping planned module
+/// outputs. An output that then fails keeps its value, and the next plan reports why.
+async fn update_from_results(
     walk: &Arc<ApplyWalk>,
     parents: &[(ResourceInstance, Value)],
     outputs: &mut Outputs,
@@ -322,7 +324,8 @@ fn value(
 /// Evaluates the outputs again, with other runs' changes in place of the plan's values. Errors are
 /// dropped: they were either reported already, or concern work that another run has yet to do.
 async fn evaluate(apply: &Arc<ApplyWalk>, moved: Moved) -> Working {
-    let again = Arc::new(Again { context: again(&apply.context), moved, walk: apply.clone() });
+    let context = apply.context.without_results();
+    let again = Arc::new(Again { context, moved, walk: apply.clone() });
     let graph = graph(apply);
     walk(graph, &again, again.context.width(), Again::visit, Vertex::role).await;
     match Arc::try_unwrap(again) {
@@ -338,28 +341,9 @@ struct Again {
     walk: Arc<ApplyWalk>,
 }
 
-fn again(context: &EvalContext) -> EvalContext {
-    let mut again = EvalContext::new(
-        context.environment.clone(),
-        context.configuration.clone(),
-        Operation::Apply,
-        context.variables.clone(),
-        context.plan_timestamp,
-        context.pool.clone(),
-        context.stop.clone(),
-    );
-    again.impure.clone_from(&context.impure);
-    again.inputs.clone_from(&context.inputs);
-    again
-}
-
 /// The graph of the planned root outputs and their dependencies.
 fn graph(walk: &ApplyWalk) -> Graph<Vertex> {
-    let configuration = &*walk.context.configuration;
-    let mut graph = Graph::new();
-    let mut edges = ConfigurationEdges { configuration, graph: &mut graph };
-    edges.add_named_values();
-    add_resources(&mut edges, &BTreeSet::new());
+    let graph = value_graph(&walk.context.configuration);
     let planned = &walk.plan.changes.outputs;
     let wanted: Vec<_> = graph
         .ids()

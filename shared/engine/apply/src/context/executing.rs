@@ -52,6 +52,7 @@ impl Context {
             attempts_without_progress,
             validated,
             with_files,
+            targets: self.targets.clone(),
             parents: None,
         };
         let run = |options, pass| {

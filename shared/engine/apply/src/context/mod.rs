@@ -26,6 +26,7 @@ use engine_model::plan::query::{Listing, QueryOptions};
 use engine_model::plan::{Plan, PlanMode, RefreshedInstance};
 use engine_model::saved_plan::SavedPlan;
 use engine_model::state::State;
+use engine_model::target::Target;
 use engine_plan::planner::fresh_inputs::ProviderInputs;
 use engine_plan::planner::{self, CleanTracker, GeneratedResource, PlanOptions, Rehearsed};
 use engine_transaction::recorder::Recorder;
@@ -59,6 +60,7 @@ pub struct Context {
     inputs: InputTracking,
     validated: Arc<ValidatedUpdates>,
     with_files: Option<Arc<SavedPlan>>,
+    targets: Arc<[Target]>,
     drift_log: Option<Arc<dyn DriftLog>>,
     busy: Mutex<()>,
 }
@@ -74,6 +76,7 @@ impl Context {
             inputs: InputTracking::default(),
             validated: Arc::default(),
             with_files: None,
+            targets: Arc::default(),
             drift_log: None,
             busy: Mutex::new(()),
         }
@@ -89,6 +92,12 @@ impl Context {
     #[must_use]
     pub fn with_provider_inputs(self, provider_inputs: ProviderInputs) -> Context {
         Context { provider_inputs, ..self }
+    }
+
+    /// Sets the targets with which the plan to apply was made.
+    #[must_use]
+    pub fn with_targets(self, targets: impl IntoIterator<Item = Target>) -> Context {
+        Context { targets: targets.into_iter().collect(), ..self }
     }
 
     /// Checks a configuration as far as possible without variable values, records or remote
@@ -249,9 +258,9 @@ impl Context {
         recorder: Arc<dyn Recorder>,
         options: ApplyOptions,
     ) -> (Applied, Diagnostics) {
-        let (applied, diagnostics) = self
-            .apply_pass(configuration, plan, recorder, options, Invocation::default(), Pass::Only)
-            .await;
+        let invocation = Invocation { targets: self.targets.clone(), ..Invocation::default() };
+        let (applied, diagnostics) =
+            self.apply_pass(configuration, plan, recorder, options, invocation, Pass::Only).await;
         (applied.unwrap_or_default(), diagnostics)
     }
 

@@ -74,7 +74,7 @@ impl Execution<'_> {
         let records = states.modules.entry(key.clone()).or_default().records.clone();
         let previous = Arc::new(records.state());
         let stop = Stop::new();
-        let context = self.context(&prepared, stop.clone());
+        let context = self.context(&prepared, stop.clone()).with_targets(options.targets.clone());
         let given = prepared.variables.given.clone();
         let planning = context.plan(&prepared.configuration, given, previous, options);
         let (plan, found) = self.tester.supervised(&stop, planning).await;

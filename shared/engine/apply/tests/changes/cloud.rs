@@ -59,6 +59,8 @@ pub(crate) struct State {
     pub(crate) denied: BTreeSet<String>,
     /// The names of objects that cannot be planned.
     pub(crate) invalid: BTreeSet<String>,
+    /// Whether changes return `""` for a planned null.
+    pub(crate) has_legacy_sdk: bool,
 }
 
 #[derive(Clone, Default)]
@@ -250,10 +252,14 @@ impl Provider for Running {
         let is_deletion = request.planned_state.is_null();
         let object = if is_deletion { &request.prior_state } else { &request.planned_state };
         self.1.call(Kind::Change, &request.ty, object).await;
+        let is_legacy = self.1.state().has_legacy_sdk;
+        let new_state = request.planned_state.map_children(&mut |_, value| {
+            if is_legacy && value.is_null() { Value::string("") } else { value.clone() }
+        });
         Ok(Response::ok(ApplyResourceResponse {
-            new_state: Some(request.planned_state),
+            new_state: Some(new_state),
             private: request.planned_private,
-            legacy_type_system: false,
+            legacy_type_system: is_legacy,
             identity: None,
         }))
     }

@@ -211,9 +211,9 @@ impl TestEstate {
         variables: &[(&str, Value)],
         options: PlanOptions,
     ) -> Applied {
+        let context = self.context(memory(files)).with_targets(options.targets.clone());
         let (configuration, plan, diagnostics) = self.plan_with(files, variables, options).await;
         assert!(!diagnostics.has_errors(), "{diagnostics:#?}");
-        let context = self.context(memory(files));
         let (applied, found) = context
             .apply(&configuration, Arc::new(plan), self.records.clone(), ApplyOptions::default())
             .await;

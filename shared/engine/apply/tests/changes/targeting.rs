@@ -92,6 +92,33 @@ async fn what_another_instance_of_the_module_has_is_not_deleted_with_a_target() 
 }
 
 #[tokio::test]
+async fn the_old_object_of_a_replaced_dependency_stays_deposed() {
+    let text = r#"
+        resource "terraform_data" "key" { triggers_replace = "old" }
+        resource "terraform_data" "certificate" {
+          triggers_replace = terraform_data.key.id
+          lifecycle { create_before_destroy = true }
+        }
+        resource "terraform_data" "listener" {
+          count = 2
+          input = terraform_data.certificate.id
+        }
+    "#;
+    let changed = text.replace("old", "new");
+    // The old key can only be deleted after the old certificate.
+    for (also, deleted) in [("listener[0]", 0), ("certificate", 1), ("key", 2)] {
+        let estate = TestEstate::new();
+        estate.apply(text).await;
+        let target = |name| format!("terraform_data.{name}").parse().unwrap();
+        let targets = vec![target("listener[0]"), target(also)];
+        let options = PlanOptions { targets, ..PlanOptions::default() };
+        let applied = estate.apply_with(&[("main.tf", &changed)], &[], options).await;
+        assert_eq!((applied.summary.add, applied.summary.destroy), (2, deleted), "{also}");
+        assert_eq!(estate.apply(&changed).await.summary.destroy, 2 - deleted, "{also}");
+    }
+}
+
+#[tokio::test]
 async fn both_ends_of_a_move_are_planned_or_none() {
     let estate = TestEstate::new();
     estate.apply(CHAIN).await;

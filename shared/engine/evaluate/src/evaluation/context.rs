@@ -5,7 +5,7 @@ use super::expansion::{MOST_INSTANCES, too_many_instances};
 use super::fingerprints::ProviderFingerprints;
 use super::read_logs::{ReadLogs, Reader};
 use super::reported::ReportedDiagnostics;
-use super::{Expansion, Working};
+use super::{Expansion, KeptOutputs, Working};
 use crate::evaluation::deferrals::Deferrals;
 use crate::evaluation::input_tracking::InputTracking;
 use crate::provider::pool::ProviderPool;
@@ -64,7 +64,11 @@ pub struct EvalContext {
     pub conditions_warn: bool,
     /// Set if the walk may skip instances that an earlier plan found without drift or change.
     pub provider_fingerprints: Option<ProviderFingerprints>,
-    /// Set while a transaction is applied.
+    /// Whether impure functions, such as `timestamp()`, return unknown values.
+    pub pure_only: bool,
+    /// The outputs that have their planned values instead of being evaluated.
+    pub kept_outputs: KeptOutputs,
+    /// Set during an apply.
     pub impure: Option<Arc<ImpureValues>>,
     pub inputs: InputTracking,
     pub(super) memo: Memo,
@@ -100,6 +104,8 @@ impl EvalContext {
             plan_timestamp,
             conditions_warn: false,
             provider_fingerprints: None,
+            pure_only: matches!(operation, Operation::Validate | Operation::Plan),
+            kept_outputs: KeptOutputs::default(),
             impure: None,
             inputs: InputTracking::default(),
             memo: Memo::default(),
@@ -107,6 +113,21 @@ impl EvalContext {
             instances: AtomicU64::new(0),
             diagnostics: ReportedDiagnostics::default(),
         }
+    }
+
+    /// A context for another walk of the same operation, in which nothing is evaluated yet.
+    #[must_use]
+    pub fn without_results(&self) -> EvalContext {
+        let empty = EvalContext::new(
+            self.environment.clone(),
+            self.configuration.clone(),
+            self.operation,
+            self.variables.clone(),
+            self.plan_timestamp,
+            self.pool.clone(),
+            self.stop.clone(),
+        );
+        EvalContext { impure: self.impure.clone(), inputs: self.inputs.clone(), ..empty }
     }
 
     /// The provider for a configuration whose vertex has been visited. Validation configures no

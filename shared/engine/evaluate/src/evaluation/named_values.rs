@@ -221,6 +221,7 @@ pub(crate) fn output(context: &EvalContext, path: &ModulePath, name: &Arc<str>) 
     let Some(output) = context.node(path).and_then(|n| n.module.outputs.get(name)) else {
         return Walked::Failed;
     };
+    let kept = context.kept_outputs.of(&Vertex::Output(path.clone(), name.clone()));
     let mut ok = true;
     for module in context.working.module_instances(path).iter() {
         let data = RepetitionData::default();
@@ -235,6 +236,10 @@ pub(crate) fn output(context: &EvalContext, path: &ModulePath, name: &Arc<str>) 
             &output.preconditions,
         ) {
             ok = false;
+            continue;
+        }
+        if let Some(planned) = kept.and_then(|values| values.get(module)) {
+            context.working.set_named(module, Named::Output(name.clone()), planned.clone());
             continue;
         }
         let evaluated = context.evaluate_at(Site::Output(module, name), module, &data, |e| {

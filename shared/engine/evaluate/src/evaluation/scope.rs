@@ -470,7 +470,7 @@ impl Scope for ModuleScope<'_> {
             base_directory: std::path::Path::new("."),
             working_directory: &environment.working_directory,
             home_directory: environment.home_directory.as_deref(),
-            pure_only: !matches!(self.context.operation, Operation::Apply | Operation::Inspect),
+            pure_only: self.context.pure_only,
             now: environment.clock.now(),
             plan_timestamp: self.context.plan_timestamp,
             random: &*environment.random,
@@ -493,7 +493,7 @@ impl Scope for ModuleScope<'_> {
             _ => {}
         }
         let context = self.function_context();
-        match &self.site {
+        match self.site.as_ref().filter(|_| !context.pure_only) {
             Some(site) if function == "timestamp" => {
                 FunctionContext { now: site.time(), ..context }
             }

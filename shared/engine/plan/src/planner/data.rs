@@ -1,8 +1,8 @@
 //! Plans one instance of a data source, which is read either now or during the apply.
 
-use super::PlanWalk;
 use super::arguments::validate_configuration;
 use super::refresh::report;
+use super::{AbsentInstances, PlanWalk};
 use crate::planner::arguments::configure;
 use engine_evaluate::change_rules::{planned_unknown, without_unknowns};
 use engine_evaluate::evaluation::declared::Declared;
@@ -43,7 +43,11 @@ pub(crate) async fn plan(
     };
     let planned = planned_unknown(&declared.schema.block, &config.unmark_deep());
     let after = mark_by_configuration(&declared.schema, &config, &planned);
-    walk.context.working.set_instance(address, after.clone());
+    // A refresh-only plan has no later read, so the instance is absent.
+    if walk.options.mode != PlanMode::RefreshOnly || walk.options.absent == AbsentInstances::Unknown
+    {
+        walk.context.working.set_instance(address, after.clone());
+    }
     plan_read(walk, declared, address, after.clone(), reason);
     check_postconditions(walk, declared, address, data, after).await
 }

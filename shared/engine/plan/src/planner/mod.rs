@@ -72,7 +72,7 @@ use graph::PlanGraph;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
 pub(crate) use outcome::Outcome;
-pub(crate) use planned_values::PlannedValues;
+pub use planned_values::PlannedValues;
 pub(crate) use read_set::Readers;
 pub use rehearsal::{Rehearsed, rehearse};
 pub(crate) use removal::Forgotten;
@@ -434,7 +434,7 @@ fn output_changes(walk: &PlanWalk) -> BTreeMap<Arc<str>, OutputChange> {
     let existing: BTreeMap<_, _> = recorded.chain(&walk.rehearsed.outputs).collect();
     for (name, before) in existing.into_iter().filter(|_| !walk.options.is_targeted()) {
         if destroying || !root.outputs.contains_key(name) {
-            if before.is_null() && destroying {
+            if walk.rehearsed.outputs.get(name).is_some_and(Value::is_null) {
                 continue;
             }
             changes.insert(

@@ -9,10 +9,10 @@ use values::Value;
 use values::address::{AbsoluteResource, InstanceKey, ResourceInstance};
 
 /// Planned values by resource. An instance that changes has its value after the change, except in a destroy plan.
-pub(crate) struct PlannedValues(HashMap<AbsoluteResource, BTreeMap<InstanceKey, Value>>);
+pub struct PlannedValues(HashMap<AbsoluteResource, BTreeMap<InstanceKey, Value>>);
 
 impl PlannedValues {
-    pub(crate) fn of(plan: &Plan) -> PlannedValues {
+    pub fn of(plan: &Plan) -> PlannedValues {
         let mut values = HashMap::<_, BTreeMap<_, _>>::default();
         for (address, instance) in &plan.refreshed {
             if let Some(object) = &instance.current {
@@ -44,7 +44,7 @@ impl PlannedValues {
     }
 
     /// Gives a resource its planned instances without evaluating anything. `newer` overrides planned values.
-    pub(crate) fn restore(
+    pub fn restore(
         &self,
         working: &Working,
         resource: &AbsoluteResource,

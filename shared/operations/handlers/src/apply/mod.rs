@@ -249,6 +249,7 @@ pub async fn apply(
     options.waivers.extend(executing.volatile_inputs().await);
     let inputs = if reread { ProviderInputs::Fresh } else { ProviderInputs::Planned };
     let engine = context.context().with_provider_inputs(inputs).with_drift_log(drift.clone());
+    let engine = engine.with_targets(saved.options.targets.iter().filter_map(|it| it.parse().ok()));
     let mut engine = engine.keeping_inputs_of(&saved, &executing.changed_files().await);
     if reread {
         engine = engine.with_validation(&saved, replanning.take().as_ref());

@@ -209,7 +209,10 @@ impl FreshInputs {
         if has_fallback && (data_sources == DataSources::Planned || !self.reads_data(&graph)) {
             return planned();
         }
-        let context = Arc::new(sibling(caller));
+        let mut context = sibling(caller);
+        context.kept_outputs =
+            caller.kept_outputs.unaffected(&graph, |it| self.readable.contains(it));
+        let context = Arc::new(context);
         let scope = Arc::new(Scope {
             inputs: self.clone(),
             caller: caller.clone(),
@@ -278,20 +281,9 @@ pub(crate) fn takes_inputs(vertex: &Vertex) -> bool {
 /// An empty context for the same operation and providers. An ephemeral variable that was not given is unknown to the
 /// caller; here it is an error, since no provider can work with it.
 fn sibling(caller: &EvalContext) -> EvalContext {
-    let mut variables = caller.variables.clone();
-    variables.retain(|_, given| given.value.is_known());
-    let mut context = EvalContext::new(
-        caller.environment.clone(),
-        caller.configuration.clone(),
-        caller.operation,
-        variables,
-        caller.plan_timestamp,
-        caller.pool.clone(),
-        caller.stop.clone(),
-    );
+    let mut context = caller.without_results();
+    context.variables.retain(|_, given| given.value.is_known());
     context.deferrals.permission = caller.deferrals.permission;
-    context.impure.clone_from(&caller.impure);
-    context.inputs.clone_from(&caller.inputs);
     context
 }
 

@@ -1,0 +1,95 @@
+//! Finds the module outputs that the plan knew. As in Terraform, they keep their values.
+//!
+//! A provider with the legacy SDK may return `""` for a planned null. Passing that on would
+//! contradict the planned changes of the output's users, and stop the apply halfway.
+//!
+//! The outputs follow from the planned values of resources. Each invocation evaluates them from
+//! those before its first change, so a plan need not store them.
+
+use super::ApplyWalk;
+use super::graph::value_graph;
+use engine_evaluate::evaluation::named_values::named_value;
+use engine_evaluate::evaluation::{EvalContext, KeptOutputs, evaluating};
+use engine_evaluate::graph::vertex::Vertex;
+use engine_evaluate::graph::{Graph, VertexId, Walked, walk};
+use engine_model::plan::{Plan, PlanMode};
+use engine_model::value_paths::changed_paths;
+use engine_plan::planner::PlannedValues;
+use std::sync::Arc;
+use values::Value;
+use values::address::ResourceMode;
+
+/// The planned values of the module outputs in `apply` that depend on a change. Errors are dropped,
+/// because the apply then evaluates the output itself and reports them.
+pub(super) async fn planned(
+    context: &EvalContext,
+    plan: &Plan,
+    apply: &Graph<Vertex>,
+) -> KeptOutputs {
+    if plan.mode != PlanMode::Normal || context.configuration.root.children.is_empty() {
+        return KeptOutputs::default();
+    }
+    let graph = value_graph(&context.configuration);
+    let wanted = affected_outputs(&graph, apply);
+    if wanted.is_empty() {
+        return KeptOutputs::default();
+    }
+    let outputs = wanted.iter().map(|id| graph.vertex(*id).clone()).collect();
+    let keep = graph.reachable(wanted);
+    let mut context = context.without_results();
+    context.pure_only = true;
+    let replay = Arc::new(Replay { context, values: PlannedValues::of(plan) });
+    walk(graph.retain(&keep), &replay, replay.context.width(), Replay::visit, Vertex::role).await;
+    KeptOutputs::known_in(&replay.context.working, outputs)
+}
+
+fn affected_outputs(values: &Graph<Vertex>, apply: &Graph<Vertex>) -> Vec<VertexId> {
+    let vertices = || apply.ids().map(|id| apply.vertex(id));
+    let changed = vertices().filter_map(|vertex| match vertex {
+        Vertex::Change(address) => values.id(&Vertex::Resource(address.config())),
+        _ => None,
+    });
+    let affected = values.depending(changed.collect());
+    vertices()
+        .filter(|vertex| matches!(vertex, Vertex::Output(module, _) if !module.is_root()))
+        .filter_map(|vertex| values.id(vertex))
+        .filter(|id| affected[id.index()])
+        .collect()
+}
+
+/// Whether a kept output may disagree with the records, because a result contradicts its plan.
+pub(super) fn may_be_outdated(walk: &ApplyWalk) -> bool {
+    let mut changes = walk.plan.effective_changes().filter(|change| !change.after.is_null());
+    !walk.context.kept_outputs.is_empty()
+        && changes.any(|change| {
+            let Some(result) = walk.context.working.instance(&change.address) else { return false };
+            let [planned, result] = [&change.after, &result].map(Value::unmark_deep);
+            let paths = changed_paths(None, &planned, &result);
+            paths.iter().any(|path| path.get(&planned).is_none_or(|part| part.is_known()))
+        })
+}
+
+/// A walk in which expressions have the values that they had in the plan.
+struct Replay {
+    context: EvalContext,
+    values: PlannedValues,
+}
+
+impl Replay {
+    async fn visit(self: Arc<Self>, vertex: Vertex) -> Walked {
+        let Vertex::Resource(resource) = &vertex else {
+            return evaluating(move || named_value(&self.context, &vertex)).await;
+        };
+        let working = &self.context.working;
+        // An ephemeral resource is not opened, and stays unknown.
+        if resource.resource.mode != ResourceMode::Ephemeral
+            && let Some(block) = self.context.configuration.resource(resource)
+        {
+            for module in working.module_instances(&resource.module).iter() {
+                let absolute = resource.resource.absolute(module);
+                self.values.restore(working, &absolute, &block.repetition, |_| None);
+            }
+        }
+        Walked::Done
+    }
+}
