@@ -4,7 +4,7 @@ import json
 import re
 import subprocess
 import tempfile
-from collections.abc import Container, Generator
+from collections.abc import Container, Generator, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -44,6 +44,15 @@ class Observation:
     # The apply graph in DOT. Only Terraform's is recorded.
     graph: str = ""
     state: Json = field(default_factory=dict)
+
+    @property
+    def recorded_outputs(self) -> Json:
+        return dict(self.state.get("outputs", {}))
+
+    def objects(self) -> Iterator[tuple[str, Json]]:
+        """The current and deposed objects of the state, each with its address."""
+        for resource in self.state.get("resources", []):
+            yield from ((instance_address(resource, it), it) for it in resource["instances"])
 
     def add(self, done: subprocess.CompletedProcess[str], plans: bool) -> None:
         """Adds the results of a command that ran with -json."""

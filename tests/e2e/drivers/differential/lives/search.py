@@ -58,7 +58,10 @@ def main(argv: list[str]) -> int:
         life = generate(seed)
         expected = under_terraform(life, options.cache)
         applied += sum(seen.plan_code == 0 for seen in expected)
-        if difference := under_plumb(life, expected):
+        difference = under_plumb(life, expected)
+        if difference and difference.listed_as:
+            print(f"life {seed} ends at a listed difference: {difference.listed_as}", flush=True)
+        elif difference:
             differing += 1
             life, difference = shrink(life, difference, check, options.shrink)
             print(f"life {seed}: {difference}")

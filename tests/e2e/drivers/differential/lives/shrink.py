@@ -21,7 +21,8 @@ def shrink(
         if reproduction(smaller) == reproduction(life):
             continue
         trials -= 1
-        if (found := check(smaller)) and found.aspect == difference.aspect:
+        found = check(smaller)
+        if found and not found.listed_as and found.aspect == difference.aspect:
             life, difference = smaller[: found.step + 1], found
     return life, difference
 

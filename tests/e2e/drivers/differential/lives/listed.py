@@ -1,0 +1,118 @@
+"""The differences that docs/reference/compatibility.md lists. Each rule here has an entry there."""
+
+import copy
+import json
+import re
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from . import facts
+from .model import Step
+from .observe import Observation
+
+
+class Pair(NamedTuple):
+    theirs: Observation
+    ours: Observation
+
+
+def is_refused(theirs: Observation) -> bool:
+    return theirs.plan_code != 0 or is_refused_needlessly(theirs)
+
+
+def is_refused_needlessly(theirs: Observation) -> bool:
+    """Whether Terraform has changed nothing, with an error that plumb need not have."""
+    if "Moved resource instances excluded" in theirs.errors:
+        excluded = re.findall(r'-target="(.*)"', theirs.errors)
+        return all(re.search(r"\bdata\.", address) for address in excluded)
+    return "Error: Cycle" in theirs.errors or "non-applyable plan" in theirs.errors
+
+
+@dataclass
+class Listed:
+    """Recognises the listed differences of one step."""
+
+    step: Step
+    before: Pair
+    now: Pair
+
+    @property
+    def is_targeted(self) -> bool:
+        return any(flag.startswith("-target") for flag in self.step.flags)
+
+    def masked(self) -> Pair:
+        """The observations without the differences that leave the remote objects the same."""
+        pair = copy.deepcopy(self.now)
+        outputs = [name for name in differing_outputs(self.now) if self.may_differ(name)]
+        for seen in pair:
+            for name in differing_outputs(self.before):
+                seen.outputs.pop(name, None)
+                seen.plan.get("output_changes", {}).pop(name, None)
+            for name in outputs:
+                seen.state.get("outputs", {}).pop(name, None)
+            # Data sources take no part in moves, and only plumb's destroy plan shows moves.
+            for change in seen.changes:
+                if change["action"] == "read" or "-destroy" in self.step.flags:
+                    change.pop("previous_resource", None)
+            # A targeted or failed apply may keep other records of data sources.
+            if self.is_targeted or seen.apply_code:
+                resources = seen.state.get("resources", [])
+                seen.state["resources"] = [it for it in resources if it["mode"] == "managed"]
+        return pair
+
+    def may_differ(self, output: str) -> bool:
+        theirs, ours = (value_of(output, seen) for seen in self.now)
+        their_old, our_old = (value_of(output, seen) for seen in self.before)
+        # Root outputs use the values that the apply returned.
+        if '""' in ours and theirs.replace('""', "null") == ours.replace('""', "null"):
+            return True
+        return ours == our_old and (
+            (theirs == their_old and output in differing_outputs(self.before))
+            # `destroy -target` does not evaluate outputs again.
+            or (self.is_targeted and "-destroy" in self.step.flags)
+            # `-refresh-only` leaves an output that refers to a missing object.
+            or ("-refresh-only" in self.step.flags and "null" in theirs)
+        )
+
+    def explanation(self, aspect: str) -> str | None:
+        """Names a listed difference after which the two sides have different objects."""
+        theirs, ours = self.now
+        if aspect in ("apply result", "calls") and self.is_targeted:
+            planned = {change["resource"]["addr"] for change in theirs.changes}
+            skipped = planned - {address for _, address, _ in theirs.events}
+            differing = set(facts.calls(theirs)) ^ set(facts.calls(ours))
+            if differing and {call.split()[0] for call in differing} <= skipped:
+                return "-target applies every change that it shows"
+        # After a failure, the order decides which calls are still made.
+        if aspect == "order" or (aspect == "calls" and theirs.apply_code):
+            if created_first(self.before.theirs) < created_first(self.before.ours):
+                return "all instances inherit create_before_destroy"
+            if aspect == "calls" and self.has_outdated_dependencies():
+                return "a move updates recorded dependencies"
+        return None
+
+    def has_outdated_dependencies(self) -> bool:
+        """Whether Terraform's records name a resource by an address that it no longer has."""
+        moved = {
+            change["previous_resource"]["addr"]: change["resource"]["addr"]
+            for change in self.now.theirs.changes
+            if "previous_resource" in change
+        }
+        objects = list(self.before.theirs.objects())
+        resources = {re.sub(r"\[.*?]", "", moved.get(address, address)) for address, _ in objects}
+        empty = {node.address for node in self.step.root.all_nodes() if not node.keys}
+        named = {name for _, it in objects for name in it.get("dependencies", [])}
+        return any(not name.endswith(tuple(empty)) for name in named - resources)
+
+
+def value_of(output: str, seen: Observation) -> str:
+    return json.dumps(seen.recorded_outputs.get(output, {}).get("value"), sort_keys=True)
+
+
+def differing_outputs(pair: Pair) -> set[str]:
+    theirs, ours = (set(facts.recorded_outputs(seen)) for seen in pair)
+    return {fact.split()[0] for fact in theirs ^ ours}
+
+
+def created_first(seen: Observation) -> set[str]:
+    return {address for address, it in seen.objects() if it.get("create_before_destroy")}
