@@ -201,7 +201,7 @@ class Author:
             if inner.kind.is_movable:
                 at.record_move(f"{call.address}{call.keys[0]}.{inner.address}", inner.address)
 
-    def add_import(self, _: Place) -> None:
+    def add_import(self, at: Place) -> None:
         node = self.add(self.root, 0, Kind.BUILTIN)
         for key in node.keys[:1]:
             block = f'import {{\n  to = {node.address}{key}\n  id = "found{node.uid}"\n}}'

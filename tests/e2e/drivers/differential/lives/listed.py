@@ -37,14 +37,22 @@ class Listed:
     now: Pair
 
     @property
-    def is_targeted(self) -> bool:
-        return any(flag.startswith("-target") for flag in self.step.flags)
+    def targets(self) -> tuple[str, ...]:
+        flags = (flag.partition("=") for flag in self.step.flags)
+        return tuple(value for name, _, value in flags if name == "-target")
 
     def masked(self) -> Pair:
         """The observations without the differences that leave the remote objects the same."""
         pair = copy.deepcopy(self.now)
         outputs = [name for name in differing_outputs(self.now) if self.may_differ(name)]
+        # Only Terraform announces a change whose arguments have stayed unknown.
+        unknown = re.findall(r"configuration for (\S+) still contains unknown", pair.theirs.errors)
         for seen in pair:
+            seen.events = [it for it in seen.events if it[1] not in unknown or it[2] == "delete"]
+            # An object is deposed with its recorded values.
+            for _, it in seen.objects():
+                if "deposed" in it:
+                    it["attributes"].pop("tags", None)
             for name in differing_outputs(self.before):
                 seen.outputs.pop(name, None)
                 seen.plan.get("output_changes", {}).pop(name, None)
@@ -55,7 +63,7 @@ class Listed:
                 if change["action"] == "read" or "-destroy" in self.step.flags:
                     change.pop("previous_resource", None)
             # A targeted or failed apply may keep other records of data sources.
-            if self.is_targeted or seen.apply_code:
+            if self.targets or seen.apply_code:
                 resources = seen.state.get("resources", [])
                 seen.state["resources"] = [it for it in resources if it["mode"] == "managed"]
         return pair
@@ -69,7 +77,7 @@ class Listed:
         return ours == our_old and (
             (theirs == their_old and output in differing_outputs(self.before))
             # `destroy -target` does not evaluate outputs again.
-            or (self.is_targeted and "-destroy" in self.step.flags)
+            or (self.targets and "-destroy" in self.step.flags)
             # `-refresh-only` leaves an output that refers to a missing object.
             or ("-refresh-only" in self.step.flags and "null" in theirs)
         )
@@ -77,19 +85,43 @@ class Listed:
     def explanation(self, aspect: str) -> str | None:
         """Names a listed difference after which the two sides have different objects."""
         theirs, ours = self.now
-        if aspect in ("apply result", "calls") and self.is_targeted:
+        if aspect == "planned actions" and self.targets:
+            their_plan, our_plan = (set(facts.planned_actions(seen)) for seen in self.now)
+            extra = their_plan - our_plan
+            if our_plan < their_plan and all(map(self.is_beside_target, extra)):
+                return "-target leaves other instances of a module alone"
+        if aspect in ("apply result", "calls") and self.targets:
             planned = {change["resource"]["addr"] for change in theirs.changes}
             skipped = planned - {address for _, address, _ in theirs.events}
             differing = set(facts.calls(theirs)) ^ set(facts.calls(ours))
             if differing and {call.split()[0] for call in differing} <= skipped:
                 return "-target applies every change that it shows"
         # After a failure, the order decides which calls are still made.
-        if aspect == "order" or (aspect == "calls" and theirs.apply_code):
-            if created_first(self.before.theirs) < created_first(self.before.ours):
-                return "all instances inherit create_before_destroy"
-            if aspect == "calls" and self.has_outdated_dependencies():
+        is_ordering = aspect == "order" or (aspect == "calls" and theirs.apply_code)
+        if is_ordering and created_first(self.before.theirs) < created_first(self.before.ours):
+            return "all instances inherit create_before_destroy"
+        if aspect == "calls" and set(facts.calls(ours)) < set(facts.calls(theirs)):
+            errors = [event for event in ours.events if event[0] == "apply_errored"]
+            undeleted = [address for _, address, action in errors if action == "delete"]
+            if undeleted and self.has_outdated_dependencies():
                 return "a move updates recorded dependencies"
+            if any(map(self.has_new_dependencies, undeleted)):
+                return "configured dependencies also order deletions"
         return None
+
+    def is_beside_target(self, action: str) -> bool:
+        """Whether this deletes a targeted resource in a removed, untargeted module instance."""
+        return (
+            "delete_because_no_module" in action
+            and not action.startswith(self.targets)
+            and without_keys(action).startswith(tuple(map(without_keys, self.targets)))
+        )
+
+    def has_new_dependencies(self, address: str) -> bool:
+        """Whether Terraform has recorded different dependencies for the objects of a resource."""
+        objects = self.now.theirs.objects()
+        own = (it for other, it in objects if without_keys(other) == without_keys(address))
+        return len({tuple(it.get("dependencies", [])) for it in own}) > 1
 
     def has_outdated_dependencies(self) -> bool:
         """Whether Terraform's records name a resource by an address that it no longer has."""
@@ -99,10 +131,14 @@ class Listed:
             if "previous_resource" in change
         }
         objects = list(self.before.theirs.objects())
-        resources = {re.sub(r"\[.*?]", "", moved.get(address, address)) for address, _ in objects}
+        resources = {without_keys(moved.get(address, address)) for address, _ in objects}
         empty = {node.address for node in self.step.root.all_nodes() if not node.keys}
         named = {name for _, it in objects for name in it.get("dependencies", [])}
         return any(not name.endswith(tuple(empty)) for name in named - resources)
+
+
+def without_keys(address: str) -> str:
+    return re.sub(r"\[.*?]", "", address)
 
 
 def value_of(output: str, seen: Observation) -> str:

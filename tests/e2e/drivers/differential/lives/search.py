@@ -18,7 +18,8 @@ from .observe import Observation
 from .render import reproduction
 from .shrink import shrink
 
-GATE_SEEDS = "1..3"
+# These have a contradicted module output, a replaced dependency of a target, and null outputs.
+GATE_SEEDS = "59,68,95"
 
 
 def under_terraform(life: Life, cache: Path | None) -> list[Observation]:
