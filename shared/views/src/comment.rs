@@ -4,7 +4,7 @@
 //! the people and teams that it mentions.
 
 use crate::actions::opens_invocation;
-use crate::diff::{DiffRow, Mark, RowValue};
+use crate::diff::{DiffRow, Mark, RowValue, fold_context};
 use crate::refusal::{Cause, Refusal, Subject, warnings};
 use crate::run_report::{
     ChangeReport, ChangeStanding, Danger, PlanReport, RunReport, standing_line, summary_line,
@@ -337,6 +337,7 @@ fn difference(change: &ChangeReport, limits: Limits) -> String {
 }
 
 fn push_rows(rows: &[DiffRow], limits: Limits, out: &mut String) {
+    let rows = fold_context(rows, limits.lines);
     for row in rows.iter().take(limits.lines) {
         // Repository hosts colour diff lines by these prefixes. They recognize only `!` for a
         // modification.

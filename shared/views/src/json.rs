@@ -5,7 +5,7 @@ use std::fmt::Write;
 use std::sync::Arc;
 
 /// A JSON value. Numbers keep their digits; objects are in the order of their keys.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[allow(missing_docs, reason = "some names need no comment")]
 pub enum Json {
     /// `null`

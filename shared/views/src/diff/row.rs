@@ -4,6 +4,9 @@ use engine_model::plan::changes::Action;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// The text of a row whose value is unknown.
+pub(super) const KNOWN_AFTER_APPLY: &str = "(known after apply)";
+
 /// The kind of change that a row shows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]

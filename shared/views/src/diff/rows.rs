@@ -1,9 +1,10 @@
 //! Converts differences to rows, which pages and comments lay out differently from a terminal.
 
+use super::folding::fold_context;
 use super::render::{Style, attribute_name, quoted};
 use super::render_collection::is_important;
 use super::render_string::{Text, json_difference};
-use super::row::{DiffRow, Mark, Part, RowValue};
+use super::row::{DiffRow, KNOWN_AFTER_APPLY, Mark, Part, RowValue};
 use super::sequence::align;
 use super::tree::{BlockItems, Blocks, Diff, DiffKind};
 use crate::colour::Colour;
@@ -21,7 +22,6 @@ const LONGEST: usize = 8_000;
 /// How many unchanged lines are shown before and after a changed one.
 const CONTEXT: usize = 3;
 
-const KNOWN_AFTER_APPLY: &str = "(known after apply)";
 const SENSITIVE: &str = "(sensitive value)";
 
 /// The position of a value in the output, and how to show it.
@@ -48,7 +48,7 @@ impl Place {
 impl Diff {
     /// The rows of a resource's or output's difference. The outermost block has no row of its own.
     pub(crate) fn rows(&self, name: &str, unchanged: bool) -> Vec<DiffRow> {
-        let mut rows = Rows { rows: Vec::new(), cut: false };
+        let mut rows = Rows { rows: Vec::new() };
         let place = Place { unchanged, name: name.to_owned(), ..Place::default() };
         match &self.kind {
             DiffKind::Block { attributes, blocks } => {
@@ -56,25 +56,22 @@ impl Diff {
             }
             _ => rows.value(self, place),
         }
-        if rows.cut {
-            rows.rows
-                .push(DiffRow::note("More rows are omitted. Run plumb show to see all of them."));
+        let mut rows = fold_context(&rows.rows, MOST).into_owned();
+        if rows.len() > MOST {
+            rows.truncate(MOST);
+            rows.push(DiffRow::note("More rows are omitted. Run plumb show to see all of them."));
+            rows.shrink_to_fit();
         }
-        rows.rows
+        rows
     }
 }
 
 struct Rows {
     rows: Vec<DiffRow>,
-    cut: bool,
 }
 
 impl Rows {
     fn push(&mut self, place: &Place, mark: Mark, value: RowValue, forces: bool) {
-        if self.rows.len() >= MOST {
-            self.cut = true;
-            return;
-        }
         self.rows.push(DiffRow {
             depth: place.depth,
             mark,
@@ -96,9 +93,6 @@ impl Rows {
     }
 
     fn value(&mut self, diff: &Diff, place: Place) {
-        if self.cut {
-            return;
-        }
         if let Some(warning) = diff.warning(0, Style::new(Colour::Plain)) {
             let words = warning.split_whitespace().filter(|word| *word != "#");
             let words = words.collect::<Vec<_>>().join(" ");

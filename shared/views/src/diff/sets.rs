@@ -3,38 +3,32 @@
 use super::change::Change;
 use super::paths::Paths;
 use crate::json::Json;
-
-/// Above this many comparisons, equal elements are assumed to have the same order on both sides.
-const MANY: usize = 4_000_000;
+use std::collections::{HashMap, VecDeque};
 
 /// The changes of a set's elements: each old one, paired with an equal new one if there is any, and then the added ones.
 pub(super) fn pair_up(change: &Change) -> Vec<Change> {
-    let length = |json: &Json| json.as_array().map_or(0, <[Json]>::len);
-    let (before, after) = (length(&change.before), length(&change.after));
-    let mut taken = vec![false; after];
-    let mut from = 0;
-    let ordered = before.saturating_mul(after) > MANY;
-    let mut pairs = Vec::with_capacity(before.max(after));
-    for b in 0..before {
-        let matches = |a: usize| is_same(change, b, a);
-        let partner = (from..after).find(|a| !taken[*a] && matches(*a));
+    let before = change.before.as_array().unwrap_or_default();
+    let after = change.after.as_array().unwrap_or_default();
+    let mut unpaired: HashMap<_, VecDeque<usize>> = HashMap::new();
+    for (a, element) in after.iter().enumerate().filter(|(a, _)| !marks(&change.unknown, *a)) {
+        unpaired.entry((element, marks(&change.after_sensitive, a))).or_default().push_back(a);
+    }
+    let mut taken = vec![false; after.len()];
+    let mut pairs = Vec::with_capacity(before.len().max(after.len()));
+    for (b, element) in before.iter().enumerate() {
+        let equal = unpaired.get_mut(&(element, marks(&change.before_sensitive, b)));
+        let partner = equal.and_then(VecDeque::pop_front);
         if let Some(a) = partner {
             taken[a] = true;
-            if ordered {
-                from = a + 1;
-            }
         }
         pairs.push((Some(b), partner));
     }
-    pairs.extend((0..after).filter(|a| !taken[*a]).map(|a| (None, Some(a))));
+    pairs.extend((0..after.len()).filter(|a| !taken[*a]).map(|a| (None, Some(a))));
     let child = |(b, a)| Change { relevant: Paths::All, ..change.elements(b, a) };
     pairs.into_iter().map(child).collect()
 }
 
-fn is_same(change: &Change, before: usize, after: usize) -> bool {
-    let at = |json: &Json, i: usize| json.as_array().and_then(|a| a.get(i)).cloned();
-    at(&change.before, before) == at(&change.after, after)
-        && !at(&change.unknown, after).is_some_and(|u| u.is_true())
-        && at(&change.before_sensitive, before).is_some_and(|s| s.is_true())
-            == at(&change.after_sensitive, after).is_some_and(|s| s.is_true())
+/// Whether a mask marks the whole element at an index.
+fn marks(mask: &Json, index: usize) -> bool {
+    mask.as_array().and_then(|elements| elements.get(index)).is_some_and(Json::is_true)
 }

@@ -6,7 +6,7 @@
 
 use super::difference::{changed_paths, leaves, overlaps};
 use super::{ConfigurationEdit, Finding, FindingKind, short_digest};
-use crate::diff::{DiffRow, Paths, of_block, of_dynamic};
+use crate::diff::{DiffRow, Paths, fold_context, of_block, of_dynamic};
 use crate::plan_view::{PlanView, is_moved, output_difference};
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::saved_plan::SavedPlan;
@@ -308,7 +308,8 @@ fn fold_default_tags(findings: &mut Vec<Finding>) {
     findings.retain(|finding| key(finding, "tags_all.").is_none_or(|key| !tags.contains(&key)));
 }
 
-fn limited(mut rows: Vec<DiffRow>) -> Vec<DiffRow> {
+fn limited(rows: Vec<DiffRow>) -> Vec<DiffRow> {
+    let mut rows = fold_context(&rows, MAX_ROWS).into_owned();
     if rows.len() > MAX_ROWS {
         rows.truncate(MAX_ROWS);
         rows.push(DiffRow::note("More lines are omitted. See the run."));

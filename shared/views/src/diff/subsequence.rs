@@ -1,0 +1,188 @@
+//! Finds the elements that two sequences have in common, in O(n log n) time.
+//!
+//! The algorithms of `similar` are quadratic unless a deadline stops them, and a plan must render
+//! the same way every time.
+
+use std::collections::{HashMap, VecDeque};
+use std::hash::Hash;
+
+/// Up to this many cells, a table chooses among equally long results as Terraform does.
+const LARGEST_TABLE: usize = 4_000_000;
+/// The number of insertions and removals after which a search settles for its best path.
+const MAX_EDITS: usize = 256;
+
+/// An element that both sequences contain.
+#[derive(Clone, Copy)]
+struct Element {
+    /// Its position in its own sequence.
+    index: usize,
+    /// A number that it shares with all equal elements.
+    class: usize,
+}
+
+/// The positions of one class of elements in both sequences.
+#[derive(Default)]
+struct Occurrences {
+    old: Vec<usize>,
+    new: Vec<usize>,
+}
+
+/// Indexes into `before` of a common subsequence. It is a longest one, unless the sequences are
+/// long and more than [`MAX_EDITS`] edits concern elements that both contain.
+pub(super) fn common<T: Eq + Hash>(before: &[T], after: &[T]) -> Vec<usize> {
+    if before.len().saturating_mul(after.len()) <= LARGEST_TABLE {
+        return by_table(before, after).into();
+    }
+    let in_before: HashMap<&T, usize> = before.iter().zip(0..).collect();
+    let classes: HashMap<&T, usize> =
+        after.iter().filter_map(|item| Some((item, *in_before.get(item)?))).collect();
+    let shared = |items: &[T]| -> Vec<Element> {
+        let items = items.iter().enumerate();
+        items.filter_map(|(index, it)| Some(Element { index, class: *classes.get(it)? })).collect()
+    };
+    let (old, new) = (shared(before), shared(after));
+    // A long block that moves misleads the first method, and a single element the second.
+    std::cmp::max_by_key(by_edits(&old, &new), between_anchors(&old, &new), Vec::len)
+}
+
+/// Myers's algorithm, restarted after every [`MAX_EDITS`] edits.
+fn by_edits(mut old: &[Element], mut new: &[Element]) -> Vec<usize> {
+    let mut found = Vec::new();
+    while !old.is_empty() && !new.is_empty() {
+        let (runs, best) = search(old, new);
+        let path: Vec<Run> =
+            std::iter::successors(Some(best), |run| Some(runs[run.previous?])).collect();
+        let equal = path.iter().rev().flat_map(|run| &old[run.old_end - run.length..run.old_end]);
+        found.extend(equal.map(|element| element.index));
+        (old, new) = (&old[best.old_end..], &new[best.new_end..]);
+    }
+    found
+}
+
+/// The equal elements that follow an edit, possibly none.
+#[derive(Clone, Copy)]
+struct Run {
+    old_end: usize,
+    new_end: usize,
+    length: usize,
+    /// The index of the run before the edit.
+    previous: Option<usize>,
+}
+
+/// Explores the paths of up to [`MAX_EDITS`] edits. Returns their runs, and the furthest run.
+fn search(old: &[Element], new: &[Element]) -> (Vec<Run>, Run) {
+    let run_from = |x: usize, y: usize, previous| {
+        let mut length = 0;
+        while x + length < old.len()
+            && y + length < new.len()
+            && old[x + length].class == new[y + length].class
+        {
+            length += 1;
+        }
+        Run { old_end: x + length, new_end: y + length, length, previous }
+    };
+    let mut best = run_from(0, 0, None);
+    let mut runs = vec![best];
+    for edits in 1..=MAX_EDITS {
+        if (best.old_end, best.new_end) == (old.len(), new.len()) {
+            break;
+        }
+        // The previous round has added one run for each number of removals, in ascending order.
+        let round = runs.len() - edits;
+        for removals in 0..=edits {
+            let at = round + removals;
+            let inserts =
+                removals == 0 || removals < edits && runs[at - 1].old_end < runs[at].old_end;
+            let run = if inserts {
+                run_from(runs[at].old_end, runs[at].new_end + 1, Some(at))
+            } else {
+                run_from(runs[at - 1].old_end + 1, runs[at - 1].new_end, Some(at - 1))
+            };
+            let is_within = run.old_end <= old.len() && run.new_end <= new.len();
+            if is_within && run.old_end + run.new_end > best.old_end + best.new_end {
+                best = run;
+            }
+            runs.push(run);
+        }
+    }
+    (runs, best)
+}
+
+/// Like [`by_edits`], but pairs the [`anchors`] first, as a patience diff does.
+fn between_anchors(old: &[Element], new: &[Element]) -> Vec<usize> {
+    let (mut found, mut old_start, mut new_start) = (Vec::new(), 0, 0);
+    for (x, y) in anchors(old, new) {
+        found.extend(by_edits(&old[old_start..x], &new[new_start..y]));
+        found.push(old[x].index);
+        (old_start, new_start) = (x + 1, y + 1);
+    }
+    found.extend(by_edits(&old[old_start..], &new[new_start..]));
+    found
+}
+
+/// Pairs the positions of the elements that occur equally often on both sides, and returns the
+/// longest chain of pairs that ascends on both.
+fn anchors(old: &[Element], new: &[Element]) -> Vec<(usize, usize)> {
+    let mut classes: HashMap<usize, Occurrences> = HashMap::new();
+    for (x, element) in old.iter().enumerate() {
+        classes.entry(element.class).or_default().old.push(x);
+    }
+    for (y, element) in new.iter().enumerate() {
+        classes.entry(element.class).or_default().new.push(y);
+    }
+    let balanced = classes.into_values().filter(|class| class.old.len() == class.new.len());
+    let mut pairs: Vec<_> = balanced.flat_map(|it| it.old.into_iter().zip(it.new)).collect();
+    pairs.sort_unstable();
+    // For each length, the last pair of the chain that ends lowest.
+    let mut ends: Vec<usize> = Vec::new();
+    let mut previous = Vec::with_capacity(pairs.len());
+    for (at, (_, y)) in pairs.iter().enumerate() {
+        let length = ends.partition_point(|end| pairs[*end].1 < *y);
+        previous.push(ends[..length].last().copied());
+        match ends.get_mut(length) {
+            Some(end) => *end = at,
+            None => ends.push(at),
+        }
+    }
+    let backwards = std::iter::successors(ends.last().copied(), |at| previous[*at]);
+    let mut chain: Vec<_> = backwards.map(|at| pairs[at]).collect();
+    chain.reverse();
+    chain
+}
+
+fn by_table<T: PartialEq>(before: &[T], after: &[T]) -> VecDeque<usize> {
+    let width = before.len();
+    let mut longest = vec![0u32; width * after.len()];
+    let mut equal = vec![false; longest.len()];
+    for (y, new) in after.iter().enumerate() {
+        for (x, old) in before.iter().enumerate() {
+            let cell = width * y + x;
+            let left = if x > 0 { longest[cell - 1] } else { 0 };
+            let up = if y > 0 { longest[cell - width] } else { 0 };
+            equal[cell] = old == new;
+            longest[cell] = match equal[cell] {
+                true if x > 0 && y > 0 => longest[cell - width - 1] + 1,
+                true => 1,
+                false => left.max(up),
+            };
+        }
+    }
+    let mut found = VecDeque::new();
+    let (mut x, mut y) = (width, after.len());
+    while x > 0 && y > 0 {
+        let cell = width * (y - 1) + (x - 1);
+        if equal[cell] {
+            found.push_front(x - 1);
+            x -= 1;
+            y -= 1;
+            continue;
+        }
+        let left = if x > 1 { longest[cell - 1] } else { 0 };
+        let up = if y > 1 { longest[cell - width] } else { 0 };
+        match left > up {
+            true => x -= 1,
+            false => y -= 1,
+        }
+    }
+    found
+}
