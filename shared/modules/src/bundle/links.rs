@@ -37,73 +37,86 @@ pub(super) fn follow(
     links: &BTreeMap<String, Link>,
     bounds: Bounds,
 ) -> Result<Vec<String>, BundleError> {
-    // Links to files go first, so that the copy of a linked folder includes the links in it.
-    let is_to_file =
-        |path: &&String| resolve(path, links).is_some_and(|to| files.contains_key(&to));
-    let (to_files, others): (Vec<_>, Vec<_>) = links.keys().partition(is_to_file);
-    copy(files, &to_files, links, bounds)?;
-    copy(files, &others, links, bounds)
-}
-
-/// Copies the targets of some links, and returns the links whose target does not exist.
-fn copy(
-    files: &mut BTreeMap<String, BundleFile>,
-    paths: &[&String],
-    links: &BTreeMap<String, Link>,
-    bounds: Bounds,
-) -> Result<Vec<String>, BundleError> {
-    let mut bytes: u64 = files.values().map(|file| file.content.len() as u64).sum();
-    let mut copies: Vec<(String, BundleFile)> = Vec::new();
+    let bytes = files.values().map(|file| file.content.len() as u64).sum();
+    let mut copier = Copier { files, links, bounds, bytes, followed: 0, copies: Vec::new() };
     let mut left_out = Vec::new();
-    for &path in paths {
-        let target = resolve(path, links);
-        let mut leads_to_files = false;
-        for (copy, file) in target.iter().flat_map(|target| copied(path, target, files)) {
-            leads_to_files = true;
-            bytes += file.content.len() as u64;
-            if bytes > bounds.bytes {
-                return Err(BundleError::TooLarge { limit: bounds.bytes, unit: "bytes" });
-            }
-            if (files.len() + copies.len()) as u64 >= bounds.entries {
-                return Err(BundleError::TooLarge { limit: bounds.entries, unit: "entries" });
-            }
-            copies.push((copy, file.clone()));
-        }
-        if !leads_to_files {
-            left_out.push(path.clone());
+    for link in links.keys() {
+        let before = copier.copies.len();
+        copier.copy(link, link, &[])?;
+        if copier.copies.len() == before {
+            left_out.push(link.clone());
         }
     }
+    let copies = copier.copies;
     files.extend(copies);
     Ok(left_out)
 }
 
-/// The files that following a link yields, with their new paths.
-fn copied<'a>(
-    link: &'a str,
-    target: &str,
+/// Collects the copies that replace links, within the limits.
+struct Copier<'a> {
     files: &'a BTreeMap<String, BundleFile>,
-) -> impl Iterator<Item = (String, &'a BundleFile)> + use<'a> {
-    let whole = files.get(target).map(|file| (link.to_owned(), file));
-    let folder = format!("{target}/");
-    // A link to an enclosing folder would contain itself.
-    let inside = link.starts_with(&folder);
-    let from = folder.clone();
-    let below = files.range(from..).take_while({
-        let folder = folder.clone();
-        move |(path, _)| path.starts_with(&folder) && !inside
-    });
-    let below = below.map(move |(path, file)| (format!("{link}/{}", &path[folder.len()..]), file));
-    whole.into_iter().chain(below)
+    links: &'a BTreeMap<String, Link>,
+    bounds: Bounds,
+    bytes: u64,
+    /// The number of links followed. It is limited too, because they need not lead to any file.
+    followed: u64,
+    copies: Vec<(String, BundleFile)>,
+}
+
+impl Copier<'_> {
+    /// Copies a link's target to `to`. `outer` has the links to folders that led to this link.
+    fn copy(&mut self, link: &str, to: &str, outer: &[&str]) -> Result<(), BundleError> {
+        self.followed += 1;
+        self.check_bounds()?;
+        let Some(target) = resolve(link, self.links) else { return Ok(()) };
+        if let Some(file) = self.files.get(&target) {
+            return self.add(to.to_owned(), file);
+        }
+        let (folder, chain) = (format!("{target}/"), [outer, &[link]].concat());
+        // A link to an enclosing folder would contain itself.
+        if chain.len() > CHAIN || chain.iter().any(|link| link.starts_with(&folder)) {
+            return Ok(());
+        }
+        let moved = |path: &str| format!("{to}/{}", &path[folder.len()..]);
+        below(self.files, &folder).try_for_each(|(path, file)| self.add(moved(path), file))?;
+        below(self.links, &folder).try_for_each(|(path, _)| self.copy(path, &moved(path), &chain))
+    }
+
+    fn add(&mut self, path: String, file: &BundleFile) -> Result<(), BundleError> {
+        self.bytes += file.content.len() as u64;
+        self.copies.push((path, file.clone()));
+        self.check_bounds()
+    }
+
+    fn check_bounds(&self) -> Result<(), BundleError> {
+        let entries = self.followed.max((self.files.len() + self.copies.len()) as u64);
+        if self.bytes > self.bounds.bytes {
+            Err(BundleError::TooLarge { limit: self.bounds.bytes, unit: "bytes" })
+        } else if entries > self.bounds.entries {
+            Err(BundleError::TooLarge { limit: self.bounds.entries, unit: "entries" })
+        } else {
+            Ok(())
+        }
+    }
+}
+
+/// The entries below a folder, whose path ends with a slash.
+fn below<'a, T>(
+    entries: &'a BTreeMap<String, T>,
+    folder: &str,
+) -> impl Iterator<Item = (&'a String, &'a T)> {
+    entries.range(folder.to_owned()..).take_while(move |(path, _)| path.starts_with(folder))
 }
 
 /// A link's final target, or `None` if it leaves the archive or forms a cycle.
 pub(super) fn resolve(path: &str, links: &BTreeMap<String, Link>) -> Option<String> {
     let mut at = path.to_owned();
     for _ in 0..CHAIN {
-        match links.get(&at) {
-            None => return Some(at),
-            Some(link) => at = link.target(&at)?,
-        }
+        let mut ends = at.match_indices('/').map(|(end, _)| end).chain([at.len()]);
+        let outermost = ends.find_map(|end| links.get_key_value(&at[..end]));
+        let Some((name, link)) = outermost else { return Some(at) };
+        // The target is empty if it is the archive's root.
+        at = (link.target(name)? + &at[name.len()..]).trim_start_matches('/').to_owned();
     }
     None
 }

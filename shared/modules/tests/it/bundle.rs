@@ -115,6 +115,35 @@ fn links_become_the_files_that_they_lead_to_and_never_any_others() {
 }
 
 #[test]
+fn links_are_followed_inside_and_through_linked_folders() {
+    let files = unpacked(&[
+        file("policies/read.json", "read"),
+        file("modules/role/main.tf", "role"),
+        symlink("modules/role/policies", "../../policies"),
+        symlink("modules/role/back", "../../env"),
+        symlink("modules/role/outside", "../../../outside"),
+        symlink("env/modules", "../modules"),
+        symlink("env/role.tf", "modules/role/main.tf"),
+    ])
+    .unwrap();
+    let paths: Vec<_> = files.below("env").map(|(path, _)| path).collect();
+    assert_eq!(
+        paths,
+        ["env/modules/role/main.tf", "env/modules/role/policies/read.json", "env/role.tf"]
+    );
+    assert_eq!(files.left_out(), ["modules/role/outside"]);
+}
+
+#[test]
+fn links_that_multiply_without_reaching_a_file_are_limited() {
+    let link = |n| symlink(&format!("{}/{}", n / 4, n % 4), &format!("../{}", n / 4 + 1));
+    let archive = packed(&(0..60).map(link).collect::<Vec<_>>());
+    let bounds = Bounds { entries: 1_000, ..Bounds::default() };
+    let refused = BundleFiles::from_archive(&*archive, ArchiveLayout::Plain, bounds);
+    assert!(matches!(refused, Err(BundleError::TooLarge { unit: "entries", .. })), "{refused:?}");
+}
+
+#[test]
 fn a_small_archive_cannot_unpack_to_a_large_one() {
     let bomb = packed(&[file("zeros", &"0".repeat(1 << 20))]);
     assert!(bomb.len() < 50_000);
