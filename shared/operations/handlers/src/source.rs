@@ -8,7 +8,7 @@ use language::diagnostics::Diagnostics;
 use language::files::{DirectoryEntry, FileKind, FileSystem, Memory};
 use language::module::{
     ComputedSources, Configuration, InstalledModules, LoadInputs, LoadOptions, ModuleManifest,
-    ModuleNode, ModuleSource, Queries, Settings, Storage, load_with,
+    Queries, Settings, Storage, load_with,
 };
 use language::source::Sources;
 use std::collections::{BTreeMap, BTreeSet};
@@ -84,9 +84,8 @@ pub fn read_into(
     if let Ok(lock) = files.read(Path::new(LOCK_FILE)) {
         read.insert(LOCK_FILE.into(), lock.into());
     }
-    if let Modules::Installed(manifest) = modules
-        && configuration.modules().any(|node| !is_local_module(node))
-    {
+    if let Modules::Installed(manifest) = modules {
+        // Even a local module's directory does not follow from its source, which may cross a link.
         read.insert(ModuleManifest::PATH.into(), manifest.to_json().into());
     }
     if configuration.dialect() == Dialect::OpenTofu {
@@ -102,11 +101,6 @@ pub fn read_into(
     let source =
         Source { configuration: Arc::new(configuration), bundle: Bundle { files: read }, backend };
     (source, diagnostics)
-}
-
-/// Whether a module is the root module or has a local path as its source.
-fn is_local_module(node: &ModuleNode) -> bool {
-    matches!(node.source, None | Some(ModuleSource::Local(_)))
 }
 
 /// Loads a configuration that was fetched together with its remote modules. If it has any, a module manifest lists them.
