@@ -1,5 +1,6 @@
 //! The process's environment, read once.
 
+use project_settings::paths::normalize;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io::IsTerminal;
@@ -45,6 +46,14 @@ impl ProcessEnvironment {
     pub(crate) fn input_variables(&self) -> BTreeMap<String, String> {
         let given = self.variables.iter().filter(|(name, _)| name.starts_with("TF_VAR_"));
         given.map(|(name, value)| (name.clone(), value.clone())).collect()
+    }
+
+    /// Returns `$PWD`, which keeps the names of symbolic links, if it leads to the directory
+    /// `resolved`, and otherwise `resolved`. Go's `os.Getwd` does the same for Terraform.
+    pub(crate) fn as_entered(&self, resolved: &Path) -> PathBuf {
+        let named = self.get("PWD").map(Path::new).filter(|pwd| pwd.is_absolute()).map(normalize);
+        let named = named.filter(|pwd| pwd.canonicalize().is_ok_and(|it| it == resolved));
+        named.unwrap_or_else(|| resolved.to_owned())
     }
 
     pub(crate) fn home(&self) -> Option<PathBuf> {

@@ -22,7 +22,7 @@ impl Session {
             files: self.default_project().map(|p| p.var_files().to_vec()).unwrap_or_default(),
             arguments: self.variable_arguments.clone(),
         };
-        inputs.working_directory.clone_from(&self.directory.path);
+        inputs.working_directory.clone_from(&self.directory.entered_as);
         inputs.home_directory = self.directory.home();
         inputs.workspace = self.workspace.as_str().into();
         if let Ok((_, project)) = project::locate(&self.directory.path, &self.environment) {

@@ -41,13 +41,9 @@ impl LocalState {
         Ok(content)
     }
 
-    /// Follows a link, so that the file is replaced where Terraform would write it.
     fn replace(&self, content: &[u8]) -> io::Result<()> {
-        if let Ok(target) = self.path.canonicalize() {
-            return whole_file::write(&target, content, Readers::Unchanged);
-        }
         self.path.parent().map_or(Ok(()), std::fs::create_dir_all)?;
-        whole_file::write(&self.path, content, Readers::Owner)
+        whole_file::write(&self.path, content, Readers::Unchanged)
     }
 }
 

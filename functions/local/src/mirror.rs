@@ -121,13 +121,10 @@ impl MirrorPlace for MirrorFile {
         }
     }
 
-    async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, MirrorError> {
-        let written = match (over, self.path.parent()) {
-            (Some(_), _) => whole_file::write(&self.path, &content, Readers::Unchanged),
-            (None, folder) => folder
-                .map_or(Ok(()), std::fs::create_dir_all)
-                .and_then(|()| whole_file::write(&self.path, &content, Readers::Owner)),
-        };
+    async fn write(&self, content: Bytes, _: Option<Held>) -> Result<bool, MirrorError> {
+        let folder = self.path.parent().map_or(Ok(()), std::fs::create_dir_all);
+        let written =
+            folder.and_then(|()| whole_file::write(&self.path, &content, Readers::Unchanged));
         written.map(|()| true).map_err(|error| self.unreachable("written", &error))
     }
 }

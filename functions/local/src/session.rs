@@ -110,7 +110,9 @@ impl Session {
         let overriding = environment.get("TF_WORKSPACE").map(str::to_owned);
         let workspace_is_overridden = overriding.is_some();
         let begin = || {
-            let directory = WorkingDirectory::enter(directory, &environment)?;
+            // A named estate gets the same `path.cwd` from every directory, as it does in a run.
+            let starting = invocation.estate.is_none().then_some(&*environment.started_in);
+            let directory = WorkingDirectory::enter(directory, starting, &environment)?;
             // Errors in `plumb.toml` are left to the commands that need it.
             let located = LocatedProject::find(directory.origin(), estate.as_deref(), &environment);
             let defined = located.ok().and_then(|located| located.table().workspace);
@@ -388,7 +390,7 @@ impl Session {
         let limits = CallLimits { limits, refreshes: parallelism.refreshes() };
         Environment {
             files: self.directory.files.clone(),
-            working_directory: self.directory.path.clone(),
+            working_directory: self.directory.entered_as.clone(),
             home_directory: self.directory.home(),
             clock: self.clock.clone(),
             random: self.random.clone(),

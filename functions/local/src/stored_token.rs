@@ -164,7 +164,9 @@ impl StoredToken {
         let text = serde_json::to_string_pretty(&content).map_err(|error| failed(&error))? + "\n";
         let folder = path.parent().unwrap_or(path);
         let made = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(folder);
-        let written = made.and_then(|()| whole_file::write(path, text.as_bytes(), Readers::Owner));
+        // As in Terraform, a link is replaced: it may lead into a repository of dotfiles.
+        let written =
+            made.and_then(|()| whole_file::replace(path, text.as_bytes(), Readers::Owner));
         written.map_err(|error| failed(&error))
     }
 }

@@ -5,7 +5,7 @@ use crate::failure::Failure;
 use crate::terragrunt::WorkingCopy;
 use crate::whole_file::{self, Readers};
 use engine_model::record_format::key::EstateName;
-use language::files::{Disk, FileSystem};
+use language::files::{Disk, FileSystem, ProcessDirectories};
 use language::module::{ModuleManifest, is_query_file};
 use providers::install::{
     CliConfig, Installer, Locks, Network, PackageLimits, Platform, ProviderPackages,
@@ -33,7 +33,10 @@ pub(crate) enum BackendNote {
 
 /// The root module's directory.
 pub(crate) struct WorkingDirectory {
+    /// The path without symbolic links, which selects the project, the estate and the store.
     pub(crate) path: PathBuf,
+    /// The path that expressions see, with the links through which the user entered it.
+    pub(crate) entered_as: PathBuf,
     pub(crate) files: Arc<dyn FileSystem>,
     /// Set if this is a copy that Terragrunt has made.
     pub(crate) terragrunt: Option<WorkingCopy>,
@@ -53,11 +56,13 @@ fn unreadable(what: &str, path: &Path, error: &io::Error) -> Failure {
 
 impl WorkingDirectory {
     /// Changes into `directory`, if one is given, and describes the working directory.
+    /// `path.cwd` is `starting`, or else the working directory.
     ///
     /// # Errors
     /// If the directory cannot be entered.
     pub(crate) fn enter(
         directory: Option<&Path>,
+        starting: Option<&Path>,
         environment: &ProcessEnvironment,
     ) -> Result<WorkingDirectory, Failure> {
         if let Some(directory) = directory {
@@ -85,8 +90,13 @@ impl WorkingDirectory {
         let shared = std::env::split_paths(shared).filter(|data| data.is_absolute());
         implied_mirrors.extend(shared.map(|data| data.join("terraform/plugins")));
         implied_mirrors.retain(|mirror| mirror.is_dir());
+        let directories = ProcessDirectories {
+            starting: environment.as_entered(starting.unwrap_or(&path)),
+            resolved: path.clone(),
+        };
         Ok(WorkingDirectory {
-            files: Arc::new(Disk::new(path.clone())),
+            entered_as: environment.as_entered(&path),
+            files: Arc::new(Disk::of_process(directories)),
             terragrunt: WorkingCopy::detect(&path, environment),
             data: path.join(environment.get("TF_DATA_DIR").unwrap_or(".terraform")),
             data_name: environment.get("TF_DATA_DIR").unwrap_or(".terraform").into(),
@@ -100,6 +110,7 @@ impl WorkingDirectory {
     pub(crate) fn other(&self, path: PathBuf) -> WorkingDirectory {
         WorkingDirectory {
             files: Arc::new(Disk::new(path.clone())),
+            entered_as: path.clone(),
             terragrunt: None,
             data: path.join(&self.data_name),
             data_name: self.data_name.clone(),
@@ -269,12 +280,15 @@ impl WorkingDirectory {
         }
     }
 
-    /// Replaces the dependency lock file.
+    /// Replaces the dependency lock file. As in Terraform, a link is replaced too, because its
+    /// target may lock the providers of other root modules.
     ///
     /// # Errors
     /// If it cannot be written.
     pub(crate) fn write_locks(&self, locks: &Locks) -> Result<(), Failure> {
-        write(&self.path.join(Locks::FILE), locks.to_string().as_bytes(), Readers::Everybody)
+        let path = self.path.join(Locks::FILE);
+        whole_file::replace(&path, locks.to_string().as_bytes(), Readers::Everybody)
+            .map_err(|error| unwritable(&path, &error))
     }
 
     /// The directory of installed provider packages.
@@ -335,14 +349,16 @@ pub(crate) fn ignore(store: &Path) {
     }
 }
 
-/// Writes a file atomically, creating its directory if necessary.
+/// Writes a file, creating its directory if necessary.
 pub(crate) fn write(path: &Path, content: &[u8], readers: Readers) -> Result<(), Failure> {
     let parent = path.parent().map_or(Ok(()), std::fs::create_dir_all);
     let written = parent.and_then(|()| whole_file::write(path, content, readers));
-    written.map_err(|error| {
-        Failure::error(
-            "Failed to write file",
-            format!("The file {} could not be written: {error}.", path.display()),
-        )
-    })
+    written.map_err(|error| unwritable(path, &error))
+}
+
+fn unwritable(path: &Path, error: &io::Error) -> Failure {
+    Failure::error(
+        "Failed to write file",
+        format!("The file {} could not be written: {error}.", path.display()),
+    )
 }

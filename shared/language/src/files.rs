@@ -35,6 +35,28 @@ pub trait FileSystem: Send + Sync {
     /// # Errors
     /// `NotFound` if the path does not exist.
     fn kind(&self, path: &Path) -> io::Result<FileKind>;
+    /// The directories of the command, if this is the disk of a user's command.
+    #[doc(hidden)]
+    fn process_directories(&self) -> Option<&ProcessDirectories> {
+        None
+    }
+}
+
+/// The directories of a command that can differ from the working directory of its expressions.
+/// The file system carries them because the released environments cannot gain fields.
+#[doc(hidden)]
+#[derive(Debug, Clone)]
+pub struct ProcessDirectories {
+    /// The directory before `-chdir`.
+    pub starting: PathBuf,
+    /// The working directory without symbolic links.
+    pub resolved: PathBuf,
+}
+
+/// The value of `path.cwd`.
+#[doc(hidden)]
+pub fn starting_directory<'a>(files: &'a dyn FileSystem, working: &'a Path) -> &'a Path {
+    files.process_directories().map_or(working, |process| &process.starting)
 }
 
 /// One entry of a directory.
@@ -60,12 +82,18 @@ pub enum FileKind {
 #[derive(Debug, Clone)]
 pub struct Disk {
     directory: PathBuf,
+    process: Option<ProcessDirectories>,
 }
 
 impl Disk {
     /// Resolves relative paths against `directory`.
     pub fn new(directory: impl Into<PathBuf>) -> Disk {
-        Disk { directory: directory.into() }
+        Disk { directory: directory.into(), process: None }
+    }
+    /// Resolves relative paths against a command's working directory.
+    #[doc(hidden)]
+    pub fn of_process(directories: ProcessDirectories) -> Disk {
+        Disk { directory: directories.resolved.clone(), process: Some(directories) }
     }
     fn resolve(&self, path: &Path) -> PathBuf {
         self.directory.join(path)
@@ -112,6 +140,9 @@ impl FileSystem for Disk {
     }
     fn kind(&self, path: &Path) -> io::Result<FileKind> {
         Ok(std::fs::metadata(self.resolve(path))?.file_type().into())
+    }
+    fn process_directories(&self) -> Option<&ProcessDirectories> {
+        self.process.as_ref()
     }
 }
 

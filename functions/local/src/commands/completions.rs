@@ -138,7 +138,9 @@ pub(super) fn install(environment: &ProcessEnvironment) -> u8 {
     }
     if let Some(path) = fish_file(environment) {
         let written = path.parent().map_or(Ok(()), std::fs::create_dir_all);
-        done.push(written.and_then(|()| std::fs::write(&path, FISH)).map(|()| path));
+        let written =
+            written.and_then(|()| whole_file::write(&path, FISH.as_bytes(), Readers::Everybody));
+        done.push(written.map(|()| path));
     }
     report_changes(done, "now loads plumb completions in new shells")
 }
@@ -163,8 +165,7 @@ pub(super) fn uninstall(environment: &ProcessEnvironment) -> u8 {
 /// Rewrites a file if `edit` returns new content.
 fn change(path: &Path, edit: impl FnOnce(&str) -> Option<String>) -> io::Result<PathBuf> {
     if let Some(text) = edit(&std::fs::read_to_string(path)?) {
-        // The file is often a link into a repository of dotfiles.
-        whole_file::write(&path.canonicalize()?, text.as_bytes(), Readers::Unchanged)?;
+        whole_file::write(path, text.as_bytes(), Readers::Unchanged)?;
     }
     Ok(path.to_owned())
 }

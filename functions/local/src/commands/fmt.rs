@@ -170,7 +170,7 @@ impl Work {
                 self.print(format!("{name}\n").as_bytes());
             }
             if let Some(path) = path.filter(|_| self.write)
-                && let Err(error) = replace(path, &formatted)
+                && let Err(error) = whole_file::write(path, &formatted, Readers::Unchanged)
             {
                 return self.refuse(format!("Failed to write {name}"), format!("{error}."));
             }
@@ -193,11 +193,6 @@ impl Work {
             self.output.push(b'\n');
         }
     }
-}
-
-/// Replaces a file's content. A symbolic link is kept, and its target is replaced.
-fn replace(path: &Path, text: &[u8]) -> io::Result<()> {
-    whole_file::write(&path.canonicalize()?, text, Readers::Unchanged)
 }
 
 fn is_laid_out(name: &str) -> bool {

@@ -7,12 +7,12 @@ use engine_plan::planner::GeneratedResource;
 use language::diagnostics::Diagnostic;
 use std::path::Path;
 
-/// Validates the flag before planning starts.
+/// Validates the flag before planning starts. `root` is the root module's resolved directory.
 ///
 /// # Errors
 /// If the file exists or would not be loaded as configuration, or the planning mode does not
 /// import.
-pub(super) fn check(path: &str, mode: PlanMode) -> Result<(), Failure> {
+pub(super) fn check(root: &Path, path: &str, mode: PlanMode) -> Result<(), Failure> {
     if mode != PlanMode::Normal {
         return Err(Failure::error(
             "Invalid generate-config-out flag",
@@ -26,7 +26,7 @@ pub(super) fn check(path: &str, mode: PlanMode) -> Result<(), Failure> {
             "Terraform can only write generated config into a new file. Either choose a different target location or move all existing configuration out of the target file, delete it and try again.",
         ));
     }
-    let is_beside = file.parent().is_none_or(|folder| folder.as_os_str().is_empty());
+    let is_beside = whole_file::folder_of(file).canonicalize().is_ok_and(|folder| folder == root);
     match is_beside
         && file.extension().is_some_and(|extension| extension == "tf" || extension == "tofu")
     {

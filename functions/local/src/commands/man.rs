@@ -3,6 +3,7 @@
 use crate::command_table::{Command, ENVIRONMENT, FlagEntry, GLOBAL, commands};
 use crate::invocation::Invocation;
 use crate::reporter::to_stderr;
+use crate::whole_file::{self, Readers};
 use std::fmt::Write as _;
 use std::io::Write as _;
 use std::path::Path;
@@ -35,10 +36,11 @@ pub(super) fn run(invocation: &Invocation) -> u8 {
 
 fn write_all(directory: &Path) -> std::io::Result<()> {
     std::fs::create_dir_all(directory)?;
-    std::fs::write(directory.join("plumb.1"), overview())?;
-    commands().try_for_each(|command| {
-        std::fs::write(directory.join(format!("{}.1", page_name(command))), page(command))
-    })
+    let write = |name: &str, text: String| {
+        whole_file::write(&directory.join(format!("{name}.1")), text.as_bytes(), Readers::Everybody)
+    };
+    write("plumb", overview())?;
+    commands().try_for_each(|command| write(&page_name(command), page(command)))
 }
 
 fn page_name(command: &Command) -> String {

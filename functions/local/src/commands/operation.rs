@@ -228,7 +228,7 @@ pub(super) async fn plan(
         ));
     }
     if let Some(path) = &operation.generate_config_out {
-        generated_configuration::check(path, operation.options.mode)?;
+        generated_configuration::check(&session.directory.path, path, operation.options.mode)?;
     }
     let early = EarlyProviders::start(session);
     let planned = Box::pin(load_and_plan(session, operation, purpose, early.as_ref())).await;

@@ -6,7 +6,7 @@ use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::Flags;
 use crate::invocation::Invocation;
-use crate::plan_file;
+use crate::plan_file::PendingPlan;
 use crate::plan_keys;
 use crate::reporter::OutputFormat;
 use crate::resolver::Purpose;
@@ -23,13 +23,15 @@ pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment
 }
 
 async fn plan(session: &Session, flags: &Flags) -> Result<u8, Failure> {
+    // As in Terraform, an empty name saves nothing.
+    let out = flags.value("out").filter(|path| !path.is_empty());
+    let pending = out.map(PendingPlan::begin).transpose()?;
     flags.at_most(0, "To specify a working directory for the plan, use the global -chdir flag. To save the plan, use -out=FILE.")?;
     let mut operation = Operation::parse(session, flags)?;
     let generate = flags.value("generate-config-out");
     operation.generate_config_out = generate.map(str::to_owned);
     signals::listen(session.stop.clone(), session.reporter.clone(), signals::CHANGES);
     session.reporter.keep_ticking();
-    let out = flags.value("out");
     let purpose = if out.is_some() { Purpose::SavePlan } else { Purpose::Preview };
     let planned = operation::plan(session, &operation, purpose).await?;
     let refused = planned.refused();
@@ -46,13 +48,13 @@ async fn plan(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     }
     let view = PlanView::new(outcome.plan());
     let applyable = view.is_applyable();
-    if let Some(path) = out {
+    if let Some(pending) = pending {
         let key = match read_only {
             true => plan_keys::disposable(session),
             false => plan_keys::for_signing(session).await?,
         };
         let encoded = outcome.saved.encode(&key).await.map_err(backends::RunError::from)?;
-        plan_file::write(path, &encoded.bytes)?;
+        pending.save(&encoded.bytes)?;
     }
     if matches!(session.reporter.output_format, OutputFormat::Human(_)) && applyable && !read_only {
         let options = session.reporter.text;

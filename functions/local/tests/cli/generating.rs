@@ -35,7 +35,7 @@ resource "terraform_data" "a" {
 }
 "#;
     assert_eq!(String::from_utf8(scene.read("generated.tf")).unwrap(), generated);
-    scene.run(&generate).assert_refused("Target generated file already exists");
+    scene.run(&generate[..3]).assert_refused("Target generated file already exists");
     scene.succeed(&["apply", "plan.bin"]);
     assert_eq!(scene.run(&["plan", "-detailed-exitcode"]).code, 0);
 }
@@ -56,4 +56,14 @@ fn nothing_is_written_where_nothing_lacks_configuration() {
     scene
         .run(&["apply", "-generate-config-out=generated.tf"])
         .assert_refused("generate-config-out");
+}
+
+#[test]
+fn any_path_into_the_root_module_names_the_generated_file() {
+    let scene = Scene::new(&[("main.tf", IMPORTS)]);
+    let absolute = scene.path().join("generated.tf");
+    for path in ["./generated.tf", absolute.to_str().unwrap()] {
+        scene.succeed(&["plan", &format!("-generate-config-out={path}")]);
+        std::fs::remove_file(&absolute).unwrap();
+    }
 }

@@ -13,6 +13,7 @@ use super::{Module, Variable};
 use crate::Dialect;
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::evaluate::Evaluation;
+use crate::files::starting_directory;
 use crate::functions::{CallError, FunctionContext, Random};
 use crate::reference::{PathAttribute, Reference, Subject, TerraformAttribute};
 use crate::scope::{ProviderFunction, ProviderFunctionName, ProviderParameter, Scope};
@@ -246,7 +247,8 @@ impl Scope for EarlyScope<'_> {
             Subject::Path(PathAttribute::Module) => Value::string(self.module.path_text()),
             Subject::Path(PathAttribute::Root) => Value::string(self.root_module().path_text()),
             Subject::Path(PathAttribute::Cwd) => {
-                Value::string(self.inputs.working_directory.to_string_lossy())
+                let LoadInputs { files, working_directory, .. } = self.inputs;
+                Value::string(starting_directory(*files, working_directory).to_string_lossy())
             }
             _ => Value::dynamic(),
         })

@@ -23,7 +23,7 @@ pub struct LoadInputs<'a> {
     pub variables: VariableInputs,
     /// Root variables that get their value from a secret store, so that early evaluation must not use them.
     pub secret_variables: BTreeSet<String>,
-    /// The value of `path.cwd`.
+    /// The base of `abspath`, and `path.cwd` unless the command started elsewhere.
     pub working_directory: PathBuf,
     /// The directory that `~` stands for.
     pub home_directory: Option<PathBuf>,

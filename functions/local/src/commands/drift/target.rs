@@ -21,6 +21,8 @@ pub(super) async fn output_of(
     arguments: &[&str],
 ) -> Option<Vec<u8>> {
     let mut command = Command::new(&session.environment.program);
+    // `path.cwd` and relative paths in the environment refer to the directory before `-chdir`.
+    command.current_dir(&session.environment.started_in);
     command.arg(format!("-chdir={}", target.directory.display()));
     command.args(target.is_defined.then(|| format!("-estate={}", target.name)));
     command.args(arguments);

@@ -1,8 +1,11 @@
 //! Collects the inputs of a plan that is being made, and carries those of a saved plan to its validation and apply.
 
+use engine_model::environment::Environment;
 use engine_model::locking::{read, write};
 use engine_model::saved_plan::inputs::files::FileDigests;
 use engine_model::saved_plan::inputs::{PlanInputs, UsedDirectories};
+use language::evaluate::residual::{Digester, Secrets};
+use language::files::starting_directory;
 use std::collections::BTreeSet;
 use std::sync::{Arc, RwLock};
 use values::Value;
@@ -55,6 +58,25 @@ impl InputTracking {
         if let Some(recording) = &self.recording {
             note(&mut write(&recording.directories));
         }
+    }
+
+    /// Returns `path.cwd`, and notes that an expression has asked for it.
+    pub(crate) fn path_cwd(&self, environment: &Environment) -> String {
+        let starting = starting_directory(&*environment.files, &environment.working_directory);
+        if starting == environment.working_directory {
+            self.use_directory(|used| used.working = true);
+        } else {
+            self.use_directory(|used| used.starting = true);
+        }
+        starting.to_string_lossy().into_owned()
+    }
+
+    /// A digester that leaves out the directories that expressions have asked for.
+    pub fn digester(&self, secrets: Secrets, environment: &Environment) -> Digester {
+        let (used, working) = (self.directories(), &*environment.working_directory);
+        let starting = used.starting.then(|| starting_directory(&*environment.files, working));
+        let home = environment.home_directory.as_deref().filter(|_| used.home);
+        Digester::new(secrets, used.working.then_some(working), starting, home)
     }
 
     pub fn directories(&self) -> UsedDirectories {

@@ -387,10 +387,7 @@ impl Scope for ModuleScope<'_> {
             Subject::Path(attribute) => Value::string(match attribute {
                 PathAttribute::Module => self.node.module.path_text(),
                 PathAttribute::Root => self.context.configuration.root.module.path_text(),
-                PathAttribute::Cwd => {
-                    self.context.inputs.use_directory(|used| used.working = true);
-                    self.context.environment.working_directory.to_string_lossy().into_owned()
-                }
+                PathAttribute::Cwd => self.context.inputs.path_cwd(&self.context.environment),
             }),
             Subject::Terraform(TerraformAttribute::Workspace) => {
                 Value::shared_string(self.context.environment.workspace.clone())

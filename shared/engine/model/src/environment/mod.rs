@@ -22,7 +22,7 @@ use std::sync::Arc;
 pub struct Environment {
     /// The file system for the configuration and the files that it names.
     pub files: Arc<dyn FileSystem>,
-    /// `path.cwd`, and the base of `abspath`.
+    /// The base of `abspath`, and `path.cwd` unless the command started elsewhere.
     pub working_directory: PathBuf,
     /// The expansion of `~`.
     pub home_directory: Option<PathBuf>,

@@ -28,12 +28,9 @@ use values::{Type, Value};
 
 /// The planned definitions of the outputs that a plan has evaluated or removes.
 pub(super) fn of_outputs(context: &EvalContext, plan: &Plan) -> BTreeMap<String, OutputDefinition> {
-    let (environment, used) = (&context.environment, context.inputs.directories());
-    let working = used.working.then_some(&*environment.working_directory);
-    let home = environment.home_directory.as_deref().filter(|_| used.home);
     let definitions = Definitions {
         context,
-        digester: Digester::new(Secrets::Included, working, home),
+        digester: context.inputs.digester(Secrets::Included, &context.environment),
         memo: Memo::default(),
         caches: RefCell::default(),
         known: RefCell::default(),

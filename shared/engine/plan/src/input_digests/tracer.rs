@@ -81,13 +81,9 @@ impl<'a> Tracer<'a> {
     }
 
     fn with_view(context: &'a EvalContext, secrets: Secrets, view: View<'a>) -> Tracer<'a> {
-        let environment = &context.environment;
-        let used = context.inputs.directories();
-        let working = used.working.then_some(&*environment.working_directory);
-        let home = environment.home_directory.as_deref().filter(|_| used.home);
         Tracer {
             context,
-            digester: Digester::new(secrets, working, home),
+            digester: context.inputs.digester(secrets, &context.environment),
             reads_unknown_file: Cell::default(),
             view,
             memo: Memo::default(),

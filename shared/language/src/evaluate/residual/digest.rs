@@ -48,9 +48,14 @@ pub struct Digester {
 }
 
 impl Digester {
-    /// Paths below the given working and home directories get the same digest wherever those are.
-    pub fn new(secrets: Secrets, working: Option<&Path>, home: Option<&Path>) -> Digester {
-        let directories = [(working, "\0cwd"), (home, "\0home")].into_iter();
+    /// Paths below the given directories get the same digest wherever those are.
+    pub fn new(
+        secrets: Secrets,
+        working: Option<&Path>,
+        starting: Option<&Path>,
+        home: Option<&Path>,
+    ) -> Digester {
+        let directories = [(working, "\0cwd"), (starting, "\0start"), (home, "\0home")].into_iter();
         let directories = directories.filter_map(|(directory, placeholder)| {
             let directory = directory.filter(|it| it.is_absolute() && it.parent().is_some())?;
             Some((directory.to_str()?.to_owned(), placeholder))

@@ -167,5 +167,8 @@ fn digest_of(part: &impl Serialize) -> Digest {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UsedDirectories {
     pub working: bool,
+    /// The directory before `-chdir`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub starting: bool,
     pub home: bool,
 }

@@ -76,9 +76,15 @@ impl<'a> NamedFiles<'a> {
 
     /// The path as it is in every checkout. `None` if it is absolute and outside the root module.
     pub(super) fn in_any_checkout(&self, path: &str) -> Option<String> {
-        let path = Path::new(path);
-        let relative = path.strip_prefix(self.working_directory).unwrap_or(path);
+        let relative = self.relative(Path::new(path));
         relative.is_relative().then(|| relative.display().to_string())
+    }
+
+    /// Strips the working directory, which a program may name with or without its symbolic links.
+    fn relative<'p>(&self, path: &'p Path) -> &'p Path {
+        let resolved = self.files.process_directories().map(|process| &*process.resolved);
+        let mut names = [self.working_directory].into_iter().chain(resolved);
+        names.find_map(|name| path.strip_prefix(name).ok()).unwrap_or(path)
     }
 
     /// Adds a file, or a directory with the files in it that the plan uses.
@@ -101,7 +107,7 @@ impl<'a> NamedFiles<'a> {
 
     /// Whether a directory could be a program's output, which `.` and `/var` are not.
     fn could_be_built(&self, directory: &Path) -> bool {
-        let relative = directory.strip_prefix(self.working_directory).unwrap_or(directory);
+        let relative = self.relative(directory);
         relative.is_relative() && relative.file_name().is_some()
     }
 }
