@@ -1,12 +1,20 @@
 //! Writes permanent output and the changing frame to a terminal.
+//!
+//! The cursor rests where the next output goes, and the frame is drawn below it. Only text after
+//! the cursor is ever erased, so a prompt that a child process writes stays on the screen.
 
 use crate::activity::Clock;
 use std::io::{self, Write};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use unicode_width::UnicodeWidthStr;
 
 /// Milliseconds between two frames.
 const PERIOD: i64 = 100;
+
+const ERASE_AFTER_CURSOR: &str = "\x1b[J";
+/// Moves down a row, and scrolls if necessary. Unlike a newline, it keeps the column.
+const INDEX: &str = "\x1bD";
+const SAVE_CURSOR: &str = "\x1b7";
+const RESTORE_CURSOR: &str = "\x1b8";
 
 /// The size of a terminal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -143,7 +151,7 @@ impl Inner {
         if self.ready.is_empty() && frame == self.frame {
             return Ok(());
         }
-        let mut out = self.erasing(size);
+        let mut out = self.erasing();
         if let Some(last) = self.ready.last() {
             self.at_line_start = *last == b'\n';
         }
@@ -152,14 +160,14 @@ impl Inner {
         if !self.at_line_start {
             frame.clear();
         }
-        out.extend_from_slice(frame.join("\r\n").as_bytes());
+        out.extend_from_slice(below_cursor(&frame).as_bytes());
         self.frame = frame;
         self.drawn = now;
         self.write(&out)
     }
 
     fn clear(&mut self) -> io::Result<()> {
-        let mut out = self.erasing((self.size)());
+        let mut out = self.erasing();
         let mut unflushed = std::mem::take(&mut self.unflushed);
         out.append(&mut self.ready);
         out.append(&mut unflushed);
@@ -175,18 +183,18 @@ impl Inner {
         }
     }
 
-    /// The escape sequence that erases the frame. The cursor is at the end of its last line. If the terminal has become
-    /// narrower, lines have wrapped and take several rows.
-    fn erasing(&self, size: Size) -> Vec<u8> {
-        if self.frame.is_empty() {
-            return Vec::new();
-        }
-        let columns = size.columns.max(1);
-        let rows = self.frame.iter().map(|line| line.width().div_ceil(columns).max(1));
-        let above = rows.sum::<usize>() - 1;
-        match above {
-            0 => b"\r\x1b[J".to_vec(),
-            above => format!("\r\x1b[{above}A\x1b[J").into_bytes(),
-        }
+    /// The escape sequence that erases the frame.
+    fn erasing(&self) -> Vec<u8> {
+        if self.frame.is_empty() { Vec::new() } else { ERASE_AFTER_CURSOR.into() }
     }
+}
+
+/// The text that draws a frame below the cursor, and leaves the cursor in its place.
+fn below_cursor(frame: &[String]) -> String {
+    if frame.is_empty() {
+        return String::new();
+    }
+    // Scroll first, because a saved position does not move with the text.
+    let make_room = format!("{}\x1b[{}A", INDEX.repeat(frame.len()), frame.len());
+    format!("{make_room}{SAVE_CURSOR}\r\n{}{RESTORE_CURSOR}", frame.join("\r\n"))
 }

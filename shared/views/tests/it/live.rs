@@ -100,11 +100,19 @@ struct Screen {
 impl Screen {
     fn of(text: &str, columns: usize) -> Screen {
         let mut screen = Screen { lines: vec![Vec::new()], ..Screen::default() };
+        let mut saved = (0, 0);
         let mut chars = text.chars().peekable();
         while let Some(c) = chars.next() {
             match c {
                 '\r' => screen.column = 0,
                 '\n' => screen.down(),
+                '\x1b' if chars.next_if_eq(&'D').is_some() => {
+                    let column = screen.column;
+                    screen.down();
+                    screen.column = column;
+                }
+                '\x1b' if chars.next_if_eq(&'7').is_some() => saved = (screen.row, screen.column),
+                '\x1b' if chars.next_if_eq(&'8').is_some() => (screen.row, screen.column) = saved,
                 '\x1b' => {
                     assert_eq!(chars.next(), Some('['));
                     let mut number = String::new();
@@ -191,13 +199,13 @@ fn text_stays_above_the_frame_and_the_frame_goes_without_a_trace() {
     stage.say("one\n");
     stage.shows(&["a: 1s", "working"]);
     stage.terminal.draw();
-    assert_eq!(stage.screen(), "one\na: 1s\nworking");
+    assert_eq!(stage.screen(), "one\n\na: 1s\nworking");
     stage.time.pass(1);
     stage.say("two\n");
     stage.shows(&["working"]);
     stage.time.pass(1);
     stage.terminal.draw();
-    assert_eq!(stage.screen(), "one\ntwo\nworking");
+    assert_eq!(stage.screen(), "one\ntwo\n\nworking");
     stage.shows(&[]);
     stage.say("three\n");
     assert_eq!(stage.screen(), "one\ntwo\nthree\n");
@@ -215,13 +223,13 @@ fn no_frame_is_drawn_into_an_unfinished_line_or_while_somebody_is_asked() {
     assert_eq!(stage.screen(), "Enter a value: ");
     stage.say("\n");
     stage.terminal.draw();
-    assert_eq!(stage.screen(), "Enter a value: \nworking");
+    assert_eq!(stage.screen(), "Enter a value: \n\nworking");
     stage.terminal.pause();
     stage.terminal.draw();
     assert_eq!(stage.screen(), "Enter a value: \n");
     stage.terminal.resume();
     stage.terminal.draw();
-    assert_eq!(stage.screen(), "Enter a value: \nworking");
+    assert_eq!(stage.screen(), "Enter a value: \n\nworking");
     let seen = stage.terminal.without_frame(|| stage.screen());
     assert_eq!(seen, "Enter a value: \n");
 }
@@ -235,7 +243,7 @@ fn frames_are_drawn_no_more_often_than_ten_times_a_second() {
     (0..100).for_each(|n| stage.say(&format!("line {n}\n")));
     assert_eq!(stage.sink.text().len(), before, "what is said waits for the next frame");
     stage.terminal.draw();
-    assert!(stage.screen().ends_with("line 99\nworking"));
+    assert!(stage.screen().ends_with("line 99\n\nworking"));
     assert_eq!(stage.sink.text().matches("working").count(), 2);
     // An unchanged frame is not drawn again.
     let before = stage.sink.text().len();
@@ -253,8 +261,18 @@ fn lines_that_a_narrower_terminal_has_wrapped_are_taken_away_whole() {
     stage.shows(&["working"]);
     stage.time.pass(1);
     stage.terminal.draw();
-    // The long line takes two rows, and the cursor is in the third.
-    assert!(stage.sink.text().ends_with("\r\x1b[2A\x1b[Jworking"));
+    assert_eq!(stage.screen(), "\nworking");
+}
+
+#[test]
+fn a_prompt_of_another_process_stays_on_the_screen() {
+    let stage = Stage::new();
+    for (frame, foreign) in [("1s", "Log in.\nCode: "), ("2s", "123"), ("3s", "456")] {
+        stage.shows(&[frame, "working"]);
+        stage.terminal.draw();
+        stage.sink.clone().write_all(foreign.as_bytes()).unwrap();
+    }
+    assert_eq!(stage.screen(), "Log in.\nCode: 123456\n3s\nworking");
 }
 
 fn thing(name: &str) -> ResourceInstance {

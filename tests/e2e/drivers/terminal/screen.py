@@ -11,7 +11,7 @@ import subprocess
 import termios
 import time
 
-SEQUENCE = re.compile(r"\x1b\[(\d*(?:;\d+)*)([A-Za-z])")
+SEQUENCE = re.compile(r"\x1b\[(\d*(?:;\d+)*)([A-Za-z])|\x1b([D78])")
 
 
 class Screen:
@@ -22,6 +22,7 @@ class Screen:
         self.columns = columns
         self.lines = [""]
         self.row = self.column = 0
+        self.saved = (0, 0)
         self.too_wide = []
         self.rest = ""
 
@@ -35,26 +36,35 @@ class Screen:
                 if not found:
                     self.rest = text[at:]
                     return
-                self.obey(found.group(1), found.group(2))
+                self.obey(found.group(1), found.group(2) or "ESC " + found.group(3))
                 at = found.end()
                 continue
             if character == "\r":
                 self.column = 0
             elif character == "\n":
-                self.row += 1
-                if self.row == len(self.lines):
-                    self.lines.append("")
+                self.down()
             elif character >= " ":
                 line = self.lines[self.row].ljust(self.column)
                 self.lines[self.row] = line[: self.column] + character + line[self.column + 1 :]
                 self.column += 1
             at += 1
 
+    def down(self):
+        self.row += 1
+        if self.row == len(self.lines):
+            self.lines.append("")
+
     def obey(self, number, letter):
         if letter == "A":
             self.row = max(0, self.row - int(number or 1))
         elif letter == "J":
             self.lines[self.row :] = [self.lines[self.row][: self.column]]
+        elif letter == "ESC D":
+            self.down()
+        elif letter == "ESC 7":
+            self.saved = (self.row, self.column)
+        elif letter == "ESC 8":
+            self.row, self.column = self.saved
         elif letter != "m":
             raise AssertionError(f"what is CSI {number}{letter}?")
 
