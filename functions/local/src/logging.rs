@@ -1,31 +1,117 @@
-//! Debug logging, controlled by `TF_LOG` and `TF_LOG_PATH`.
+//! Debug logging, controlled by `TF_LOG`, `TF_LOG_CORE`, `TF_LOG_PROVIDER` and `TF_LOG_PATH`.
 
 use crate::environment::ProcessEnvironment;
+use serde_json::{Map, Value as Json};
 use std::fs::{File, OpenOptions};
-use std::io;
 use std::os::unix::fs::OpenOptionsExt;
 use std::sync::Mutex;
+use std::{fmt, io};
+use tracing::field::{Field, Visit};
 use tracing::level_filters::LevelFilter;
+use tracing::{Event, Subscriber};
+use tracing_subscriber::filter::filter_fn;
+use tracing_subscriber::fmt::format::Writer;
+use tracing_subscriber::fmt::time::{FormatTime, SystemTime};
+use tracing_subscriber::fmt::writer::BoxMakeWriter;
+use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
+use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::registry::LookupSpan;
+use tracing_subscriber::util::SubscriberInitExt;
 
-/// Starts logging if `TF_LOG` is set. If the log file cannot be opened, logs to standard error.
+/// The target of the events that hold a provider's output.
+const PROVIDER: &str = "provider";
+
+/// Starts logging if a level is set. If the log file cannot be opened, logs to standard error.
 pub(crate) fn start(environment: &ProcessEnvironment) {
-    let level = match environment.get("TF_LOG").map(str::to_uppercase).as_deref() {
-        None | Some("OFF") => return,
+    // As in Terraform, `TF_LOG` overrides `TF_LOG_CORE`, but not `TF_LOG_PROVIDER`.
+    let core = environment.get("TF_LOG").or(environment.get("TF_LOG_CORE"));
+    let provider = environment.get("TF_LOG_PROVIDER").or(environment.get("TF_LOG"));
+    let is_json = core.is_some_and(|setting| setting.eq_ignore_ascii_case("JSON"));
+    let (core, provider) = (level(core), level(provider));
+    let most_detailed = core.max(provider);
+    if most_detailed == LevelFilter::OFF {
+        return;
+    }
+    let filter = filter_fn(move |event| {
+        *event.level() <= if event.target() == PROVIDER { provider } else { core }
+    });
+    let writer = match environment.get("TF_LOG_PATH").and_then(|path| open(path).ok()) {
+        Some(file) => BoxMakeWriter::new(Mutex::new(file)),
+        None => BoxMakeWriter::new(io::stderr),
+    };
+    // Reporting a failed write would panic if standard error is a terminal that has been closed.
+    let log = tracing_subscriber::fmt::layer().log_internal_errors(false);
+    let log = log.with_ansi(false).with_writer(writer);
+    let filtered = tracing_subscriber::registry().with(filter.with_max_level_hint(most_detailed));
+    if is_json {
+        filtered.with(log.event_format(JsonLines)).init();
+    } else {
+        filtered.with(log).init();
+    }
+}
+
+fn level(setting: Option<&str>) -> LevelFilter {
+    match setting.map(str::to_uppercase).as_deref() {
+        None | Some("OFF") => LevelFilter::OFF,
         Some("DEBUG") => LevelFilter::DEBUG,
         Some("INFO") => LevelFilter::INFO,
         Some("WARN") => LevelFilter::WARN,
         Some("ERROR") => LevelFilter::ERROR,
         // As in Terraform, `TRACE`, `JSON` and any unknown value mean the most detailed level.
         Some(_) => LevelFilter::TRACE,
-    };
-    let log = tracing_subscriber::fmt().with_max_level(level).with_ansi(false);
-    match environment.get("TF_LOG_PATH").and_then(|path| open(path).ok()) {
-        Some(file) => log.with_writer(Mutex::new(file)).init(),
-        None => log.with_writer(io::stderr).init(),
     }
 }
 
 /// Opens the log file. Only its owner may read it, because providers can log secrets.
 fn open(path: &str) -> io::Result<File> {
     OpenOptions::new().create(true).append(true).mode(0o600).open(path)
+}
+
+/// Writes each event as a line of JSON, with Terraform's keys.
+struct JsonLines;
+
+impl<S, N> FormatEvent<S, N> for JsonLines
+where
+    S: Subscriber + for<'a> LookupSpan<'a>,
+    N: for<'a> FormatFields<'a> + 'static,
+{
+    fn format_event(
+        &self,
+        _: &FmtContext<'_, S, N>,
+        mut writer: Writer<'_>,
+        event: &Event<'_>,
+    ) -> fmt::Result {
+        let mut timestamp = String::new();
+        SystemTime.format_time(&mut Writer::new(&mut timestamp))?;
+        let mut line = JsonLine(Map::new());
+        line.set("@level", &event.metadata().level().as_str().to_lowercase());
+        line.set("@message", "");
+        line.set("@module", event.metadata().target());
+        line.set("@timestamp", &timestamp);
+        event.record(&mut line);
+        writeln!(writer, "{}", Json::Object(line.0))
+    }
+}
+
+struct JsonLine(Map<String, Json>);
+
+impl JsonLine {
+    fn set(&mut self, key: &str, value: &str) {
+        self.0.insert(key.to_owned(), value.into());
+    }
+}
+
+impl Visit for JsonLine {
+    fn record_str(&mut self, field: &Field, value: &str) {
+        match field.name() {
+            "message" => self.set("@message", value),
+            "module" if value.is_empty() => {}
+            "module" => self.set("@module", value),
+            name => self.set(name, value),
+        }
+    }
+
+    fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
+        self.record_str(field, &format!("{value:?}"));
+    }
 }

@@ -87,7 +87,9 @@ pub(crate) const ENVIRONMENT: &[(&str, &str)] = &[
         "If set, disables suggested commands, live progress lines and the pager. CI disables the last two.",
     ),
     ("TF_INPUT", "If false, disables all prompts."),
-    ("TF_LOG", "The log level, such as debug. The log includes the output of providers."),
+    ("TF_LOG", "The log level, such as debug, or json for every level as lines of JSON."),
+    ("TF_LOG_CORE", "The log level without the output of providers, if TF_LOG is not set."),
+    ("TF_LOG_PROVIDER", "The log level for the output of providers. It overrides TF_LOG."),
     ("TF_VAR_name", "Sets the root module's input variable of that name."),
     ("TF_WORKSPACE", "Overrides the selected workspace."),
 ];
