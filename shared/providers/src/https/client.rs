@@ -1,12 +1,13 @@
 use super::{AnsweredFrom, Https, HttpsError, Proxies};
 use async_trait::async_trait;
 use bytes::Bytes;
+use connections::{Trust, system_roots};
 use http::header::{ACCEPT, HeaderMap, HeaderName, LOCATION, USER_AGENT};
 use http::{Method, Request, Response};
 use http_body_util::BodyExt;
-use hyper_rustls::ConfigBuilderExt;
 use reqwest::{Body, Client, redirect};
-use rustls::{ClientConfig, RootCertStore};
+use rustls::RootCertStore;
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use std::io;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -21,12 +22,25 @@ const MAX_REDIRECTS: usize = 10;
 pub struct HttpsClient {
     /// The client, or why it cannot be built. It is built on first use, so offline work needs no root certificates.
     client: Arc<OnceLock<Result<Client, String>>>,
-    /// Root certificates to trust instead of the system's.
-    roots: Option<Arc<RootCertStore>>,
+    /// The servers to trust, instead of those that the system trusts.
+    trust: Option<Trust>,
+    identity: Option<Arc<CertifiedKey>>,
     proxies: Proxies,
     patience: Duration,
     plain: Plain,
     first_pause: Duration,
+}
+
+/// An extension of a request, which overrides how the client connects for it.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub struct ConnectionSettings {
+    /// The servers to trust, instead of those that the client trusts.
+    pub trust: Option<Trust>,
+    /// The client's certificate for mutual TLS.
+    pub identity: Option<Arc<CertifiedKey>>,
+    /// Whether the request's own URL may use plain HTTP, even with credentials.
+    pub allows_plain_http: bool,
 }
 
 /// Which hosts may be reached over plain HTTP.
@@ -38,6 +52,8 @@ enum Plain {
     Loopback,
     /// This machine, and any other host if the request carries no credentials.
     WithoutSecrets,
+    /// Every host.
+    Anywhere,
 }
 
 impl HttpsClient {
@@ -46,7 +62,8 @@ impl HttpsClient {
     pub fn new(patience: Duration) -> HttpsClient {
         HttpsClient {
             client: Arc::default(),
-            roots: None,
+            trust: None,
+            identity: None,
             proxies: Proxies::default(),
             patience,
             plain: Plain::Loopback,
@@ -57,7 +74,7 @@ impl HttpsClient {
     /// Trusts only these root certificates.
     #[must_use]
     pub fn with_roots(self, roots: RootCertStore) -> HttpsClient {
-        HttpsClient { client: Arc::default(), roots: Some(Arc::new(roots)), ..self }
+        HttpsClient { client: Arc::default(), trust: Some(Trust::Roots(Arc::new(roots))), ..self }
     }
 
     /// Reaches hosts through proxies.
@@ -87,6 +104,23 @@ impl HttpsClient {
         HttpsClient { first_pause, ..self }
     }
 
+    /// This client, with the request's [`ConnectionSettings`].
+    fn adapted_to(&self, request: &Request<Bytes>) -> HttpsClient {
+        let mut adapted = self.clone();
+        let settings = request.extensions().get::<ConnectionSettings>();
+        let Some(settings) = settings.cloned() else { return adapted };
+        if settings.allows_plain_http && request.uri().scheme_str() == Some("http") {
+            adapted.plain = Plain::Anywhere;
+        }
+        if settings.trust.is_some() || settings.identity.is_some() {
+            // Other requests must not reuse these connections.
+            adapted.client = Arc::default();
+            adapted.trust = settings.trust.or(adapted.trust);
+            adapted.identity = settings.identity;
+        }
+        adapted
+    }
+
     fn client(&self) -> Result<&Client, HttpsError> {
         let made = || self.make().map_err(|error| error.to_string());
         let client = self.client.get_or_init(made).as_ref();
@@ -94,15 +128,14 @@ impl HttpsClient {
     }
 
     fn make(&self) -> io::Result<Client> {
-        // Parsing the system's certificates is slow, and a command may make hundreds of clients.
-        static SYSTEM: OnceLock<Result<ClientConfig, String>> = OnceLock::new();
-        let config = match &self.roots {
-            Some(roots) => tls(Some(roots.clone()))?,
-            None => {
-                let system = SYSTEM.get_or_init(|| tls(None).map_err(|error| error.to_string()));
-                system.clone().map_err(io::Error::other)?
-            }
+        let trust = match &self.trust {
+            Some(trust) => trust.clone(),
+            None => Trust::Roots(system_roots().map_err(io::Error::other)?),
         };
+        let mut config = trust.client_config().map_err(io::Error::other)?;
+        if let Some(identity) = &self.identity {
+            config.client_auth_cert_resolver = Arc::new(SingleCertAndKey::from(identity.clone()));
+        }
         // Redirects are followed in `head`, which drops every header that could hold a secret. reqwest drops only a few.
         let builder =
             Client::builder().tls_backend_preconfigured(config).redirect(redirect::Policy::none());
@@ -118,6 +151,7 @@ impl HttpsClient {
             Plain::Nowhere => false,
             Plain::Loopback => loopback,
             Plain::WithoutSecrets => loopback || request.headers().keys().all(is_harmless),
+            Plain::Anywhere => true,
         }
     }
 
@@ -202,19 +236,6 @@ impl HttpsClient {
     }
 }
 
-/// A TLS configuration that trusts `roots`, or else the system's root certificates.
-fn tls(roots: Option<Arc<RootCertStore>>) -> io::Result<ClientConfig> {
-    let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
-    let config = ClientConfig::builder_with_provider(provider)
-        .with_safe_default_protocol_versions()
-        .map_err(io::Error::other)?;
-    let config = match roots {
-        Some(roots) => config.with_root_certificates(roots),
-        None => config.with_native_roots()?,
-    };
-    Ok(config.with_no_client_auth())
-}
-
 /// Whether a header may be sent to another host or over plain HTTP. Any other header could hold credentials.
 fn is_harmless(name: &HeaderName) -> bool {
     *name == ACCEPT || *name == USER_AGENT
@@ -238,7 +259,7 @@ impl Https for HttpsClient {
         request: Request<Bytes>,
         limit: u64,
     ) -> Result<Response<Bytes>, HttpsError> {
-        let (answer, host) = self.head(request).await?;
+        let (answer, host) = self.adapted_to(&request).head(request).await?;
         let (head, body) = answer.into_parts();
         let mut content = Vec::new();
         let copied = self.copy(&host, body, limit, &mut content);
@@ -253,7 +274,7 @@ impl Https for HttpsClient {
         limit: u64,
         into: &mut (dyn AsyncWrite + Send + Unpin),
     ) -> Result<Response<u64>, HttpsError> {
-        let (answer, host) = self.head(request).await?;
+        let (answer, host) = self.adapted_to(&request).head(request).await?;
         let (head, body) = answer.into_parts();
         let length = match head.status.is_success() {
             true => self.copy(&host, body, limit, into).await?,

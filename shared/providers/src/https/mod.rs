@@ -7,6 +7,8 @@ mod proxies;
 #[doc(hidden)]
 pub mod retrying;
 
+#[doc(hidden)]
+pub use client::ConnectionSettings;
 pub use client::HttpsClient;
 pub use error::HttpsError;
 pub use netrc::Netrc;

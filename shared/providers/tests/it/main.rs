@@ -19,4 +19,5 @@ mod proxies;
 mod registry;
 mod retry_policy;
 mod streaming;
+mod trust;
 mod version;

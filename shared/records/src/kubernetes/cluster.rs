@@ -259,17 +259,14 @@ impl Cluster {
         Self::with_config(config.map_err(|error| unusable(error.to_string()))?, None)
     }
 
-    fn with_config(mut config: Config, context: Option<String>) -> Result<Self, ClusterError> {
-        // This crate sets a timeout on each request, and retries it by rules that depend on the operation.
-        config.default_retry = false;
-        config.read_timeout = None;
-        config.connect_timeout = Some(Duration::from_secs(10));
+    fn with_config(config: Config, context: Option<String>) -> Result<Self, ClusterError> {
         let server = config.cluster_url.to_string().trim_end_matches('/').to_owned();
         let encrypted = config.cluster_url.scheme_str() == Some("https");
         let verifies_tls = encrypted && !config.accept_invalid_certs;
         let exec = exec_plugin(&config.auth_info);
         let default_namespace = config.default_namespace.clone();
-        let client = Client::try_from(config).map_err(|error| match error {
+        let client = super::client::build(&config, Duration::from_secs(10));
+        let client = client.map_err(|error| match error {
             kube::Error::Auth(error) => ClusterError::Credentials {
                 server: server.clone(),
                 problem: without_output(&error),

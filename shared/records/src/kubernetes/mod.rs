@@ -10,6 +10,7 @@
 mod access;
 mod attribution;
 mod body;
+mod client;
 mod cluster;
 mod contract;
 mod kubeconfig;

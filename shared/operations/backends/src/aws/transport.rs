@@ -3,29 +3,29 @@
 //!
 //! They do not go through `HttpsClient`, because that normalizes paths, and the key of an object may have the segments `.` and `..`.
 
-use aws_smithy_http_client::Connector;
-use aws_smithy_http_client::proxy::ProxyConfig;
-use aws_smithy_http_client::tls::rustls_provider::CryptoMode;
-use aws_smithy_http_client::tls::{Provider, TlsContext, TrustStore};
 use aws_smithy_runtime_api::box_error::BoxError;
+use aws_smithy_runtime_api::client::connection::{CaptureSmithyConnection, ConnectionMetadata};
 use aws_smithy_runtime_api::client::http::{
     HttpClient, HttpConnector, HttpConnectorFuture, HttpConnectorSettings, SharedHttpConnector,
 };
-use aws_smithy_runtime_api::client::orchestrator::HttpRequest;
+use aws_smithy_runtime_api::client::orchestrator::{HttpRequest, HttpResponse};
 use aws_smithy_runtime_api::client::result::ConnectorError;
 use aws_smithy_runtime_api::client::runtime_components::RuntimeComponents;
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
-use http::Uri;
+use aws_smithy_types::body::SdkBody;
+use connections::{Connector, PlainHttp, Proxy, Trust, roots_in, system_roots};
+use http::header::PROXY_AUTHORIZATION;
+use http::{Request, Uri};
+use hyper_util::client::legacy::Client;
+use hyper_util::client::legacy::connect::capture_connection;
+use hyper_util::rt::{TokioExecutor, TokioTimer};
 use providers::https::{HttpsClient, HttpsError, Proxies};
 use retries::{causes, server_of};
 use rustls::RootCertStore;
-use rustls::pki_types::CertificateDer;
-use rustls::pki_types::pem::PemObject;
 use std::collections::HashMap;
-use std::fmt;
+use std::error::Error;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
+use std::{fmt, io};
 
 const CA_BUNDLE: &str = "AWS_CA_BUNDLE";
 /// How long an idle connection may be reused. S3 soon closes it, which a frozen Lambda function does not notice. A pool of such
@@ -39,25 +39,18 @@ pub(crate) struct Transport(Arc<Shared>);
 struct Shared {
     proxies: Proxies,
     /// The certificates to trust besides the system's, or why they cannot be read. That is reported only if a connection fails.
-    bundle: Option<Result<Bundle, String>>,
-    connectors: Mutex<HashMap<Route, SharedHttpConnector>>,
+    bundle: Option<Result<RootCertStore, String>>,
+    clients: Mutex<HashMap<Route, Client<Connector, SdkBody>>>,
 }
 
 /// The values of a transport's variables, and the content of its bundle.
 type Settings = (Vec<Option<String>>, Option<Vec<u8>>);
 
-/// What the SDK needs a separate connector for.
+/// The settings that need a separate pool of connections.
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct Route {
     proxy: Option<Uri>,
     connect_timeout: Option<Duration>,
-    read_timeout: Option<Duration>,
-}
-
-/// The usable certificates of a file, in two forms.
-struct Bundle {
-    roots: RootCertStore,
-    pem: String,
 }
 
 /// An extension of a response: the host and port that it came from.
@@ -69,9 +62,9 @@ impl Transport {
     pub(crate) fn new(variable: impl Fn(&str) -> Option<String>) -> Transport {
         let bundle = variable(CA_BUNDLE).filter(|path| !path.is_empty());
         Transport(Arc::new(Shared {
-            bundle: bundle.map(|path| Bundle::read(&path)),
+            bundle: bundle.map(|path| read_bundle(&path)),
             proxies: Proxies::of_environment(variable),
-            connectors: Mutex::default(),
+            clients: Mutex::default(),
         }))
     }
 
@@ -92,46 +85,58 @@ impl Transport {
 
     /// A client for signed requests that no SDK sends, if there is a bundle to trust.
     pub(crate) fn https_with_bundle(&self, timeout: Duration) -> Option<HttpsClient> {
-        let roots = self.0.bundle.as_ref()?.as_ref().ok()?.roots.clone();
+        let roots = self.0.bundle.as_ref()?.as_ref().ok()?.clone();
         Some(HttpsClient::new(timeout).with_proxies(self.0.proxies.clone()).with_roots(roots))
     }
 
-    fn connector(
+    fn client(
         &self,
-        proxy: Option<Uri>,
-        settings: &HttpConnectorSettings,
-    ) -> Result<SharedHttpConnector, BoxError> {
-        let (connect_timeout, read_timeout) = (settings.connect_timeout(), settings.read_timeout());
-        let route = Route { proxy, connect_timeout, read_timeout };
-        let mut connectors = self.0.connectors.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(connector) = connectors.get(&route) {
-            return Ok(connector.clone());
+        proxy: Option<Proxy>,
+        timeout: Option<Duration>,
+    ) -> Result<Client<Connector, SdkBody>, BoxError> {
+        let route =
+            Route { proxy: proxy.as_ref().map(|it| it.url.clone()), connect_timeout: timeout };
+        let mut clients = self.0.clients.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(client) = clients.get(&route) {
+            return Ok(client.clone());
         }
-        let mut trusted = TrustStore::default();
+        let mut roots = system_roots().unwrap_or_else(|_| Arc::new(RootCertStore::empty()));
         if let Some(Ok(bundle)) = &self.0.bundle {
-            trusted = trusted.with_pem_certificate(bundle.pem.as_bytes());
+            Arc::make_mut(&mut roots).roots.extend_from_slice(&bundle.roots);
         }
-        let proxy = match &route.proxy {
-            Some(url) => ProxyConfig::all(url.clone())?,
-            None => ProxyConfig::disabled(),
-        };
-        let connector = Connector::builder()
-            .connector_settings(settings.clone())
+        let tls = Arc::new(Trust::Roots(roots).client_config()?);
+        let client = Client::builder(TokioExecutor::new())
+            .pool_timer(TokioTimer::new())
             .pool_idle_timeout(IDLE_LIMIT)
-            .proxy_config(proxy)
-            .tls_provider(Provider::Rustls(CryptoMode::AwsLc))
-            .tls_context(TlsContext::builder().with_trust_store(trusted).build()?)
-            .build();
-        Ok(connectors.entry(route).or_insert(SharedHttpConnector::new(connector)).clone())
+            .build(Connector { tls, server_name: None, proxy, timeout });
+        Ok(clients.entry(route).or_insert(client).clone())
     }
 
-    /// Adds the server and the proxy to an error, and keeps its kind, by which the SDK decides whether to retry.
-    fn named(&self, error: ConnectorError, server: &str, proxy: Option<&Uri>) -> ConnectorError {
-        let (is_timeout, is_io, is_user) = (error.is_timeout(), error.is_io(), error.is_user());
-        let kind = error.as_other();
+    async fn send(
+        &self,
+        mut request: Request<SdkBody>,
+        proxy: Option<Uri>,
+        settings: &HttpConnectorSettings,
+    ) -> Result<HttpResponse, BoxError> {
+        let proxy = proxy.map(|url| Proxy { url, plain_http: PlainHttp::Forwarded });
+        if let Some(value) =
+            proxy.as_ref().and_then(|it| it.authorization_of_request(request.uri()))
+        {
+            request.headers_mut().insert(PROXY_AUTHORIZATION, value);
+        }
+        expose_connection(&mut request);
+        let response = self.client(proxy, settings.connect_timeout())?.request(request);
+        let limit = settings.read_timeout().unwrap_or(Duration::MAX);
+        let response = tokio::time::timeout(limit, response).await.map_err(io::Error::from)??;
+        Ok(response.map(SdkBody::from_body_1_x).try_into()?)
+    }
+
+    /// Adds the server and the proxy to an error, and a kind by which the SDK decides on a retry.
+    fn named(&self, source: BoxError, server: &str, proxy: Option<&Uri>) -> ConnectorError {
+        let is_timeout = has_cause(&*source, |it: &io::Error| it.kind() == io::ErrorKind::TimedOut);
+        let is_user = has_cause(&*source, hyper::Error::is_user);
         let through = proxy.map(|url| format!(" through proxy {}", server_of(&url.to_string())));
         let target = format!("{server}{}", through.unwrap_or_default());
-        let source = error.into_source();
         let mut message = format!("no response from {target}: {}", causes(&*source));
         let unreachable = HttpsError::Unreachable(target, source);
         // A rejected certificate lasts, and nothing was sent.
@@ -147,10 +152,8 @@ impl Transport {
             ConnectorError::user(error)
         } else if is_timeout {
             ConnectorError::timeout(error)
-        } else if is_io {
-            ConnectorError::io(error)
         } else {
-            ConnectorError::other(error, kind)
+            ConnectorError::io(error)
         }
     }
 }
@@ -184,12 +187,11 @@ impl HttpConnector for Router {
         let Router { transport, settings } = self.clone();
         HttpConnectorFuture::new(async move {
             let server = server_of(request.uri()).to_owned();
-            let url = request.uri().parse::<Uri>().map_err(|it| ConnectorError::user(it.into()))?;
-            let proxy = transport.0.proxies.url_for(&url);
+            let request =
+                request.try_into_http1x().map_err(|it| ConnectorError::user(it.into()))?;
+            let proxy = transport.0.proxies.url_for(request.uri());
             let proxy = proxy.map_err(|problem| ConnectorError::user(problem.into()))?;
-            let connector =
-                transport.connector(proxy.clone(), &settings).map_err(ConnectorError::user)?;
-            let response = connector.call(request).await;
+            let response = transport.send(request, proxy.clone(), &settings).await;
             let mut response =
                 response.map_err(|error| transport.named(error, &server, proxy.as_ref()))?;
             response.add_extension(Server(server));
@@ -198,21 +200,28 @@ impl HttpConnector for Router {
     }
 }
 
-impl Bundle {
-    /// Leaves out what is not a usable certificate, at which the SDK would panic.
-    fn read(path: &str) -> Result<Bundle, String> {
-        let content = std::fs::read(path).map_err(|error| error.to_string())?;
-        let mut bundle = Bundle { roots: RootCertStore::empty(), pem: String::new() };
-        for certificate in CertificateDer::pem_slice_iter(&content).map_while(Result::ok) {
-            let text = STANDARD.encode(&certificate);
-            if bundle.roots.add(certificate).is_ok() {
-                bundle.pem +=
-                    &format!("-----BEGIN CERTIFICATE-----\n{text}\n-----END CERTIFICATE-----\n");
+/// Lets the SDK discard the request's connection after a transient failure.
+fn expose_connection(request: &mut Request<SdkBody>) {
+    let connection = capture_connection(request);
+    let Some(sdk) = request.extensions().get::<CaptureSmithyConnection>() else { return };
+    sdk.set_connection_retriever(move || {
+        let is_proxied = connection.connection_metadata().as_ref()?.is_proxied();
+        let connection = connection.clone();
+        let discard = move || {
+            if let Some(connected) = connection.connection_metadata().as_ref() {
+                connected.poison();
             }
-        }
-        match bundle.roots.is_empty() {
-            true => Err("it has no certificate in PEM format".to_owned()),
-            false => Ok(bundle),
-        }
-    }
+        };
+        Some(ConnectionMetadata::builder().proxied(is_proxied).poison_fn(discard).build())
+    });
+}
+
+fn has_cause<E: Error + 'static>(error: &(dyn Error + 'static), test: fn(&E) -> bool) -> bool {
+    let chain = std::iter::successors(Some(error), |&error| error.source());
+    chain.filter_map(|error| error.downcast_ref()).any(test)
+}
+
+fn read_bundle(path: &str) -> Result<RootCertStore, String> {
+    let content = std::fs::read(path).map_err(|error| error.to_string())?;
+    roots_in(&content).ok_or_else(|| "it has no certificate in PEM format".to_owned())
 }

@@ -1,9 +1,9 @@
 //! Keeps the settings that a commit gives from reaching a deployment's files and credentials.
 
 use super::environment::Access;
+use super::settings::VARIABLES;
 use super::{BackendEnvironment, BackendError, BackendReader, BackendSettings};
 use language::files::FileSystem;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use url::Url;
 
@@ -70,10 +70,10 @@ impl BackendReader {
             return self.clone();
         }
         let environment = BackendEnvironment {
-            variables: BTreeMap::new(),
+            variables: VARIABLES.map(|(.., name)| (name.into(), "".into())).into(),
             clock: environment.clock.clone(),
             hosts: Err("an http backend uses no host's token".to_owned()),
-            confinement: None,
+            confinement: Some(confinement.clone()),
         };
         BackendReader { environment: Some(Arc::new(environment)), ..self.clone() }
     }

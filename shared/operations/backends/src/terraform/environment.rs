@@ -25,6 +25,7 @@ pub struct BackendEnvironment {
 
 /// The limits on backend settings in a hosted run. A setting counts as coming from the untrusted commit, unless the deployment has the
 /// same value in `backend_config` or in an environment variable.
+#[derive(Clone)]
 pub struct Confinement {
     /// The files that a commit may name.
     pub files: Arc<dyn FileSystem>,
@@ -56,10 +57,13 @@ pub(super) struct Access {
 }
 
 impl BackendReader {
-    /// A variable of the environment in which Terraform would run.
+    /// A variable of the environment in which Terraform would run. An empty one hides the
+    /// variable of the stores' environment.
     pub(crate) fn variable(&self, name: &str) -> Option<String> {
-        let own = self.environment.as_ref().and_then(|it| it.variable(name).map(str::to_owned));
-        own.or_else(|| self.store_environment.variable(name))
+        match self.environment.as_ref().filter(|it| it.variables.contains_key(OsStr::new(name))) {
+            Some(own) => own.variable(name).map(str::to_owned),
+            None => self.store_environment.variable(name),
+        }
     }
 
     pub(super) fn access(&self, settings: &BackendSettings) -> Result<Access, BackendError> {

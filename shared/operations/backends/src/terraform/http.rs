@@ -2,6 +2,7 @@
 
 use super::BackendReader;
 use super::backend::{Absence, Backend};
+use super::http_connection::{self, AUTHORITY, CERTIFICATE, KEY, SKIP};
 use super::state::{LockHolder, StateBackend, locked};
 use super::{BackendError, BackendSettings, BackendState, rest};
 use crate::terraform::Held;
@@ -13,13 +14,14 @@ use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use http::header::{AUTHORIZATION, CONTENT_TYPE};
 use http::{Request, Response, StatusCode};
 use md5::{Digest, Md5};
-use providers::https::{Https, basic, retrying, shown};
+use providers::https::{ConnectionSettings, Https, basic, retrying, shown};
 use retries::Idempotent;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use url::Url;
 
-const USED: [&str; 4] = ["address", "username", "password", "headers"];
+const USED: [&str; 8] =
+    ["address", "username", "password", "headers", SKIP, AUTHORITY, CERTIFICATE, KEY];
 /// Settings for writing and locking, which reading does not use, and for retries, which have one policy.
 const IGNORED: [&str; 8] = [
     "update_method",
@@ -51,7 +53,7 @@ impl Backend for Http {
         workspace: &str,
     ) -> Result<BackendState, BackendError> {
         let settings = settings.clone().with_variables(|it| reader.variable(it));
-        read(&settings, workspace, &*reader.https).await
+        read(&settings, workspace, &Client::new(reader, &settings)?).await
     }
 
     /// Servers also return 404 for what they hide, as GitLab does for a project that the token may not see. So a 404 counts only if it is
@@ -64,7 +66,8 @@ impl Backend for Http {
         let settings = settings.clone().with_variables(|it| reader.variable(it));
         let address = state_address(&settings, DEFAULT_WORKSPACE)?;
         let place = shown(&address);
-        let response = send(&settings, "GET", address, Bytes::new(), &*reader.https).await?;
+        let client = Client::new(reader, &settings)?;
+        let response = send(&settings, "GET", address, Bytes::new(), &client).await?;
         let (status, is_empty) = (response.status(), response.body().trim_ascii().is_empty());
         let is_absent = match status {
             StatusCode::OK | StatusCode::NO_CONTENT => is_empty,
@@ -102,19 +105,38 @@ impl Backend for Http {
     ) -> Result<Box<dyn StateBackend>, BackendError> {
         let settings = settings.clone().with_variables(|it| reader.variable(it));
         let address = state_address(&settings, workspace)?;
-        Ok(Box::new(HttpState { settings, address, https: reader.https.clone(), holder }))
+        let client = Client::new(reader, &settings)?;
+        Ok(Box::new(HttpState { settings, address, client, holder }))
+    }
+}
+
+/// Sends requests with retries, and with the backend's TLS settings.
+struct Client {
+    https: Arc<dyn Https>,
+    connection: ConnectionSettings,
+}
+
+impl Client {
+    fn new(reader: &BackendReader, settings: &BackendSettings) -> Result<Client, BackendError> {
+        let connection = http_connection::read(reader, settings)?;
+        Ok(Client { https: reader.https.clone(), connection })
+    }
+
+    async fn send(&self, mut request: Request<Bytes>) -> Result<Response<Bytes>, BackendError> {
+        request.extensions_mut().insert(self.connection.clone());
+        Ok(retrying::send(&*self.https, request, MOST).await?)
     }
 }
 
 async fn read(
     settings: &BackendSettings,
     workspace: &str,
-    https: &dyn Https,
+    client: &Client,
 ) -> Result<BackendState, BackendError> {
     let address = state_address(settings, workspace)?;
     // The URL without credentials, because it is shown and recorded.
     let place = shown(&address);
-    let response = send(settings, "GET", address, Bytes::new(), https).await?;
+    let response = send(settings, "GET", address, Bytes::new(), client).await?;
     let file = match response.status() {
         StatusCode::OK if !response.body().is_empty() => Some(response.into_body()),
         StatusCode::OK | StatusCode::NO_CONTENT | StatusCode::NOT_FOUND => None,
@@ -146,9 +168,9 @@ async fn send(
     method: &str,
     address: Url,
     body: Bytes,
-    https: &dyn Https,
+    client: &Client,
 ) -> Result<Response<Bytes>, BackendError> {
-    Ok(retrying::send(https, request(settings, method, address, body)?, MOST).await?)
+    client.send(request(settings, method, address, body)?).await
 }
 
 fn request(
@@ -186,7 +208,7 @@ fn request(
 struct HttpState {
     settings: BackendSettings,
     address: Url,
-    https: Arc<dyn Https>,
+    client: Client,
     holder: LockHolder,
 }
 
@@ -204,7 +226,7 @@ impl HttpState {
         if action == "unlock" {
             request.extensions_mut().insert(Idempotent);
         }
-        Ok(Some(retrying::send(&*self.https, request, MOST).await?))
+        Ok(Some(self.client.send(request).await?))
     }
 
     fn unwritable(&self, request: &str, response: &Response<Bytes>) -> BackendError {
@@ -248,7 +270,7 @@ impl StateBackend for HttpState {
     }
 
     async fn read(&self) -> Result<Option<Held>, BackendError> {
-        let state = read(&self.settings, DEFAULT_WORKSPACE, &*self.https).await?;
+        let state = read(&self.settings, DEFAULT_WORKSPACE, &self.client).await?;
         Ok(state.file.map(|content| Held { content, version: None }))
     }
 
@@ -263,7 +285,7 @@ impl StateBackend for HttpState {
             address.query_pairs_mut().append_pair("ID", &self.holder.id);
         }
         let method = self.settings.text("update_method")?.unwrap_or("POST");
-        let response = send(&self.settings, method, address, content, &*self.https).await?;
+        let response = send(&self.settings, method, address, content, &self.client).await?;
         match response.status() {
             StatusCode::OK | StatusCode::CREATED | StatusCode::NO_CONTENT => Ok(true),
             _ => Err(self.unwritable("update", &response)),

@@ -10,6 +10,7 @@ mod estate_settings;
 mod gcs;
 mod hcp;
 mod http;
+mod http_connection;
 mod kubernetes;
 mod location;
 mod outage;

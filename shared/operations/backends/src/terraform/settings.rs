@@ -11,7 +11,7 @@ use values::Value;
 use values::json::{JsonError, to_json};
 
 /// The backend, setting and environment variable of each setting that Terraform takes from the environment if it is not configured.
-const VARIABLES: [(&str, &str, &str); 10] = [
+pub(super) const VARIABLES: [(&str, &str, &str); 13] = [
     ("cloud", "hostname", "TF_CLOUD_HOSTNAME"),
     ("http", "address", "TF_HTTP_ADDRESS"),
     ("http", "username", "TF_HTTP_USERNAME"),
@@ -21,6 +21,9 @@ const VARIABLES: [(&str, &str, &str); 10] = [
     ("http", "lock_method", "TF_HTTP_LOCK_METHOD"),
     ("http", "unlock_address", "TF_HTTP_UNLOCK_ADDRESS"),
     ("http", "unlock_method", "TF_HTTP_UNLOCK_METHOD"),
+    ("http", "client_ca_certificate_pem", "TF_HTTP_CLIENT_CA_CERTIFICATE_PEM"),
+    ("http", "client_certificate_pem", "TF_HTTP_CLIENT_CERTIFICATE_PEM"),
+    ("http", "client_private_key_pem", "TF_HTTP_CLIENT_PRIVATE_KEY_PEM"),
     ("pg", "conn_str", "PG_CONN_STR"),
 ];
 

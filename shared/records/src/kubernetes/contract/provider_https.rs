@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use http::{Request, Uri};
-use kube::{Client, Config};
+use kube::Config;
 
 use super::managed::{ManagedClusterAddress, ProviderAnswer, ProviderApi, ProviderFailure};
+use crate::kubernetes::client;
 use crate::kubernetes::response::{Failure, answer};
 
 /// Authenticates requests to a cloud provider.
@@ -87,9 +88,8 @@ impl ProviderApi for ProviderHttps {
         let request = request.body(Vec::new()).map_err(|error| failed(&error))?;
         let mut config = Config::new(request.uri().clone());
         config.proxy_url = (self.proxy_for)(request.uri()).map_err(ProviderFailure)?;
-        config.default_retry = false;
-        config.connect_timeout = Some(self.time_out);
-        let client = Client::try_from(without_path(config)).map_err(|error| failed(&error))?;
+        let client =
+            client::build(&without_path(config), self.time_out).map_err(|error| failed(&error))?;
         match answer(self.time_out, client.request_text(request)).await {
             Ok(body) => Ok(ProviderAnswer { status: 200, body: body.into_bytes() }),
             // Error bodies differ between providers, so callers use only the status code.

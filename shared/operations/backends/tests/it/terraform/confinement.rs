@@ -3,6 +3,7 @@
 use super::{STATE, Scene, holder, settings};
 use backends::remote_state::StateFiles;
 use backends::terraform::BackendSettings;
+use providers::https::ConnectionSettings;
 use providers::{RemoteStateReader, RemoteStateRequest};
 use serde_json::{Value as Json, json};
 use std::collections::BTreeMap;
@@ -116,5 +117,38 @@ async fn a_remote_state_gets_the_http_password_only_on_the_deployments_server() 
             RemoteStateRequest { backend: "http".into(), workspace: "default".into(), config };
         states.outputs(request).await.unwrap();
         assert_eq!(scene.header(address, "authorization").starts_with("Basic "), is_sent);
+    }
+}
+
+#[tokio::test]
+async fn a_commit_cannot_weaken_the_connection_of_an_http_backend() {
+    let http = |more| settings("http", json!({ "address": "https://states.test/own" }), more);
+    let mut scene = run();
+    let unverified = http(json!({ "skip_cert_verification": true }));
+    assert_nothing_sent(&scene, &unverified, &[], "comes from the commit").await;
+
+    let site = test_servers::Site::start();
+    let private = http(json!({ "client_ca_certificate_pem": site.certificate() }));
+    let password = ("TF_HTTP_PASSWORD", "canary");
+    assert_nothing_sent(&scene, &private, &[password], "comes from the commit").await;
+    assert_eq!(scene.read(&private, &[]).await, Ok(true));
+    let authority = ("TF_HTTP_CLIENT_CA_CERTIFICATE_PEM", site.certificate());
+    assert_eq!(scene.read(&private, &[password, authority]).await, Ok(true));
+
+    scene.deployed = Some([("skip_cert_verification".into(), "true".into())].into());
+    assert_eq!(scene.read(&unverified, &[]).await, Ok(true));
+}
+
+#[tokio::test]
+async fn only_the_cli_reads_a_remote_state_over_plain_http() {
+    for (scene, is_allowed) in [(run(), false), (Scene { deployed: None, ..run() }, true)] {
+        let files = StateFiles::new(Arc::new(language::files::Memory::new()));
+        let config = Value::object([("address", Value::string("http://other.test/net"))]);
+        let request =
+            RemoteStateRequest { backend: "http".into(), workspace: "default".into(), config };
+        files.with_backends(scene.reader(&[])).outputs(request).await.unwrap();
+        let sent = scene.request("other.test");
+        let connection = sent.extensions().get::<ConnectionSettings>().unwrap();
+        assert_eq!(connection.allows_plain_http, is_allowed);
     }
 }
