@@ -1,10 +1,10 @@
 //! Interactive prompts.
 
+use crate::signals::Signals;
 use crate::terminal::{self, Channel};
 use engine_model::environment::stop::{Stop, StopLevel};
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
 use std::io::{self, BufRead, Write};
-use tokio::signal::unix::{SignalKind, signal};
 
 /// Prompts at the terminal and returns the trimmed answer.
 ///
@@ -37,15 +37,13 @@ pub(crate) async fn ask_secret(
 ) -> io::Result<String> {
     // Handle signals before turning echo off. Otherwise a signal would end the process and leave
     // the terminal without echo.
-    let mut interrupt = signal(SignalKind::interrupt())?;
-    let mut terminate = signal(SignalKind::terminate())?;
+    let mut signals = Signals::listen()?;
     // The guard lives here, not in the reading thread, so that echo returns even if that never
     // ends.
     let _hidden = Hidden::begin();
     tokio::select! {
         answer = ask(stop, channel, title, description) => answer,
-        _ = interrupt.recv() => Err(io::ErrorKind::Interrupted.into()),
-        _ = terminate.recv() => Err(io::ErrorKind::Interrupted.into()),
+        _ = signals.next() => Err(io::ErrorKind::Interrupted.into()),
     }
 }
 

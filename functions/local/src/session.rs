@@ -71,7 +71,7 @@ pub(crate) struct Session {
     pub(crate) resolving: ResolverState,
     services: OnceLock<Arc<Services>>,
     backend_environment: OnceLock<Arc<BackendEnvironment>>,
-    remembered_profiles: OnceLock<Arc<RememberedProfiles>>,
+    store_environment: OnceLock<Arc<dyn StoreEnvironment>>,
     /// The root module's `backend` or `cloud` block, once the module was read.
     pub(crate) storage: OnceLock<Option<Storage>>,
 }
@@ -143,7 +143,7 @@ impl Session {
                 resolving: ResolverState::default(),
                 services: OnceLock::new(),
                 backend_environment: OnceLock::new(),
-                remembered_profiles: OnceLock::new(),
+                store_environment: OnceLock::new(),
                 storage: OnceLock::new(),
             }),
             Err(failure) => {
@@ -270,16 +270,14 @@ impl Session {
 
     /// The source of AWS and Kubernetes credentials for stores.
     pub(crate) fn store_environment(&self) -> Arc<dyn StoreEnvironment> {
-        match self.remembered_profiles.get() {
-            Some(remembered) => remembered.clone(),
-            None => Arc::new(ProcessStoreEnvironment(self.environment.clone())),
-        }
+        let process = ProcessStoreEnvironment(self.environment.clone());
+        self.store_environment.get_or_init(|| Arc::new(RememberedProfiles::of(process))).clone()
     }
 
-    /// Reads AWS's files only once from here on. That suits a short command that opens many stores.
-    pub(crate) fn remember_aws_profiles(&self) {
+    /// Reads AWS's files again for each store, as a server must. Call it before any store opens.
+    pub(crate) fn always_reload_aws_profiles(&self) {
         let process = ProcessStoreEnvironment(self.environment.clone());
-        self.remembered_profiles.get_or_init(|| Arc::new(RememberedProfiles::of(process)));
+        self.store_environment.get_or_init(|| Arc::new(process));
     }
 
     /// The network access that the provider installer needs.
@@ -351,7 +349,7 @@ impl Session {
             args: vec![WATCHDOG.into()],
         };
         let inherited = self.environment.inherited.clone();
-        let host = PluginHost::new(watchdog, inherited, PluginTimeouts::default());
+        let host = PluginHost::new(watchdog, inherited, PluginTimeouts::default()).in_cli();
         let estates = self.known_estates();
         let backends = self.backends();
         let files = StateFiles::new(self.directory.files.clone());

@@ -1,10 +1,9 @@
 //! SIGINT and SIGTERM: the first lets changes in flight finish, and the second cancels them. SIGTERM announces a kill, so it
-//! also cancels them by itself after a few seconds.
+//! also cancels them by itself after a few seconds. SIGHUP counts as SIGTERM, unless it is ignored.
 
 use crate::reporter::{Reporter, to_stderr};
 use crate::terminal;
 use engine_model::environment::stop::{Stop, StopLevel};
-use rustix::process::Signal;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::signal::unix::{Signal as Listener, SignalKind, signal};
@@ -12,10 +11,11 @@ use tokio::signal::unix::{Signal as Listener, SignalKind, signal};
 /// How long changes in flight may go on after SIGTERM. Docker kills a process after 10 seconds, and Kubernetes after 30.
 const GRACE: Duration = Duration::from_secs(5);
 
-/// SIGINT and SIGTERM.
+/// SIGINT, SIGTERM and SIGHUP.
 pub(crate) struct Signals {
     interrupt: Listener,
     terminate: Listener,
+    hangup: Option<Listener>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -27,14 +27,24 @@ pub(crate) enum Received {
 impl Signals {
     pub(crate) fn listen() -> std::io::Result<Signals> {
         let interrupt = signal(SignalKind::interrupt())?;
-        Ok(Signals { interrupt, terminate: signal(SignalKind::terminate())? })
+        let terminate = signal(SignalKind::terminate())?;
+        let hangup = (!operating_system::ignores_hangup()).then(|| signal(SignalKind::hangup()));
+        Ok(Signals { interrupt, terminate, hangup: hangup.transpose()? })
     }
 
     pub(crate) async fn next(&mut self) -> Received {
-        tokio::select! {
+        let received = tokio::select! {
+            biased;
             _ = self.interrupt.recv() => Received::Interrupt,
             _ = self.terminate.recv() => Received::Terminate,
+            Some(()) = async { self.hangup.as_mut()?.recv().await } => Received::Terminate,
+        };
+        if received == Received::Terminate {
+            // Both the shell and the system report one hang-up, and systemd sends SIGHUP right
+            // after SIGTERM. Neither is a second request. The signal's handler stays installed.
+            self.hangup = None;
         }
+        received
     }
 
     /// Waits for the signal after `first`. If that was SIGTERM and its grace period ends before, calls `cancel`.
@@ -84,18 +94,12 @@ pub(crate) const QUERIES: Words = Words {
 pub(crate) fn listen(stop: Stop, reporter: Arc<Reporter>, words: Words) {
     tokio::spawn(async move {
         let Ok(mut signals) = Signals::listen() else { return };
-        if let Ok(mut resumed) = signal(SignalKind::from_raw(Signal::CONT.as_raw())) {
-            tokio::spawn(async move {
-                while resumed.recv().await.is_some() {
-                    terminal::continued();
-                }
-            });
-        }
         let request = || match stop.request() {
             StopLevel::Hard => reporter.say(words.second),
             _ => reporter.say(words.first),
         };
         let first = signals.next().await;
+        terminal::interrupted();
         request();
         let cancel = || {
             if let Some(cancelling) = words.cancelling {

@@ -3,12 +3,17 @@
 use crate::environment::ProcessEnvironment;
 use async_trait::async_trait;
 use aws_config::SdkConfig;
+use aws_config::identity::IdentityCache;
 use backends::StoreEnvironment;
 use records::kubernetes::{ClusterAccess, ManagedCluster};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::sync::Mutex;
+
+/// The time allowed for getting credentials. A `credential_process` may wait for an MFA code.
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Reads the same variables and files as the AWS CLI and kubectl.
 pub(crate) struct ProcessStoreEnvironment(pub(crate) Arc<ProcessEnvironment>);
@@ -50,6 +55,7 @@ impl StoreEnvironment for ProcessStoreEnvironment {
 }
 
 /// Loads each AWS profile once, so that all its clients share their credentials and connections.
+/// A `credential_process` then asks its questions once.
 pub(crate) struct RememberedProfiles {
     process: ProcessStoreEnvironment,
     loaded: Mutex<BTreeMap<Option<String>, SdkConfig>>,
@@ -68,7 +74,8 @@ impl StoreEnvironment for RememberedProfiles {
         if let Some(known) = loaded.get(&key) {
             return known.clone();
         }
-        let sdk = self.process.aws(profile).await;
+        let cache = IdentityCache::lazy().load_timeout(LOGIN_TIMEOUT).build();
+        let sdk = self.process.aws(profile).await.into_builder().identity_cache(cache).build();
         loaded.entry(key).or_insert(sdk).clone()
     }
 

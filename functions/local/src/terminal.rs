@@ -1,13 +1,19 @@
 //! Manages the live progress lines at the bottom of the terminal.
 
 use crate::environment::ProcessEnvironment;
+use providers::children::TERMINAL;
+use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcgetpgrp, tcsetattr};
+use std::fs::File;
 use std::io::{self, IsTerminal, Write};
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
 use views::live::{LiveTerminal, Painter, Size};
 use views::{Clock, DEFAULT_WIDTH};
 
 /// Global, because the whole process shares standard output and the lines drawn on it.
 static LIVE: OnceLock<LiveTerminal> = OnceLock::new();
+
+static WAS_INTERRUPTED: AtomicBool = AtomicBool::new(false);
 
 /// Whether to show live progress: output goes to a user's terminal that can move its cursor.
 pub(crate) fn is_followed(environment: &ProcessEnvironment) -> bool {
@@ -79,12 +85,9 @@ pub(crate) fn ask<T>(question: impl FnOnce() -> T) -> T {
     answer
 }
 
-/// Call this after SIGCONT. Other programs may have written to the terminal in the meantime, so the
-/// old progress lines must not be overwritten.
-pub(crate) fn continued() {
-    if let Some(live) = LIVE.get() {
-        live.forget_frame();
-    }
+/// Call this after a signal, which may end a child process while it asks for a password.
+pub(crate) fn interrupted() {
+    WAS_INTERRUPTED.store(true, Ordering::Relaxed);
 }
 
 /// Clears the progress lines before exit. Ordinary output stays on the screen.
@@ -92,4 +95,21 @@ pub(crate) fn finish() {
     if let Some(live) = LIVE.get() {
         live.without_frame(|| ());
     }
+    if WAS_INTERRUPTED.load(Ordering::Relaxed) {
+        // This fails if there is no terminal.
+        let _ = restore_echo();
+    }
+}
+
+/// Turns echo on if a password prompt has left it off. The raw mode of a pager is left alone.
+fn restore_echo() -> io::Result<()> {
+    let terminal = File::open(TERMINAL)?;
+    let mut modes = tcgetattr(&terminal)?;
+    let line_modes = modes.local_modes & (LocalModes::ICANON | LocalModes::ECHO);
+    if line_modes == LocalModes::ICANON && tcgetpgrp(&terminal)? == rustix::process::getpgrp() {
+        modes.local_modes.insert(LocalModes::ECHO);
+        // Flushing keeps a partly typed password from the shell.
+        tcsetattr(&terminal, OptionalActions::Flush, &modes)?;
+    }
+    Ok(())
 }

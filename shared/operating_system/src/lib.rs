@@ -34,6 +34,16 @@ pub fn process_name(id: u32) -> Option<String> {
     native::process_name(id)
 }
 
+/// The ID of each running process, with that of its parent.
+pub fn process_parents() -> Vec<(i32, i32)> {
+    native::process_parents()
+}
+
+/// Whether this process ignores SIGHUP, as it does under `nohup`.
+pub fn ignores_hangup() -> bool {
+    native::ignores_hangup()
+}
+
 /// The name of the account with this user ID.
 pub fn user_name(id: u32) -> Option<String> {
     native::user_name(id)
@@ -73,6 +83,12 @@ mod tests {
         let name = process_name(std::process::id()).unwrap();
         assert!(name.starts_with("operating_syste") && !name.ends_with('\n'), "{name:?}");
         assert_eq!(process_name(2_000_000_000), None);
+    }
+
+    #[test]
+    fn this_process_is_listed_with_its_parent() {
+        let (own, parent) = (std::process::id(), std::os::unix::process::parent_id());
+        assert!(process_parents().contains(&(own.cast_signed(), parent.cast_signed())));
     }
 
     #[test]

@@ -52,6 +52,26 @@ pub(crate) fn process_name(id: u32) -> Option<String> {
     Some(fs::read_to_string(format!("/proc/{id}/comm")).ok()?.trim_end().to_owned())
 }
 
+pub(crate) fn process_parents() -> Vec<(i32, i32)> {
+    let with_parent = |entry: fs::DirEntry| {
+        let id = entry.file_name().to_str()?.parse().ok()?;
+        Some((id, status_field(&entry.path(), "PPid:")?.parse().ok()?))
+    };
+    fs::read_dir("/proc").into_iter().flatten().flatten().filter_map(with_parent).collect()
+}
+
+pub(crate) fn ignores_hangup() -> bool {
+    let mask = status_field(Path::new("/proc/self"), "SigIgn:");
+    // SIGHUP is signal 1, and has the lowest bit.
+    mask.and_then(|mask| u64::from_str_radix(&mask, 16).ok()).is_some_and(|mask| mask & 1 == 1)
+}
+
+fn status_field(process: &Path, label: &str) -> Option<String> {
+    let status = fs::read(process.join("status")).ok()?;
+    let status = String::from_utf8_lossy(&status);
+    status.lines().find_map(|line| Some(line.strip_prefix(label)?.trim().to_owned()))
+}
+
 pub(crate) fn user_name(id: u32) -> Option<String> {
     let (accounts, id) = (fs::read_to_string("/etc/passwd").ok()?, id.to_string());
     let line = accounts.lines().find(|line| line.split(':').nth(2) == Some(id.as_str()))?;

@@ -22,6 +22,20 @@ pub(crate) fn process_name(id: u32) -> Option<String> {
     output_of("/bin/ps", &["-o", "ucomm=", "-p", &id.to_string()])
 }
 
+pub(crate) fn process_parents() -> Vec<(i32, i32)> {
+    let table = output_of("/bin/ps", &["-A", "-o", "pid=", "-o", "ppid="]).unwrap_or_default();
+    let with_parent = |line: &str| {
+        let mut ids = line.split_whitespace();
+        Some((ids.next()?.parse().ok()?, ids.next()?.parse().ok()?))
+    };
+    table.lines().filter_map(with_parent).collect()
+}
+
+/// Safe Rust cannot read a signal's disposition, but a child inherits an ignored signal.
+pub(crate) fn ignores_hangup() -> bool {
+    output_of("/bin/sh", &["-c", "kill -HUP $$; echo survived"]).is_some()
+}
+
 /// People's accounts are in Open Directory, not in `/etc/passwd`.
 pub(crate) fn user_name(id: u32) -> Option<String> {
     output_of("/usr/bin/id", &["-un", &id.to_string()])

@@ -6,6 +6,8 @@
 
 pub mod builtin;
 pub mod cache;
+#[doc(hidden)]
+pub mod children;
 mod command;
 mod diagnostic;
 mod error;

@@ -348,7 +348,7 @@ async fn load_and_plan(
     let generated = !generated.is_empty();
     let policy = match diagnostics.has_errors() {
         true => Vec::new(),
-        false => policy::evaluate(session, &session.project()?, &outcome.saved).await,
+        false => policy::evaluate(session, &session.project()?, &outcome.saved).await?,
     };
     policy::tell(session, outcome.saved.id.as_str(), &policy);
     Ok(Planned { context, outcome, configuration, given, ephemeral, generated, policy, read_only })

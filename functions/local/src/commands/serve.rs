@@ -47,6 +47,7 @@ pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment
 async fn serve(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     flags.at_most(0, "This command takes no arguments.")?;
     let address = address(flags)?;
+    session.always_reload_aws_profiles();
     let mut signals = Signals::listen().map_err(|error| {
         Failure::error("Failed to install signal handlers", format!("{error}."))
     })?;

@@ -134,7 +134,7 @@ async fn stages(session: &Session, path: &str, flags: &Flags) -> Result<u8, Fail
     if outcome.verdicts.iter().all(ours) {
         // Evaluate the current policy, but only on an authentic plan.
         let verdicts =
-            policy::evaluate(session, &session.project()?, plan.contents_for_showing()).await;
+            policy::evaluate(session, &session.project()?, plan.contents_for_showing()).await?;
         outcome.passes &= !verdicts.iter().any(Verdict::is_reject);
         outcome.verdicts.extend(verdicts);
     }

@@ -169,3 +169,18 @@ fn a_throttled_store_next_to_the_state_is_named_and_is_no_reason_to_declare_a_ne
     ran.assert_refused(endpoint.trim_start_matches("http://"));
     assert!(!ran.stderr.contains("-new-estate"), "{}", ran.stderr);
 }
+
+#[test]
+fn a_slow_credential_process_runs_once_for_all_stores() {
+    let (server, scene) = (bucket(), reader(""));
+    let main = String::from_utf8(scene.read("main.tf")).unwrap();
+    let second = main.replace("\"app\" {", "\"second\" {").replace("\"name\"", "\"second\"");
+    scene.write("second.tf", second.as_bytes());
+    scene.write("keys", br#"{"Version": 1, "AccessKeyId": "a", "SecretAccessKey": "s"}"#);
+    // The SDK's own limit is about six seconds, which is too short for typing a code.
+    scene.write("program", b"echo >>starts; /bin/sleep 7; /bin/cat keys\n");
+    scene.write(".aws/config", b"[default]\ncredential_process = /bin/sh program\n");
+    let endpoint = server.endpoint();
+    assert_read(&plan(&scene, &[("AWS_ENDPOINT_URL", &endpoint), ("AWS_ACCESS_KEY_ID", "")]));
+    assert_eq!(scene.read("starts").len(), 1);
+}

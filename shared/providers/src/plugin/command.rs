@@ -1,14 +1,16 @@
-//! Runs commands, each in its own process group that is registered with the watchdog.
+//! Runs commands, each of which is registered with the watchdog.
 
+use super::gate::Gated;
 use super::watchdog::Watchdog;
+use crate::children::{Family, Placement};
 use crate::command::{CommandEnd, CommandError, CommandRequest, ShowLine, StopSignal};
-use rustix::process::{Pid, Signal, kill_process_group};
+use rustix::process::Pid;
 use std::ffi::{OsStr, OsString};
 use std::os::fd::OwnedFd;
 use std::os::unix::fs::PermissionsExt;
-use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
-use std::process::{ExitStatus, Stdio};
+use std::process::ExitStatus;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::{ChildStdout, Command};
@@ -19,24 +21,25 @@ const MAX_LINE: usize = 64 * 1024;
 /// An unfinished line, such as a prompt or progress dots, is shown after this delay.
 const PARTIAL_LINE: Duration = Duration::from_millis(100);
 
-/// A process group that is killed on drop, unless its command has ended.
-struct Group<'a> {
-    id: Pid,
+/// A command whose family is killed on drop, unless the command has ended.
+struct Running<'a> {
+    family: Family,
     watchdog: &'a Watchdog,
     ended: bool,
 }
 
-impl Drop for Group<'_> {
+impl Drop for Running<'_> {
     fn drop(&mut self) {
         if !self.ended {
-            let _ = kill_process_group(self.id, Signal::KILL);
+            self.family.kill();
         }
-        self.watchdog.unregister(self.id);
+        self.watchdog.unregister(self.family);
     }
 }
 
 pub(super) async fn run(
     watchdog: &Watchdog,
+    placement: Placement,
     inherited: &[(OsString, OsString)],
     command: &CommandRequest,
     output: ShowLine<'_>,
@@ -49,44 +52,45 @@ pub(super) async fn run(
     let program = find(command, inherited)?;
     let (reader, writer) = std::io::pipe().map_err(failed)?;
     let args: Vec<OsString> = command.args.iter().map(OsString::from).collect();
-    let mut gate = watchdog.gate(&program, &args);
-    gate.env_clear()
-        .envs(inherited.iter().map(|(name, value)| (name, value)))
-        .envs(command.environment.iter().map(|(name, value)| (name, value)))
-        .current_dir(&command.directory)
-        .stdin(Stdio::piped())
-        .stdout(writer.try_clone().map_err(failed)?)
-        .stderr(writer)
-        .process_group(0);
+    let own = command.environment.iter().map(|(name, value)| (name.into(), value.into()));
+    let mut gate = watchdog.gate(Gated {
+        program: &program,
+        args: &args,
+        environment: inherited.iter().cloned().chain(own).collect(),
+        placement,
+        reads_terminal: false,
+    });
+    gate.current_dir(&command.directory).stdout(writer.try_clone().map_err(failed)?).stderr(writer);
     // This drops the `Command`, which closes our copies of the pipe's write end.
     let mut child = Command::from(gate).kill_on_drop(true).spawn().map_err(failed)?;
     let id = child.id().and_then(|id| i32::try_from(id).ok()).and_then(Pid::from_raw);
     let id = id.ok_or_else(|| CommandError::Spawn { detail: "it has no process id".into() })?;
-    let mut group = Group { id, watchdog, ended: false };
-    watchdog.register(id).map_err(|e| CommandError::Spawn {
+    let family = placement.family(id);
+    let mut running = Running { family, watchdog, ended: false };
+    watchdog.register(family).map_err(|e| CommandError::Spawn {
         detail: format!("the process watchdog could not be started: {e}"),
     })?;
     let reader = std::process::ChildStdout::from(OwnedFd::from(reader));
     let reader = ChildStdout::from_std(reader).map_err(failed)?;
     if let Some(mut stdin) = child.stdin.take() {
-        // The gate (see `watchdog`) runs the program once it reads this byte. If it has already exited, its exit status
-        // explains more than this error.
+        // The gate runs the program once it reads this byte. If it has already exited, its exit
+        // status explains more than this error.
         let _ = stdin.write_all(b"\n").await;
     }
     let run_to_end = async {
         follow(reader, output).await;
-        // Reap the child only now. Until then, the system cannot reuse its process group ID.
+        // Reap the child only now. Until then, the system cannot reuse its ID.
         child.wait().await
     };
     let status = tokio::select! {
         biased;
         status = run_to_end => status,
         () = stop => {
-            let _ = kill_process_group(id, Signal::KILL);
+            family.kill();
             child.wait().await
         }
     };
-    group.ended = true;
+    running.ended = true;
     status.map(end).map_err(failed)
 }
 

@@ -9,6 +9,7 @@ use super::provider::PluginProvider;
 use super::tls::Identity;
 use super::watchdog::{Watchdog, WatchdogCommand};
 use super::{PluginCommand, RunningPlugin, connection, environment};
+use crate::children::Parent;
 use crate::schema_cache::SharedSchema;
 use crate::{CommandEnd, CommandError, CommandRequest, Commands, ShowLine, StopSignal};
 use crate::{ProviderError, StartFailure};
@@ -44,6 +45,7 @@ pub struct PluginHost {
     watchdog: Arc<Watchdog>,
     environment: Vec<(OsString, OsString)>,
     directory: Option<PathBuf>,
+    parent: Parent,
     timeouts: PluginTimeouts,
     processes: Mutex<Vec<Weak<Process>>>,
 }
@@ -59,6 +61,7 @@ impl PluginHost {
             watchdog: Arc::new(Watchdog::new(watchdog)),
             environment: environment.into_iter().collect(),
             directory: None,
+            parent: Parent::Service,
             timeouts,
             processes: Mutex::default(),
         }
@@ -69,6 +72,14 @@ impl PluginHost {
     #[must_use]
     pub fn in_directory(mut self, directory: PathBuf) -> PluginHost {
         self.directory = Some(directory);
+        self
+    }
+
+    /// Lets plugins and commands use the terminal, and leaves their background processes running.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn in_cli(mut self) -> PluginHost {
+        self.parent = Parent::Cli;
         self
     }
 
@@ -113,8 +124,8 @@ impl PluginHost {
         let (process, mut stdout) = Process::spawn(
             &self.watchdog,
             address,
-            &command.program,
-            &command.args,
+            command,
+            self.parent,
             self.directory.as_deref(),
             environment,
         )
@@ -232,6 +243,7 @@ impl Commands for PluginHost {
         output: ShowLine<'_>,
         stop: StopSignal<'_>,
     ) -> Result<CommandEnd, CommandError> {
-        command::run(&self.watchdog, &self.environment, command, output, stop).await
+        let placement = self.parent.placement();
+        command::run(&self.watchdog, placement, &self.environment, command, output, stop).await
     }
 }

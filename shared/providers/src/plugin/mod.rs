@@ -6,6 +6,7 @@ mod command;
 mod connection;
 mod crypto;
 mod environment;
+mod gate;
 mod handshake;
 mod host;
 mod lists;

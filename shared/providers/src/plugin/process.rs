@@ -1,9 +1,12 @@
+use super::PluginCommand;
+use super::gate::Gated;
 use super::output::{self, Tail};
 use super::watchdog::Watchdog;
 use crate::StartFailure;
-use rustix::process::{Pid, Signal, kill_process_group};
+use crate::children::{Family, Parent};
+use rustix::process::{Pid, Signal, kill_process};
 use std::ffi::OsString;
-use std::os::unix::process::CommandExt;
+use std::io::IsTerminal;
 use std::path::Path;
 use std::process::{ExitStatus, Stdio};
 use std::sync::Arc;
@@ -13,10 +16,10 @@ use tokio::process::{ChildStdout, Command};
 use tokio::sync::watch;
 use values::address::ProviderAddress;
 
-/// A running plugin. It has its own process group, is registered with the watchdog, and is killed
-/// on drop.
+/// A running plugin. It is registered with the watchdog, and is killed on drop.
 pub(super) struct Process {
-    group: Pid,
+    id: Pid,
+    family: Family,
     exit: watch::Receiver<Option<ExitStatus>>,
     stderr: Tail,
     stderr_end: watch::Receiver<bool>,
@@ -30,32 +33,37 @@ impl Process {
     pub(super) async fn spawn(
         watchdog: &Arc<Watchdog>,
         provider: &ProviderAddress,
-        program: &Path,
-        args: &[OsString],
+        plugin: &PluginCommand,
+        parent: Parent,
         directory: Option<&Path>,
         environment: impl Iterator<Item = (OsString, OsString)>,
     ) -> Result<(Process, BufReader<ChildStdout>), StartFailure> {
         let refused = |e: std::io::Error| StartFailure::Spawn {
-            path: program.display().to_string(),
+            path: plugin.program.display().to_string(),
             detail: e.to_string(),
         };
-        let mut command = watchdog.gate(program, args);
+        let mut command = watchdog.gate(Gated {
+            program: &plugin.program,
+            args: &plugin.args,
+            environment: environment.collect(),
+            placement: parent.placement(),
+            // An AWS `credential_process` inherits the provider's input, and may read a code there.
+            reads_terminal: std::io::stdin().is_terminal(),
+        });
         if let Some(directory) = directory {
             command.current_dir(directory);
         }
-        command
-            .env_clear()
-            .envs(environment)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .process_group(0);
+        command.stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = Command::from(command).kill_on_drop(true).spawn().map_err(refused)?;
-        let group =
+        let id =
             child.id().and_then(|id| i32::try_from(id).ok()).and_then(Pid::from_raw).ok_or_else(
                 || StartFailure::Own { detail: "the plugin has no process id".into() },
             )?;
-        watchdog.register(group).map_err(|e| StartFailure::Own {
+        let family = match parent {
+            Parent::Service => Family::Group(id),
+            Parent::Cli => Family::Tree(id),
+        };
+        watchdog.register(family).map_err(|e| StartFailure::Own {
             detail: format!("the plugin watchdog could not be started: {e}"),
         })?;
         let pipes = (child.stdin.take(), child.stdout.take(), child.stderr.take());
@@ -73,20 +81,21 @@ impl Process {
         let watchdog = watchdog.clone();
         tokio::spawn(async move {
             let status = child.wait().await.unwrap_or_default();
-            // Also kill any processes that the plugin started.
-            let _ = kill_process_group(group, Signal::KILL);
-            watchdog.unregister(group);
+            if parent == Parent::Service {
+                family.kill();
+            }
+            watchdog.unregister(family);
             let _ = sender.send(Some(status));
         });
-        // The gate (see `watchdog`) runs the plugin once it reads this byte. If it has already exited, its exit status
-        // explains more than this error.
+        // The gate runs the plugin once it reads this byte. If it has already exited, its exit
+        // status explains more than this error.
         let _ = stdin.write_all(b"\n").await;
-        Ok((Process { group, exit, stderr: tail, stderr_end }, BufReader::new(stdout)))
+        Ok((Process { id, family, exit, stderr: tail, stderr_end }, BufReader::new(stdout)))
     }
 
-    /// The process ID, which is also its group ID.
+    /// The process ID.
     pub(super) fn id(&self) -> i32 {
-        self.group.as_raw_nonzero().get()
+        self.id.as_raw_nonzero().get()
     }
     /// The exit status, if the process has ended.
     pub(super) fn exit_status(&self) -> Option<ExitStatus> {
@@ -100,11 +109,17 @@ impl Process {
             Err(_) => ExitStatus::default(),
         }
     }
-    /// Kills the whole process group.
+    /// Kills the plugin and its descendants.
     pub(super) fn kill(&self) {
         // After the process has ended, its ID may have been reused.
         if self.exit_status().is_none() {
-            let _ = kill_process_group(self.group, Signal::KILL);
+            self.family.kill();
+        }
+    }
+    /// Kills only the plugin. Its descendants are treated as if it had exited by itself.
+    pub(super) fn force_exit(&self) {
+        if self.exit_status().is_none() {
+            let _ = kill_process(self.id, Signal::KILL);
         }
     }
     /// The last lines of its standard error. If the process has ended, waits briefly for the rest

@@ -50,7 +50,7 @@ impl PluginProvider {
         self.client.version
     }
 
-    /// The ID of the plugin's process and process group, or `None` if it was started externally.
+    /// The ID of the plugin's process, or `None` if it was started externally.
     pub fn process_id(&self) -> Option<i32> {
         self.client.process.as_ref().map(|process| process.id())
     }
@@ -631,7 +631,7 @@ impl Provider for PluginProvider {
                 process.exited().await;
             };
             if tokio::time::timeout(self.shutdown, gracefully).await.is_err() {
-                process.kill();
+                process.force_exit();
             }
         }
         process.exited().await;

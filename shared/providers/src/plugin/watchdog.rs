@@ -1,11 +1,12 @@
 //! Ensures that plugins end when this process does, even if it is killed.
 //!
 //! A killed process cannot clean up. So a second copy of this program, the watchdog, waits on a
-//! pipe whose write end only we hold. When the pipe closes, it kills the registered process groups.
-//! Each plugin starts through a gate, another copy of this program, which executes the plugin only
-//! after it is registered, and exits if we die before that.
+//! pipe whose write end only we hold. When the pipe closes, it kills the registered processes.
+//! Each plugin starts through a gate, which executes it only after it is registered.
 
-use rustix::process::{Pid, Signal, kill_process_group};
+use super::gate::{self, Gated};
+use crate::children::Family;
+use rustix::process::Pid;
 use std::collections::HashSet;
 use std::ffi::OsString;
 use std::io::{self, BufRead, BufReader, Read, Write};
@@ -13,9 +14,6 @@ use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::sync::{Mutex, MutexGuard, PoisonError};
-
-/// The argument that makes the watchdog's command run as a gate.
-const GATE: &str = "gate";
 
 /// How to start this program so that it calls [`run`] with the arguments that follow `args`.
 #[derive(Clone, Debug)]
@@ -32,44 +30,42 @@ pub struct WatchdogCommand {
 /// # Errors
 /// If the plugin cannot be run, or `input` cannot be read. The caller should report the error on
 /// its standard error and exit with a failure.
-pub fn run(args: impl IntoIterator<Item = OsString>, mut input: impl Read) -> io::Result<()> {
-    let mut args = args.into_iter();
-    match (args.next(), args.next()) {
-        (None, _) => watch(input),
-        (Some(mode), Some(program)) if mode == GATE => {
-            if input.read(&mut [0])? == 0 {
-                return Ok(());
-            }
-            let error = Command::new(&program).args(args).stdin(Stdio::null()).exec();
-            Err(io::Error::new(
-                error.kind(),
-                format!("{} could not be run: {error}", program.display()),
-            ))
-        }
-        _ => Err(io::Error::new(io::ErrorKind::InvalidInput, "unknown watchdog arguments")),
+pub fn run(args: impl IntoIterator<Item = OsString>, input: impl Read) -> io::Result<()> {
+    let args: Vec<OsString> = args.into_iter().collect();
+    if args.is_empty() {
+        watch(input);
+        Ok(())
+    } else {
+        gate::run(&args, input)
     }
 }
 
-fn watch(input: impl Read) -> io::Result<()> {
-    let mut groups = HashSet::new();
-    for line in BufReader::new(input).lines() {
-        let Ok(line) = line else { break };
-        match (line.get(..1), line.get(1..).and_then(|id| id.parse().ok()).and_then(Pid::from_raw))
-        {
-            (Some("+"), Some(group)) => {
-                groups.insert(group);
-            }
-            (Some("-"), Some(group)) => {
-                groups.remove(&group);
-            }
-            _ => {}
+fn watch(input: impl Read) {
+    let mut families = HashSet::new();
+    for line in BufReader::new(input).lines().map_while(Result::ok) {
+        if let Some(family) = line.strip_prefix('+').and_then(decode) {
+            families.insert(family);
+        } else if let Some(family) = line.strip_prefix('-').and_then(decode) {
+            families.remove(&family);
         }
     }
-    for group in groups {
-        // The group may already be gone.
-        let _ = kill_process_group(group, Signal::KILL);
+    families.into_iter().for_each(Family::kill);
+}
+
+/// A line for the watchdog, which registers a family with `+` and forgets it with `-`.
+fn encode(sign: char, family: Family) -> String {
+    match family {
+        Family::Group(leader) => format!("{sign}{}\n", leader.as_raw_nonzero()),
+        Family::Tree(root) => format!("{sign}tree {}\n", root.as_raw_nonzero()),
     }
-    Ok(())
+}
+
+fn decode(text: &str) -> Option<Family> {
+    let id = |text: &str| text.parse().ok().and_then(Pid::from_raw);
+    match text.strip_prefix("tree ") {
+        Some(root) => id(root).map(Family::Tree),
+        None => id(text).map(Family::Group),
+    }
 }
 
 /// The parent's handle to the watchdog process.
@@ -81,7 +77,7 @@ pub(super) struct Watchdog {
 #[derive(Default)]
 struct State {
     running: Option<Child>,
-    groups: HashSet<Pid>,
+    families: HashSet<Family>,
 }
 
 impl Watchdog {
@@ -90,25 +86,23 @@ impl Watchdog {
     }
 
     /// The command that becomes `program` once a byte is written to its standard input.
-    pub(super) fn gate(&self, program: &std::path::Path, args: &[OsString]) -> Command {
-        let mut command = Command::new(&self.command.program);
-        command.args(&self.command.args).arg(GATE).arg(program).args(args);
-        command
+    pub(super) fn gate(&self, program: Gated<'_>) -> Command {
+        program.command(&self.command.program, &self.command.args)
     }
 
-    /// Registers `group`, so that the watchdog kills it if this process dies.
-    pub(super) fn register(&self, group: Pid) -> io::Result<()> {
+    /// Registers `family`, so that the watchdog kills it if this process dies.
+    pub(super) fn register(&self, family: Family) -> io::Result<()> {
         let mut state = self.lock();
-        state.groups.insert(group);
-        self.notify(&mut state, '+', group)
+        state.families.insert(family);
+        self.notify(&mut state, '+', family)
     }
 
-    /// Forgets a group that has ended, because its ID may be reused.
-    pub(super) fn unregister(&self, group: Pid) {
+    /// Forgets a family that has ended, because its ID may be reused.
+    pub(super) fn unregister(&self, family: Family) {
         let mut state = self.lock();
-        if state.groups.remove(&group) {
+        if state.families.remove(&family) {
             // If the watchdog cannot be reached, it has exited and will kill nothing.
-            let _ = self.notify(&mut state, '-', group);
+            let _ = self.notify(&mut state, '-', family);
         }
     }
 
@@ -116,14 +110,14 @@ impl Watchdog {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn notify(&self, state: &mut State, sign: char, group: Pid) -> io::Result<()> {
-        let line = format!("{sign}{}\n", group.as_raw_nonzero());
+    fn notify(&self, state: &mut State, sign: char, family: Family) -> io::Result<()> {
+        let line = encode(sign, family);
         if let Some(stdin) = state.running.as_mut().and_then(|child| child.stdin.as_mut())
             && stdin.write_all(line.as_bytes()).is_ok()
         {
             return Ok(());
         }
-        // The watchdog has not started yet or was killed. Start a new one and register all groups.
+        // The watchdog has not started yet or was killed. Start a new one and register everything.
         if let Some(mut old) = state.running.take() {
             let _ = old.kill();
             let _ = old.wait();
@@ -136,10 +130,7 @@ impl Watchdog {
             .stderr(Stdio::null())
             .process_group(0)
             .spawn()?;
-        let mut all = String::new();
-        for group in &state.groups {
-            all.push_str(&format!("+{}\n", group.as_raw_nonzero()));
-        }
+        let all: String = state.families.iter().map(|family| encode('+', *family)).collect();
         if let Some(stdin) = child.stdin.as_mut() {
             stdin.write_all(all.as_bytes())?;
         }

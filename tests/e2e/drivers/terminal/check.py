@@ -102,7 +102,7 @@ def secret_variables():
 def interrupt(times):
     """Presses Ctrl-C while the provisioner runs, and returns the screen."""
     terminal, release = held(["apply", "-auto-approve"])
-    # The command is announced before it has a process group of its own, which keeps Ctrl-C from it.
+    # The command is announced before it has begun to ignore Ctrl-C.
     terminal.pump(until="(local-exec): running")
     for confirmation in ["Interrupt received.", "Two interrupts received."][:times]:
         terminal.type("\x03")

@@ -28,7 +28,6 @@ pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment
 
 async fn check(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     flags.at_most(0, "This command takes no arguments. Run it in the repository.")?;
-    session.remember_aws_profiles();
     let mut findings = Findings::default();
     progress::say("Checking the settings...");
     let target = Target::open(session, flags, &mut findings).await?;

@@ -14,6 +14,7 @@ use engine_model::saved_plan::SavedPlan;
 use engine_model::verdict::{Outcome, RejectCode, Stage, Verdict};
 use program::{Program, ProgramError};
 use project_settings::{Enforcement, PolicyTable};
+use providers::children::Parent;
 use std::ffi::OsString;
 use std::path::PathBuf;
 
@@ -42,13 +43,22 @@ enum PolicyError {
     Answer(String),
 }
 
+/// Like [`PolicyGate::evaluate`], but the program can use the terminal.
+pub async fn evaluate_in_cli(gate: &PolicyGate, plan: &SavedPlan) -> Vec<Verdict> {
+    gate.verdicts(plan, Parent::Cli).await
+}
+
 impl PolicyGate {
     /// Runs the policy on a plan. Sensitive values in its messages are redacted.
     pub async fn evaluate(&self, plan: &SavedPlan) -> Vec<Verdict> {
+        self.verdicts(plan, Parent::Service).await
+    }
+
+    async fn verdicts(&self, plan: &SavedPlan, parent: Parent) -> Vec<Verdict> {
         let mut redactor = Redactor::default();
         redactor.of_plan(&plan.plan);
         let name = self.table.name();
-        match self.run(plan, &redactor).await {
+        match self.run(plan, &redactor, parent).await {
             Ok(objections) if objections.is_empty() => {
                 let message = format!("the policy {name} passed");
                 vec![Verdict::new(Stage::Policy, Outcome::Pass, message)]
@@ -89,6 +99,7 @@ impl PolicyGate {
         &self,
         plan: &SavedPlan,
         redactor: &Redactor,
+        parent: Parent,
     ) -> Result<Vec<Objection>, PolicyError> {
         let mut input = Vec::new();
         shown_plan::write_json(plan, false, &mut input).map_err(ProgramError::Input)?;
@@ -101,6 +112,7 @@ impl PolicyGate {
             directory: &self.directory,
             environment: inherited.cloned().collect(),
             time: self.table.time(),
+            parent,
         };
         let ran = program.run(input).await?;
         let answer = match self.table.opa {

@@ -1,6 +1,7 @@
 //! Runs a policy program with the plan on its standard input, and limits its time and output.
 
-use rustix::process::{Pid, Signal, kill_process_group};
+use providers::children::{Family, Parent};
+use rustix::process::Pid;
 use std::ffi::OsString;
 use std::io;
 use std::path::Path;
@@ -21,6 +22,7 @@ pub(super) struct Program<'a> {
     pub(super) directory: &'a Path,
     pub(super) environment: Vec<(OsString, OsString)>,
     pub(super) time: Duration,
+    pub(super) parent: Parent,
 }
 
 /// The exit status, standard output and standard error (`error_output`) of a program.
@@ -52,14 +54,13 @@ pub(super) enum ProgramError {
     Read(io::Error),
 }
 
-/// Kills a program's whole process group when dropped, including on timeout or cancellation.
-struct Group(Option<Pid>);
+/// Kills a program's family when dropped, including on timeout or cancellation.
+struct KillOnDrop(Option<Family>);
 
-impl Drop for Group {
+impl Drop for KillOnDrop {
     fn drop(&mut self) {
-        if let Some(leader) = self.0 {
-            // This fails if the group has already exited.
-            let _ = kill_process_group(leader, Signal::KILL);
+        if let Some(family) = self.0 {
+            family.kill();
         }
     }
 }
@@ -67,7 +68,10 @@ impl Drop for Group {
 impl Program<'_> {
     pub(super) async fn run(self, input: Vec<u8>) -> Result<Ran, ProgramError> {
         let program = self.program.clone();
-        let mut child = Command::new(&self.program)
+        let placement = self.parent.placement();
+        let mut command = Command::new(&self.program);
+        placement.apply(command.as_std_mut());
+        let mut child = command
             .args(&self.arguments)
             .current_dir(self.directory)
             .env_clear()
@@ -75,12 +79,11 @@ impl Program<'_> {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
-            .process_group(0)
             .kill_on_drop(true)
             .spawn()
             .map_err(|cause| ProgramError::Start { program, cause })?;
-        let leader = child.id().and_then(|id| i32::try_from(id).ok());
-        let _group = Group(leader.and_then(Pid::from_raw));
+        let id = child.id().and_then(|id| i32::try_from(id).ok()).and_then(Pid::from_raw);
+        let mut family = KillOnDrop(id.map(|id| placement.family(id)));
         let (stdin, stdout, stderr) =
             (child.stdin.take(), child.stdout.take(), child.stderr.take());
         let feed = async {
@@ -110,6 +113,9 @@ impl Program<'_> {
         let whole = async {
             let ((), output, error_output) = tokio::try_join!(feed, output, error_output)?;
             let status = child.wait().await.map_err(ProgramError::Read)?;
+            if self.parent == Parent::Cli {
+                family.0 = None;
+            }
             let ended = status.code().map_or(Ended::Signal, Ended::Code);
             Ok(Ran { ended, output, error_output })
         };

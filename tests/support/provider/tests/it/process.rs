@@ -160,3 +160,16 @@ async fn a_schema_is_asked_for_once() {
     configure(&second, &test_provider::World::open(folder.path()).unwrap()).await;
     second.close().await;
 }
+
+#[tokio::test]
+async fn outside_the_cli_a_plugins_background_processes_end_with_it() {
+    let (host, file) = (host(), tempfile::NamedTempFile::new().unwrap());
+    let script = r#"(sleep 600 & echo $! >"$1"); exec "$0""#;
+    let args = ["-c", script, crate::scene::PROGRAM, file.path().to_str().unwrap()];
+    let plugin = PluginCommand { program: "/bin/sh".into(), args: args.map(Into::into).into() };
+    let provider = host.start(&address(), &plugin, Default::default()).await.unwrap();
+    let background = std::fs::read_to_string(file.path()).unwrap().trim().parse().unwrap();
+    assert!(runs(background));
+    provider.close().await;
+    eventually("the background process ends", || !runs(background));
+}

@@ -1,0 +1,101 @@
+//! The process group of a child process, and which processes end with it.
+
+use rustix::process::{Pid, Signal, kill_process, kill_process_group};
+use std::collections::{HashMap, HashSet};
+use std::fs::File;
+use std::os::unix::process::CommandExt;
+use std::process::Command;
+
+/// The controlling terminal of the process that opens this path.
+pub const TERMINAL: &str = "/dev/tty";
+
+/// The kind of program that starts a child.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Parent {
+    /// A function or `plumb serve`. The processes that a provider or policy starts end with it.
+    Service,
+    /// A command of the CLI. Children can use its terminal, and their background processes live on.
+    Cli,
+}
+
+impl Parent {
+    /// The process group for a child that starts now.
+    pub fn placement(self) -> Placement {
+        if self == Parent::Cli && File::open(TERMINAL).is_ok() {
+            Placement::Terminal
+        } else {
+            Placement::OwnGroup
+        }
+    }
+}
+
+/// The process group of a child.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Placement {
+    /// A new group, which signals to our group do not reach.
+    OwnGroup,
+    /// Our group, because only one group at a time can read from a terminal.
+    Terminal,
+}
+
+impl Placement {
+    /// Makes `command` start in this group.
+    pub fn apply(self, command: &mut Command) {
+        if self == Placement::OwnGroup {
+            command.process_group(0);
+        }
+    }
+
+    /// The family of a child that has started in this group.
+    pub fn family(self, child: Pid) -> Family {
+        match self {
+            Placement::OwnGroup => Family::Group(child),
+            Placement::Terminal => Family::Tree(child),
+        }
+    }
+}
+
+/// A child, and the processes that are killed with it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Family {
+    /// The process group that the child leads.
+    Group(Pid),
+    /// The child and its descendants, except background processes whose parent has exited.
+    Tree(Pid),
+}
+
+impl Family {
+    /// Kills the processes that still run. Do not kill a tree whose root has been reaped, because
+    /// its ID may have been reused.
+    pub fn kill(self) {
+        match self {
+            Family::Group(leader) => {
+                let _ = kill_process_group(leader, Signal::KILL);
+            }
+            Family::Tree(root) => {
+                for process in suspend_tree(root) {
+                    let _ = kill_process(process, Signal::KILL);
+                }
+            }
+        }
+    }
+}
+
+/// Suspends a process and its descendants, so that none starts another, and returns them.
+fn suspend_tree(root: Pid) -> HashSet<Pid> {
+    let suspend = |process| kill_process(process, Signal::STOP).is_ok();
+    let mut tree = HashSet::from([root]);
+    let mut may_have_grown = suspend(root);
+    while std::mem::take(&mut may_have_grown) {
+        let mut children: HashMap<i32, Vec<Pid>> = HashMap::new();
+        for (process, parent) in operating_system::process_parents() {
+            children.entry(parent).or_default().extend(Pid::from_raw(process));
+        }
+        let mut pending = vec![root];
+        while let Some(process) = pending.pop() {
+            may_have_grown |= tree.insert(process) && suspend(process);
+            pending.extend(children.remove(&process.as_raw_nonzero().get()).unwrap_or_default());
+        }
+    }
+    tree
+}
