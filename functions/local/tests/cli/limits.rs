@@ -76,3 +76,20 @@ fn the_deepest_value_that_a_record_holds_is_applied_changed_and_shown() {
     scene.write("main.tf", main("[1]").as_bytes());
     scene.run(&["plan"]).assert_refused("Value nested too deeply");
 }
+
+#[test]
+fn a_state_with_the_deepest_values_is_pushed_and_migrated() {
+    let value = nested("{a=", "1", "}", 254);
+    let main =
+        resource(&format!("input = {value}")) + &format!("output \"o\" {{ value = {value} }}");
+    let scene = Scene::new(&[("main.tf", &main)]);
+    scene.succeed(&["apply", "-auto-approve", "-json"]);
+    let state = scene.succeed(&["state", "pull"]).stdout;
+    scene.write("pulled", state.as_bytes());
+    scene.succeed(&["state", "push", "pulled"]);
+
+    let other = Scene::new(&[("main.tf", &main), ("terraform.tfstate", &state)]);
+    other.run(&["apply", "-auto-approve"]).assert_refused("migrate");
+    other.succeed(&["migrate"]);
+    other.succeed(&["plan", "-detailed-exitcode"]);
+}

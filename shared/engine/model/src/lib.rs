@@ -21,6 +21,7 @@ pub mod service_values;
 pub mod stack;
 pub mod state;
 pub mod state_file;
+pub mod stored_json;
 pub mod target;
 pub mod upstream_secrets;
 pub mod value_paths;

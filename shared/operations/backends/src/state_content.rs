@@ -1,7 +1,8 @@
 //! Reads the version and the content of a Terraform state file, without decoding its objects.
 
+use engine_model::stored_json::StoredJson;
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Value as Json, json};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
@@ -15,24 +16,26 @@ pub(crate) struct StateVersion {
 }
 
 #[derive(Deserialize)]
-struct Content {
+#[serde(bound = "V: Deserialize<'de>")]
+struct Content<V = StoredJson> {
     #[serde(default)]
     serial: u64,
     #[serde(default)]
-    outputs: BTreeMap<String, Json>,
+    outputs: BTreeMap<String, V>,
     #[serde(default)]
-    resources: Vec<Resource>,
+    resources: Vec<Resource<V>>,
 }
 
 #[derive(Deserialize)]
-struct Resource {
+#[serde(bound = "V: Deserialize<'de>")]
+struct Resource<V> {
     module: Option<String>,
     mode: String,
     #[serde(rename = "type")]
     ty: String,
     name: String,
     #[serde(default)]
-    instances: Vec<Json>,
+    instances: Vec<V>,
 }
 
 impl Content {
@@ -40,12 +43,12 @@ impl Content {
     fn lines(&self) -> Vec<String> {
         let managed = self.resources.iter().filter(|resource| resource.mode == "managed");
         let objects = managed.flat_map(|resource| {
-            resource.instances.iter().map(move |object| {
+            resource.instances.iter().map(move |StoredJson(object)| {
                 let fields = ["index_key", "deposed", "status", "attributes"].map(|f| &object[f]);
                 json!([resource.module, resource.ty, resource.name, fields])
             })
         });
-        let outputs = self.outputs.iter().map(|(name, output)| json!([name, output["value"]]));
+        let outputs = self.outputs.iter().map(|(name, output)| json!([name, output.0["value"]]));
         let line = |mut entry: Json| {
             entry.sort_all_objects();
             entry.to_string()
@@ -65,9 +68,12 @@ pub(crate) fn lines(file: &[u8]) -> Option<Vec<String>> {
     parse::<Content>(file).map(|content| content.lines())
 }
 
-/// Whether the file is a state with a managed object or an output.
+/// Whether the file is a state with a managed object or an output, however deeply nested.
 pub(crate) fn has_content(file: &[u8]) -> bool {
-    lines(file).is_some_and(|lines| !lines.is_empty())
+    parse::<Content<IgnoredAny>>(file).is_some_and(|content| {
+        !content.outputs.is_empty()
+            || content.resources.iter().any(|it| it.mode == "managed" && !it.instances.is_empty())
+    })
 }
 
 /// The serial and a digest of the content. Estates store it, so its form must not change.

@@ -41,8 +41,12 @@ impl Packed {
     /// Compresses a body if that makes it smaller. The same body always gives the same bytes.
     pub(super) fn new(body: &[u8]) -> Self {
         let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
+        // A body that could not be decompressed again stays plain, and is refused for its size.
+        let is_readable = body.len() as u64 <= MAX_UNPACKED_SIZE;
         match encoder.write_all(body).and_then(|()| encoder.finish()) {
-            Ok(content) if content.len() < body.len() => Self { name: COMPRESSED, content },
+            Ok(content) if is_readable && content.len() < body.len() => {
+                Self { name: COMPRESSED, content }
+            }
             _ => Self { name: PLAIN, content: body.to_vec() },
         }
     }

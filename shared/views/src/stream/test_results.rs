@@ -5,6 +5,7 @@ use crate::plan_json::{self, PlanDocument};
 use crate::{PlanView, ShownState, provider_schemas, state_json};
 use engine_model::plan::{ImportKey, Plan};
 use engine_model::state::State;
+use engine_model::stored_json;
 use providers::{ProviderSchema, TypedSchema};
 use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -63,7 +64,7 @@ fn schemas(plan: &Plan) -> io::Result<Map<String, Value>> {
 fn read(write: impl FnOnce(&mut Vec<u8>) -> io::Result<()>) -> io::Result<Value> {
     let mut text = Vec::new();
     write(&mut text)?;
-    Ok(serde_json::from_slice(&text)?)
+    Ok(stored_json::parse(&String::from_utf8_lossy(&text))?)
 }
 
 fn with_parts(mut message_body: Map<String, Value>, mut whole: Value, names: &[&str]) -> Value {

@@ -92,7 +92,7 @@ fn without_removed_attributes(schema: &TypedSchema, stored: &StoredObject) -> Op
     if stored.schema_version != schema.version {
         return None;
     }
-    let mut json = serde_json::from_str(&stored.attributes).ok()?;
+    let mut json = engine_model::stored_json::parse(&stored.attributes).ok()?;
     remove_undeclared(&mut json, schema.ty()).then(|| json.to_string().into_bytes())
 }
 

@@ -1,6 +1,7 @@
 //! The JSON structure of a Terraform state file.
 
 use crate::checks::CheckForm;
+use crate::stored_json::StoredJson;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -25,9 +26,9 @@ pub(super) struct StateForm {
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct OutputForm {
-    pub(super) value: Value,
+    pub(super) value: StoredJson,
     #[serde(rename = "type")]
-    pub(super) ty: Value,
+    pub(super) ty: StoredJson,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) sensitive: bool,
 }
@@ -60,7 +61,7 @@ pub(super) struct InstanceForm {
     #[serde(default)]
     pub(super) schema_version: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) attributes: Option<Value>,
+    pub(super) attributes: Option<StoredJson>,
     /// The attributes as Terraform wrote them before 0.12.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) attributes_flat: Option<BTreeMap<String, String>>,
@@ -69,7 +70,7 @@ pub(super) struct InstanceForm {
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(super) identity_schema_version: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) identity: Option<Value>,
+    pub(super) identity: Option<StoredJson>,
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(super) private: String,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -89,9 +89,9 @@ pub fn read(text: &[u8]) -> Result<State, StateFileError> {
     };
     for (name, output) in form.outputs {
         let damaged = |problem| damaged(format!("the output {name}"), problem);
-        let ty = type_from_json(output.ty.to_string().as_bytes());
+        let ty = type_from_json(output.ty.0.to_string().as_bytes());
         let ty = ty.map_err(|_| damaged("its type cannot be read"))?;
-        let value = from_json(output.value.to_string().as_bytes(), &ty);
+        let value = from_json(output.value.0.to_string().as_bytes(), &ty);
         let value = value.map_err(|_| damaged("its value does not match its type"))?;
         let value = if output.sensitive { value.sensitive() } else { value };
         state.outputs.insert(name.into(), OutputState { value, version: None });
@@ -181,7 +181,7 @@ fn read_object(
         )
     })?;
     let attributes = match (form.attributes, form.attributes_flat) {
-        (Some(attributes), _) => attributes.to_string().into(),
+        (Some(attributes), _) => attributes.0.to_string().into(),
         (None, None) => "{}".into(),
         (None, Some(_)) => {
             return Err(damaged(
@@ -191,7 +191,7 @@ fn read_object(
     };
     let identity = form.identity.map(|identity| StoredIdentity {
         schema_version: form.identity_schema_version,
-        attributes: identity.to_string().into(),
+        attributes: identity.0.to_string().into(),
     });
     let paths = form.sensitive_attributes.into_iter().map(read_path);
     Ok(StoredObject {

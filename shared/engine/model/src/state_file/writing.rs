@@ -3,20 +3,15 @@ use super::form::{InstanceForm, OutputForm, ResourceForm, StateForm, StepForm, S
 use crate::checks::to_forms;
 use crate::object::concealment::is_sensitive_path;
 use crate::object::{ObjectStatus, StoredObject};
-use crate::stack::deep;
 use crate::state::State;
+use crate::stored_json::{self, StoredJson};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use serde_json::value::RawValue;
 use serde_json::{Value as Json, json};
 use std::collections::BTreeMap;
 use values::address::{AbsoluteResource, InstanceKey};
 use values::json::{JsonError, to_json, type_to_json};
 use values::{Path, PathStep, Type};
-
-/// Enough for the most deeply nested value that a record can hold. Its type takes two JSON levels for each level of the
-/// value.
-const LEVELS: usize = 512;
 
 /// Writes a state file as Terraform `terraform_version` would, with two-space indentation and a final newline. The
 /// format cannot express `prevent_destroy` or that an object is incomplete, so those are left out.
@@ -55,25 +50,8 @@ fn invalid(error: serde_json::Error) -> JsonError {
 }
 
 /// Parses stored JSON, so that it is indented like the rest of the file.
-fn parsed(text: &str) -> Result<Json, JsonError> {
-    tree(text, LEVELS).map_err(invalid)
-}
-
-/// `serde_json` parses at most 128 levels at once. Up to `levels` more are parsed one at a time.
-fn tree(text: &str, levels: usize) -> serde_json::Result<Json> {
-    let whole = serde_json::from_str(text);
-    let below = |raw: &RawValue| deep(|| tree(raw.get(), levels - 1));
-    match text.as_bytes().first() {
-        _ if whole.is_ok() || levels == 0 => whole,
-        Some(b'[') => {
-            serde_json::from_str::<Vec<&RawValue>>(text)?.into_iter().map(below).collect()
-        }
-        Some(b'{') => {
-            let members: BTreeMap<String, &RawValue> = serde_json::from_str(text)?;
-            members.into_iter().map(|(name, raw)| Ok((name, below(raw)?))).collect()
-        }
-        _ => whole,
-    }
+fn parsed(text: &str) -> Result<StoredJson, JsonError> {
+    stored_json::parse(text).map(StoredJson).map_err(invalid)
 }
 
 /// The resources in Terraform's order: by module, mode, type and name.
@@ -152,7 +130,7 @@ fn path_form(path: &Path) -> Result<Vec<StepForm>, JsonError> {
             }
             PathStep::Key(key) => index(json!({ "value": &**key, "type": "string" })),
             PathStep::Index(position) => index(json!({ "value": position, "type": "number" })),
-            PathStep::Element(value) => index(parsed(&to_json(value, &Type::Dynamic)?)?),
+            PathStep::Element(value) => index(parsed(&to_json(value, &Type::Dynamic)?)?.0),
         })
     };
     path.0.iter().map(step).collect()

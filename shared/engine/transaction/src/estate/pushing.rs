@@ -365,7 +365,7 @@ fn same_object(a: &StoredObject, b: &StoredObject) -> bool {
 }
 
 fn same_json(a: &str, b: &str) -> bool {
-    let value = serde_json::from_str::<serde_json::Value>;
+    let value = engine_model::stored_json::parse;
     a == b || value(a).ok().is_some_and(|a| value(b).is_ok_and(|b| a == b))
 }
 

@@ -66,7 +66,7 @@ fn paths(looked_at: &LookedAt) -> Option<Vec<&Path>> {
 /// An update can give an object another id, for example if that is its name.
 fn has_same_identity(then: &StoredObject, now: &StoredObject) -> bool {
     let id = |object: &StoredObject| {
-        let json: serde_json::Value = serde_json::from_str(&object.attributes).ok()?;
+        let json = engine_model::stored_json::parse(&object.attributes).ok()?;
         json.get("id").cloned()
     };
     let identities = then.identity.as_ref().zip(now.identity.as_ref());

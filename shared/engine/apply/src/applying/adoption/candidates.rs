@@ -157,8 +157,9 @@ impl Settling<'_> {
         });
         same_type.flat_map(|(address, own)| {
             let objects = own.current.iter().chain(own.deposed.values());
-            objects
-                .filter_map(move |it| Some((address, serde_json::from_str(&it.attributes).ok()?)))
+            objects.filter_map(move |it| {
+                Some((address, engine_model::stored_json::parse(&it.attributes).ok()?))
+            })
         })
     }
 }

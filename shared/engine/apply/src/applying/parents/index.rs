@@ -5,6 +5,7 @@ use engine_model::object::StoredObject;
 use engine_model::plan::Plan;
 use engine_model::plan::changes::ResourceInstanceChange;
 use engine_model::state::State;
+use engine_model::stored_json::StoredJson;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::Value;
@@ -83,9 +84,9 @@ impl Index {
         if address.resource.mode != ResourceMode::Managed {
             return;
         }
-        let attributes: BTreeMap<String, serde_json::Value> =
+        let attributes: BTreeMap<String, StoredJson> =
             serde_json::from_str(&object.attributes).unwrap_or_default();
-        let string = |name: &str| attributes.get(name)?.as_str().filter(|it| !it.is_empty());
+        let string = |name: &str| attributes.get(name)?.0.as_str().filter(|it| !it.is_empty());
         for identifier in IDENTIFIERS.into_iter().filter_map(string) {
             let holders = self.by_identifier.entry(identifier.into()).or_default();
             let ty = address.resource.ty.to_string();

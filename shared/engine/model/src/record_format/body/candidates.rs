@@ -46,7 +46,7 @@ impl Candidate {
 
     /// The object that an earlier release [recorded only because its name matched](Claim::holds_found_object).
     pub(crate) fn recorded_by_name(attributes: &str, has_sensitive_values: bool) -> Candidate {
-        let attributes = serde_json::from_str::<serde_json::Value>(attributes).ok();
+        let attributes = crate::stored_json::parse(attributes).ok();
         let id = attributes.and_then(|all| Some(all.get("id")?.as_str()?.to_owned()));
         let reason = "an earlier release of Plumbline found it without checking who created it";
         Candidate::found(id.filter(|_| !has_sensitive_values), reason.into())

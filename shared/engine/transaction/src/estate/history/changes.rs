@@ -9,7 +9,6 @@ use engine_model::object::StoredObject;
 use engine_model::record_format::body::WrittenBy;
 use engine_model::state::InstanceState;
 use records::Key;
-use serde_json::Value as Json;
 use serde_json::value::RawValue;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -122,7 +121,7 @@ fn object_differences(old: &StoredObject, new: &StoredObject) -> Vec<String> {
     let (before, after) = (attributes(old), attributes(new));
     let differs = |name: &&String| {
         let [a, b] = [&before, &after].map(|all| all.get(*name).map_or("null", |raw| raw.get()));
-        let parsed = |text: &str| serde_json::from_str::<Json>(text).ok();
+        let parsed = |text: &str| engine_model::stored_json::parse(text).ok();
         a != b && parsed(a).is_none_or(|a| Some(a) != parsed(b))
     };
     let names: BTreeSet<&String> = before.keys().chain(after.keys()).collect();

@@ -101,7 +101,7 @@ impl SharedAddresses {
 impl ObjectBody {
     /// Whether both name one remote object: by their `id`, or else by their identity.
     pub fn has_id_of(&self, other: &ObjectBody) -> bool {
-        let json = |raw: &RawValue| serde_json::from_str::<serde_json::Value>(raw.get()).ok();
+        let json = |raw: &RawValue| crate::stored_json::parse(raw.get()).ok();
         let id = |object: &ObjectBody| {
             let id = json(&object.values)?.get("id").filter(|id| !id.is_null()).cloned();
             id.or_else(|| json(&object.identity.as_ref()?.values))
