@@ -4,6 +4,7 @@
 mod confined;
 #[doc(hidden)]
 pub mod left_out;
+pub(crate) mod watched;
 
 pub use confined::ConfinedDisk;
 pub(crate) use confined::OutsideRoots;

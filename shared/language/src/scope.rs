@@ -122,6 +122,14 @@ pub trait Scope {
         Err(CallError::Other { message })
     }
 
+    /// Whether a function has failed because its provider cannot be started here. Terraform would
+    /// have called it or stopped, so `try` does not catch that error.
+    #[doc(hidden)]
+    fn lacks_provider(&self, name: &ProviderFunctionName<'_>) -> bool {
+        let _ = name;
+        false
+    }
+
     /// Files, clock and randomness for the built-in functions, and which of them may be used.
     fn function_context(&self) -> FunctionContext<'_>;
 

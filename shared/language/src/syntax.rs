@@ -17,6 +17,7 @@ pub use json::{JsonString, parse_json_body};
 pub(crate) use lexer::tokens_with_comments;
 pub(crate) use literal::escape_literal;
 pub use literal::{is_identifier, quote};
+pub(crate) use parser::ParsedTemplate;
 pub use parser::{
     is_unfinished, parse_body, parse_expression, parse_partial_traversal, parse_template,
     parse_traversal,

@@ -9,6 +9,7 @@ use values::convert::convert;
 use values::{ObjectType, Type, Value};
 
 use crate::diagnostics::{Diagnostic, Diagnostics};
+use crate::functions::failure::FailureKind;
 use crate::source::Span;
 use crate::syntax::ast::{Expression, ExpressionKind, FunctionCall, ObjectItem, with_stack};
 
@@ -43,13 +44,22 @@ impl TypeConstraint {
 
 /// Parses a type constraint. A part that has an error becomes `any`.
 pub fn type_constraint(expression: &Expression) -> (TypeConstraint, Diagnostics) {
-    let mut reader = Reader { errors: Diagnostics::new(), depth: 0 };
+    let (constraint, errors, _) = classified_constraint(expression);
+    (constraint, errors)
+}
+
+/// Like [`type_constraint`], and also returns the kind of its errors.
+pub(crate) fn classified_constraint(
+    expression: &Expression,
+) -> (TypeConstraint, Diagnostics, FailureKind) {
+    let mut reader = Reader { errors: Diagnostics::new(), kind: FailureKind::Invalid, depth: 0 };
     let (ty, defaults) = reader.constraint(expression);
-    (TypeConstraint { ty, defaults: defaults.map(Arc::new) }, reader.errors)
+    (TypeConstraint { ty, defaults: defaults.map(Arc::new) }, reader.errors, reader.kind)
 }
 
 struct Reader {
     errors: Diagnostics,
+    kind: FailureKind,
     /// The number of enclosing type constructors.
     depth: usize,
 }
@@ -89,6 +99,7 @@ impl Reader {
             }
             match &inner.kind {
                 ExpressionKind::FunctionCall(call) if self.depth == MAX_DEPTH => {
+                    self.kind = FailureKind::Limit;
                     self.refuse(format!("Types can be nested at most {MAX_DEPTH} levels deep. Use \"any\" for the \
                         deeper levels."), call.name_span)
                 }
@@ -217,6 +228,7 @@ impl Reader {
             if let Some((default, span)) = modifier.default {
                 match convert(&default, &ty) {
                     Ok(default) if is_too_large(&default, nested.as_ref()) => {
+self.kind = FailureKind::Limit;
                         let detail = format!(
                             "Including its nested defaults, this default value exceeds the limit of \
                              {LARGEST_DEFAULT} elements."

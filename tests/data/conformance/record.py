@@ -173,7 +173,7 @@ def main(arguments):
         differing += many_configurations(write, names)
     for area in areas if given else AREAS:
         path = HERE / f"{area}.jsonl"
-        cases = [json.loads(line) for line in path.read_text().splitlines()]
+        cases = [json.loads(line) for line in path.read_bytes().splitlines()]
         answers = AREAS[area](cases)
         wrong = [(case, answer) for case, answer in zip(cases, answers) if any(case.get(k) != v for k, v in answer.items())]
         print(f"{area:<14}{len(cases):>7}{len(cases) - len(wrong):>10}")

@@ -1,8 +1,8 @@
 //! Function calls.
 
 mod provider;
+mod site;
 
-use values::convert::convert;
 use values::json::type_to_json;
 use values::{Marks, Type, Value};
 
@@ -10,15 +10,17 @@ use super::{Evaluator, Locals, Tracked};
 use crate::Dialect;
 use crate::diagnostics::{Diagnostic, FunctionCallNote, FunctionParameter, FunctionSignature};
 use crate::dialect::HOW_TO_SELECT_OPENTOFU;
-use crate::files::left_out::WatchedFiles;
-use crate::functions::{self, CallError, Function, FunctionContext, Parameter, ParameterType};
+use crate::files::watched::{RefusedAccess, WatchedFiles};
+use crate::functions::failure::{Failure, FailureKind};
+use crate::functions::{self, Function, FunctionContext, Parameter, ParameterType};
 use crate::reads::{OpenRead, ReadStep};
 use crate::scope::{ProviderFunctionName, Scope};
 use crate::source::Span;
 use crate::syntax::ast::{Expression, FunctionCall};
 use crate::syntax::suggest;
-use crate::typeexpr::type_constraint;
+use crate::typeexpr::classified_constraint;
 use provider::provider_function;
+use site::{CallSite, convert_argument};
 
 /// An argument of a call: an expression, or an element of the expanded last one.
 pub(super) enum Argument<'e> {
@@ -114,19 +116,9 @@ impl Evaluator<'_> {
         let Some(arguments) = self.arguments(call, &noted, expression, locals) else {
             return Value::dynamic();
         };
+        let site = CallSite { call, expression, arguments: &arguments, note: &noted, locals };
         if let Err(error) = function.check_arity(&call.name, arguments.len()) {
-            let subject = match &error {
-                functions::ArityError::NotEnough { .. } => call.close_span,
-                functions::ArityError::TooMany { allowed, .. } => {
-                    arguments.get(*allowed).map_or(call.name_span, Argument::span)
-                }
-            };
-            let error = Diagnostic::error(error.summary(), error.to_string())
-                .at(subject)
-                .within(expression.span)
-                .in_function_call(note(call, function));
-            self.fail(error, expression, locals);
-            return Value::dynamic();
+            return self.fail_arity(&site, &error);
         }
         let result = match function.name {
             "try" => self.try_each(&arguments, locals),
@@ -137,7 +129,7 @@ impl Evaluator<'_> {
             },
             "templatestring" if self.dialect() == Dialect::Terraform => {
                 let start = self.diagnostics.len();
-                let vars = self.argument(&arguments, 1, call, function, expression, locals);
+                let vars = self.argument(&site, 1, function);
                 if self.has_failed_since(start) {
                     return Value::dynamic();
                 }
@@ -147,7 +139,7 @@ impl Evaluator<'_> {
                 let start = self.diagnostics.len();
                 let values: Vec<Value> = (0..arguments.len())
                     .map(|at| {
-                        let it = self.argument(&arguments, at, call, function, expression, locals);
+                        let it = self.argument(&site, at, function);
                         if at == 0 {
                             *first = it.open;
                         }
@@ -191,12 +183,12 @@ impl Evaluator<'_> {
                 }
                 self.account_for(value, expression.span)
             }
-            Err(error) => {
-                let (error, about) =
-                    self.failed_call(&error, call, function, &arguments, expression);
-                self.fail(error, about, locals);
-                Value::dynamic()
+            // The type of a branch that is not taken still affects the type of its conditional.
+            Err(failure) if failure.kind == FailureKind::Limit => {
+                self.fail_call(&site, failure);
+                Value::unknown(function.returns.ty())
             }
+            Err(failure) => self.fail_call(&site, failure),
         }
     }
 
@@ -251,39 +243,18 @@ impl Evaluator<'_> {
     }
 
     /// One argument, converted to its parameter's type.
-    fn argument(
-        &mut self,
-        arguments: &[Argument<'_>],
-        at: usize,
-        call: &FunctionCall,
-        function: &'static Function,
-        expression: &Expression,
-        locals: Locals<'_>,
-    ) -> Tracked {
-        let Some(argument) = arguments.get(at) else { return Value::dynamic().into() };
+    fn argument(&mut self, site: &CallSite<'_>, at: usize, function: &Function) -> Tracked {
+        let Some(argument) = site.arguments.get(at) else { return Value::dynamic().into() };
         let Tracked { value, open } = match argument {
-            Argument::Expression(expression) => self.evaluate_tracked(expression, locals),
+            Argument::Expression(expression) => self.evaluate_tracked(expression, site.locals),
             Argument::Element(value, _) => value.clone().into(),
         };
         let Some(parameter) = function.parameter(at).filter(|it| it.ty != ParameterType::Any)
         else {
             return Tracked { value, open };
         };
-        let converted = convert(&value, &parameter.ty.ty()).unwrap_or_else(|error| {
-            self.fail(
-                Diagnostic::error(
-                    "Invalid function argument",
-                    format!("Invalid value for {:?} parameter: {error}.", parameter.name),
-                )
-                .at(argument.span())
-                .within(expression.span)
-                .in_function_call(note(call, function)),
-                argument.expression(),
-                locals,
-            );
-            Value::dynamic()
-        });
-        converted.into()
+        let converted = convert_argument(at, &value, &parameter.ty.ty());
+        converted.unwrap_or_else(|failure| self.fail_call(site, failure)).into()
     }
 
     pub(super) fn argument_value(&mut self, argument: &Argument<'_>, locals: Locals<'_>) -> Value {
@@ -293,51 +264,20 @@ impl Evaluator<'_> {
         }
     }
 
-    fn failed_call<'x>(
-        &self,
-        error: &CallError,
-        call: &FunctionCall,
-        function: &'static Function,
-        arguments: &[Argument<'x>],
-        expression: &'x Expression,
-    ) -> (Diagnostic, &'x Expression) {
-        let note = note(call, function);
-        if let CallError::Argument { index, message } = error
-            && let Some(parameter) = function.parameter(*index)
-        {
-            let error = Diagnostic::error(
-                "Invalid function argument",
-                format!("Invalid value for {:?} parameter: {message}.", parameter.name),
-            )
-            .in_function_call(note);
-            return match arguments.get(*index) {
-                Some(argument) => {
-                    let error = error.at(argument.span()).within(expression.span);
-                    (error, argument.expression())
-                }
-                None => (error.at(expression.span), expression),
-            };
-        }
-        let error = Diagnostic::error(
-            "Error in function call",
-            format!("Call to function {:?} failed: {error}.", call.name),
-        )
-        .at(call.name_span.to(call.open_span))
-        .within(expression.span)
-        .in_function_call(note);
-        (error, expression)
-    }
-
     /// Calls `convert`, whose second argument is a type constraint. Returns `None` if an argument has errors.
     fn convert_to(
         &mut self,
         arguments: &[Argument<'_>],
         locals: Locals<'_>,
-    ) -> Option<Result<Value, CallError>> {
+    ) -> Option<Result<Value, Failure>> {
         let [value, ty] = arguments else { return None };
         let start = self.diagnostics.len();
         let value = self.argument_value(value, locals);
-        let (constraint, errors) = type_constraint(ty.expression());
+        let (constraint, errors, kind) = classified_constraint(ty.expression());
+        if kind == FailureKind::Limit {
+            self.refused.extend(errors);
+            return None;
+        }
         self.diagnostics.extend(errors);
         if self.has_failed_since(start) {
             return None;
@@ -347,17 +287,15 @@ impl Evaluator<'_> {
             return Some(Ok(Value::unknown(constraint.ty.without_optional()).with_marks(marks)));
         }
         // Unlike a variable, `convert` fills in defaults after converting.
-        Some(match convert(&value.unmark_deep(), &constraint.ty) {
+        Some(match convert_argument(0, &value.unmark_deep(), &constraint.ty) {
             Ok(value) => Ok(match &constraint.defaults {
                 Some(defaults) => defaults.apply(&value).with_marks(marks),
                 None => value.with_marks(marks),
             }),
-            Err(error) if marks.is_empty() => {
-                Err(CallError::Argument { index: 0, message: error.to_string() })
-            }
-            Err(_) => {
+            Err(failure) if marks.is_empty() => Err(failure),
+            Err(failure) => {
                 let message = "the value cannot be converted to this type".to_owned();
-                Err(CallError::Argument { index: 0, message })
+                Err(Failure { message, ..failure })
             }
         })
     }
@@ -366,10 +304,9 @@ impl Evaluator<'_> {
         &mut self,
         arguments: &[Argument<'_>],
         locals: Locals<'_>,
-    ) -> Result<Value, CallError> {
+    ) -> Result<Value, Failure> {
         if arguments.is_empty() {
-            let message = "at least one argument is required".into();
-            return Err(CallError::Other { message });
+            return Err(Failure::other("at least one argument is required"));
         }
         let start = self.diagnostics.len();
         for (at, argument) in arguments.iter().enumerate() {
@@ -398,7 +335,7 @@ impl Evaluator<'_> {
             message.push_str(&format!("- {}{place}\n  {}\n", error.summary, error.detail));
         }
         message.push_str("\nAt least one expression must produce a successful result");
-        Err(CallError::Other { message })
+        Err(Failure::other(message))
     }
 
     fn can(&mut self, arguments: &[Argument<'_>], locals: Locals<'_>) -> Value {
@@ -425,15 +362,22 @@ impl Evaluator<'_> {
         function: &Function,
         arguments: &[Value],
         marks: Marks,
-    ) -> Result<Value, CallError> {
+    ) -> Result<Value, Failure> {
         let context = scope.context_of_call(function.name);
         if !function.name.starts_with("file") {
-            return function.call(&context, arguments);
+            return function.invoke(&context, arguments);
         }
         let files = scope.files_of_call(site);
         let watched = WatchedFiles::new(files.as_deref().unwrap_or(context.files));
-        let result = function.call(&FunctionContext { files: &watched, ..context }, arguments);
-        let Some(left_out) = watched.into_left_out() else { return result };
+        let result = function.invoke(&FunctionContext { files: &watched, ..context }, arguments);
+        let left_out = match watched.into_refusal() {
+            None => return result,
+            Some(RefusedAccess::LeftOut(left_out)) => left_out,
+            Some(RefusedAccess::Other(reason)) => {
+                let failure = result.err().unwrap_or_else(|| Failure::other(reason));
+                return Err(Failure { kind: FailureKind::Limit, ..failure });
+            }
+        };
         // Inside a template, variables have lost their marks, so assume that the path is sensitive.
         let is_sensitive = marks.is_secret() || self.template_depth > 0;
         // The file exists in the commit but is missing from this partial checkout. Report an error that `try` cannot
@@ -442,7 +386,7 @@ impl Evaluator<'_> {
         if !self.refused.contains(&error) {
             self.refused.push(error);
         }
-        Err(CallError::Other { message: left_out.to_string() })
+        Err(Failure::other(left_out.to_string()))
     }
 }
 

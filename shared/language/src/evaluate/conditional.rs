@@ -42,10 +42,13 @@ impl Evaluator<'_> {
     ) -> Value {
         let start = self.diagnostics.len();
         let reads_start = self.reads.mark();
+        let refused_start = self.refused.len();
         let then = self.evaluate(node.then, locals);
+        let then_refused = refused_start..self.refused.len();
         let then_errors = self.diagnostics.split_off(start);
         let then_end = self.reads.mark();
         let otherwise = self.evaluate(node.otherwise, locals);
+        let otherwise_refused = then_refused.end..self.refused.len();
         let otherwise_errors = self.diagnostics.split_off(start);
         let otherwise_end = self.reads.mark();
 
@@ -80,6 +83,7 @@ impl Evaluator<'_> {
         }
         let marks = condition.marks() | then.marks() | otherwise.marks();
         if !condition.is_known() {
+            self.refused.take_limits(refused_start..otherwise_refused.end);
             return either(&then, &otherwise, result_type).with_marks(marks);
         }
         let holds = match convert(&condition, &Type::Bool).map(|value| value.as_bool()) {
@@ -105,6 +109,7 @@ impl Evaluator<'_> {
             self.reads.remove(reads_start, then_end);
             (otherwise, node.otherwise, otherwise_errors, "false")
         };
+        self.refused.take_limits(if holds { otherwise_refused } else { then_refused });
         self.diagnostics.extend(errors);
         let value = match result_type {
             Type::Dynamic => value,

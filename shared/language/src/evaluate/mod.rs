@@ -15,6 +15,7 @@ mod object;
 mod operators;
 mod postponed;
 mod reference_check;
+mod refusals;
 #[doc(hidden)]
 pub mod residual;
 mod sensitivity;
@@ -29,6 +30,7 @@ use values::convert::convert;
 use values::{Number, Type, Value};
 
 use crate::diagnostics::{Cause, Diagnostic, Diagnostics};
+use crate::functions::failure::FailureKind;
 use crate::reads::{OpenRead, PartReads, ReadLog};
 use crate::reference::{Visit, visit_traversals};
 use crate::scope::Scope;
@@ -123,15 +125,10 @@ impl<'a> Evaluation<'a> {
         self.scope
     }
 
-    pub(crate) fn take(&mut self, evaluator: Evaluator<'a>) {
+    pub(crate) fn take(&mut self, mut evaluator: Evaluator<'a>) {
         self.scope.observe(&evaluator.reads);
-        self.reads.append(evaluator.reads);
-        if evaluator.refused.is_empty() {
-            self.diagnostics.extend(evaluator.diagnostics);
-        } else {
-            // The other errors may only be consequences of these.
-            self.diagnostics.extend(evaluator.refused);
-        }
+        self.reads.append(std::mem::take(&mut evaluator.reads));
+        self.diagnostics.extend(evaluator.into_errors());
     }
 }
 
@@ -139,7 +136,7 @@ impl<'a> Evaluation<'a> {
 pub fn constant(expression: &Expression) -> (Value, Diagnostics) {
     let mut evaluator = Evaluator::new(None);
     let value = evaluator.evaluate(expression, Locals::Outermost);
-    (value, evaluator.diagnostics.into_iter().collect())
+    (value, evaluator.into_errors())
 }
 
 /// The state of one evaluation.
@@ -149,7 +146,7 @@ pub(crate) struct Evaluator<'a> {
     /// Holds only errors, so comparing lengths shows whether something has failed in between.
     pub(crate) diagnostics: Vec<Diagnostic>,
     /// Invalid references and exceeded limits. `try` does not catch these errors, and they hide all others.
-    pub(crate) refused: Vec<Diagnostic>,
+    pub(crate) refused: refusals::Refusals,
     /// The number of enclosing `try`, `can` and template function calls. Errors inside them are not given a description
     /// of the values, because it would never be shown.
     attempts: u32,
@@ -181,7 +178,7 @@ impl<'a> Evaluator<'a> {
             scope,
             reads: ReadLog::new(),
             diagnostics: Vec::new(),
-            refused: Vec::new(),
+            refused: refusals::Refusals::default(),
             attempts: 0,
             template_depth: 0,
             allowance: allowance::Allowance::default(),
@@ -243,7 +240,9 @@ impl<'a> Evaluator<'a> {
 
     fn evaluate_tracked(&mut self, expression: &Expression, locals: Locals<'_>) -> Tracked {
         let result: Tracked = match &expression.kind {
-            ExpressionKind::Literal(literal) => literal_value(literal).into(),
+            ExpressionKind::Literal(literal) => literal_value(literal)
+                .unwrap_or_else(|| self.refuse_number(expression, locals))
+                .into(),
             ExpressionKind::ScopeTraversal(traversal) => {
                 self.scope_traversal(traversal, expression, locals)
             }
@@ -328,12 +327,20 @@ impl<'a> Evaluator<'a> {
 
     /// Reports an error about an expression, with the values that the expression refers to.
     pub(crate) fn fail(&mut self, diagnostic: Diagnostic, about: &Expression, locals: Locals<'_>) {
+        self.fail_as(FailureKind::Invalid, diagnostic, about, locals);
+    }
+
+    fn described(
+        &self,
+        diagnostic: Diagnostic,
+        about: &Expression,
+        locals: Locals<'_>,
+    ) -> Diagnostic {
         let diagnostic = long_messages::shorten(diagnostic);
-        let diagnostic = match self.attempts {
+        match self.attempts {
             0 => diagnostic.with_values(snapshot::describe(self.scope, about, locals, None)),
             _ => diagnostic,
-        };
-        self.diagnostics.push(diagnostic);
+        }
     }
 
     pub(crate) fn has_failed_since(&self, mark: usize) -> bool {
@@ -341,13 +348,11 @@ impl<'a> Evaluator<'a> {
     }
 }
 
-fn literal_value(literal: &Literal) -> Value {
+/// Returns `None` for a number with too many digits.
+fn literal_value(literal: &Literal) -> Option<Value> {
     match literal {
-        Literal::Bool(value) => Value::bool(*value),
-        Literal::Null => Value::dynamic_null(),
-        Literal::Number(digits) => match Number::parse(digits) {
-            Some(number) => Value::number(number),
-            None => Value::unknown(Type::Number),
-        },
+        Literal::Bool(value) => Some(Value::bool(*value)),
+        Literal::Null => Some(Value::dynamic_null()),
+        Literal::Number(digits) => Number::parse(digits).map(Value::number),
     }
 }

@@ -5,6 +5,8 @@ use values::{OperationError, Type, Value};
 
 use super::{Evaluator, Locals};
 use crate::diagnostics::Diagnostic;
+use crate::functions::failure::Failure;
+use crate::functions::limits::conversion_failure;
 use crate::syntax::ast::{Binary, BinaryOperator, Expression, Unary, UnaryOperator};
 
 impl Evaluator<'_> {
@@ -15,9 +17,12 @@ impl Evaluator<'_> {
         locals: Locals<'_>,
     ) -> Value {
         let start = self.diagnostics.len();
+        let refused_start = self.refused.len();
         let left = self.evaluate(&node.left, locals);
+        let left_refused = refused_start..self.refused.len();
         let middle = self.diagnostics.len();
         let right = self.evaluate(&node.right, locals);
+        let right_refused = left_refused.end..self.refused.len();
         let end = self.diagnostics.len();
         let operand = operand_type(node.operator);
         let left = self.operand(left, &operand, "left", &node.left, expression, locals);
@@ -27,12 +32,16 @@ impl Evaluator<'_> {
             && let Some((value, side)) = short_circuit(node.operator, &left, &right, middle > start)
         {
             self.diagnostics.drain(if side == Side::Left { middle..end } else { start..middle });
+            self.refused.take_limits(if side == Side::Left { right_refused } else { left_refused });
             return value.with_marks(left.marks() | right.marks());
         }
         if self.has_failed_since(start) {
             return Value::unknown(result);
         }
         match operate(node.operator, &left, &right) {
+            Ok(value) if leaves_range(node.operator, [&left, &right], &value) => {
+                self.refuse_number(expression, locals)
+            }
             Ok(value) => value,
             Err(reason) => self.failed_operation(&reason, result, expression, locals),
         }
@@ -74,10 +83,12 @@ impl Evaluator<'_> {
             return value;
         }
         convert(&value, ty).unwrap_or_else(|error| {
-            self.fail(
+            let failure = conversion_failure(&value, ty, Failure::other(error.message));
+            self.fail_as(
+                failure.kind,
                 Diagnostic::error(
                     "Invalid operand",
-                    format!("Unsuitable value for {side} operand: {error}."),
+                    format!("Unsuitable value for {side} operand: {}.", failure.message),
                 )
                 .at(operand.span)
                 .within(whole.span),
@@ -135,6 +146,15 @@ fn short_circuit(
         (Some(_), None) => Some((unknown(), Side::Right)),
         (Some(_), Some(_)) => None,
     }
+}
+
+/// Whether a result is infinite or zero only because it has too many digits.
+fn leaves_range(operator: BinaryOperator, operands: [&Value; 2], result: &Value) -> bool {
+    let scales = matches!(operator, BinaryOperator::Multiply | BinaryOperator::Divide);
+    let is_extreme = |value: &Value| {
+        value.as_number().is_some_and(|it| it.is_infinite() || scales && it.is_zero())
+    };
+    is_extreme(result) && !operands.into_iter().any(is_extreme)
 }
 
 fn operand_type(operator: BinaryOperator) -> Type {

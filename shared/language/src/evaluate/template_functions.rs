@@ -10,25 +10,17 @@ use super::call::Argument;
 use super::{Binding, Evaluator, Frame, Locals};
 use crate::Dialect;
 use crate::diagnostics::{Diagnostic, Diagnostics};
-use crate::functions::CallError;
+use crate::functions::failure::Failure;
 use crate::reference::traversals_in;
 use crate::scope::Scope;
 use crate::source::Span;
 use crate::syntax::ast::{Expression, ExpressionKind};
-use crate::syntax::{is_identifier, parse_template};
+use crate::syntax::{ParsedTemplate, is_identifier};
 
 /// How deeply OpenTofu's templates may call templates.
 const MAX_TEMPLATE_NESTING: usize = 1024;
 
-type Result<T> = std::result::Result<T, CallError>;
-
-fn argument(index: usize, message: impl Into<String>) -> CallError {
-    CallError::Argument { index, message: message.into() }
-}
-
-fn other(message: impl Into<String>) -> CallError {
-    CallError::Other { message: message.into() }
-}
+type Result<T> = std::result::Result<T, Failure>;
 
 impl Evaluator<'_> {
     pub(super) fn template_file(
@@ -39,13 +31,13 @@ impl Evaluator<'_> {
     ) -> Result<Value> {
         let Some(scope) = self.scope else { return Ok(Value::dynamic()) };
         if self.template_depth > 0 && self.dialect() == Dialect::Terraform {
-            return Err(other(
+            return Err(Failure::other(
                 "cannot recursively call templatefile from inside another template function",
             ));
         }
         for (index, value) in [path, vars].into_iter().enumerate() {
             if value.is_null() {
-                return Err(argument(index, "argument must not be null"));
+                return Err(Failure::argument(index, "argument must not be null"));
             }
         }
         let marks = path.marks();
@@ -53,8 +45,7 @@ impl Evaluator<'_> {
             return Ok(Value::dynamic().with_marks(marks | vars.deep_marks()));
         };
         let text = self.read_text(scope, site, name, marks)?;
-        let template = parse(scope, name, text.as_bytes())
-            .map_err(|errors| other(first_error(scope, &errors)))?;
+        let template = parse(scope, name, text.as_bytes())?;
         // Marks of the variables reach the result even where the template does not use them.
         let rendered = self.render(&template, &vars.unmark_deep())?;
         Ok(rendered.with_marks(marks | vars.deep_marks()))
@@ -68,10 +59,11 @@ impl Evaluator<'_> {
         name: &str,
         marks: Marks,
     ) -> Result<Arc<str>> {
-        let file = crate::functions::lookup("file").ok_or_else(|| other("files cannot be read"))?;
+        let file = crate::functions::lookup("file")
+            .ok_or_else(|| Failure::other("files cannot be read"))?;
         match self.call_at(scope, site, file, &[Value::string(name)], marks) {
             Ok(value) => Ok(value.as_str().unwrap_or_default().into()),
-            Err(error) => Err(argument(0, error.to_string())),
+            Err(failure) => Err(failure.at(0)),
         }
     }
 
@@ -85,12 +77,12 @@ impl Evaluator<'_> {
             return Ok(Value::dynamic());
         };
         if self.template_depth > 0 {
-            return Err(other(
+            return Err(Failure::other(
                 "cannot recursively call templatestring from inside another template function",
             ));
         }
         if vars.is_null() {
-            return Err(argument(1, "argument must not be null"));
+            return Err(Failure::argument(1, "argument must not be null"));
         }
         if !vars.is_known() {
             return Ok(Value::unknown(Type::String).with_marks(vars.deep_marks()));
@@ -103,21 +95,20 @@ impl Evaluator<'_> {
         if self.has_failed_since(start) {
             let errors: Diagnostics = self.diagnostics.split_off(start).into_iter().collect();
             let message = format!("invalid template expression: {}", first_error(scope, &errors));
-            return Err(argument(0, message));
+            return Err(Failure::argument(0, message));
         }
         if !value.is_known() {
             return Ok(Value::unknown(Type::String));
         }
         let Some(text) = value.as_str() else {
-            return Err(argument(0, "invalid template value: a string is required"));
+            return Err(Failure::argument(0, "invalid template value: a string is required"));
         };
         let parsed = parse(scope, "<templatestring argument>", text.as_bytes());
-        let parsed = parsed.map_err(|errors| {
-            argument(0, format!("invalid template: {}", first_error(scope, &errors)))
-        })?;
+        let parsed = parsed
+            .map_err(|failure| failure.reworded(|it| format!("invalid template: {it}")).at(0))?;
         let rendered = self.render(&parsed, &vars.unmark_deep())?;
         let result = convert(&rendered, &Type::String)
-            .map_err(|error| other(format!("invalid template result: {error}")))?;
+            .map_err(|error| Failure::other(format!("invalid template result: {error}")))?;
         Ok(result.with_marks(value.marks() | vars.deep_marks()))
     }
 
@@ -125,19 +116,20 @@ impl Evaluator<'_> {
     pub(super) fn template_text(&mut self, template: &Value, vars: &Value) -> Result<Value> {
         let Some(scope) = self.scope else { return Ok(Value::dynamic()) };
         if let Some(index) = [template, vars].iter().position(|value| value.is_null()) {
-            return Err(argument(index, "argument must not be null"));
+            return Err(Failure::argument(index, "argument must not be null"));
         }
         let marks = template.marks() | vars.deep_marks();
         let Some(text) = template.as_str().filter(|_| vars.is_known()) else {
             return Ok(Value::dynamic().with_marks(marks));
         };
         let rendered = parse(scope, "<templatestring argument>", text.as_bytes())
-            .map_err(|errors| other(first_error(scope, &errors)))
             .and_then(|parsed| self.render(&parsed, &vars.unmark_deep()));
         match rendered {
             Ok(value) => Ok(value.with_marks(marks)),
-            Err(_) if !template.marks().is_empty() => {
-                Err(other("the template failed, and the reason is hidden because it is sensitive"))
+            Err(failure) if !template.marks().is_empty() => {
+                let hidden =
+                    "the template failed, and the reason is hidden because it is sensitive";
+                Err(failure.reworded(|_| hidden.into()))
             }
             Err(error) => Err(error),
         }
@@ -145,7 +137,7 @@ impl Evaluator<'_> {
 
     fn render(&mut self, template: &Expression, vars: &Value) -> Result<Value> {
         if self.template_depth as usize > MAX_TEMPLATE_NESTING {
-            return Err(other(format!(
+            return Err(Failure::other(format!(
                 "templates are nested more than {MAX_TEMPLATE_NESTING} levels deep"
             )));
         }
@@ -154,10 +146,10 @@ impl Evaluator<'_> {
             (Kind::Map(_, elements), _) => &***elements,
             (Kind::Object(elements), _) => &***elements,
             (_, Type::Map(_) | Type::Object(_)) => &empty,
-            _ => return Err(argument(1, "invalid vars value: must be a map")),
+            _ => return Err(Failure::argument(1, "invalid vars value: must be a map")),
         };
         if let Some(name) = variables.keys().find(|name| !is_identifier(name)) {
-            return Err(argument(
+            return Err(Failure::argument(
                 1,
                 format!(
                     "invalid template variable name {name:?}: must start with a letter, followed by zero or more letters, digits, and underscores"
@@ -167,7 +159,7 @@ impl Evaluator<'_> {
         let Some(scope) = self.scope else { return Ok(Value::dynamic()) };
         for traversal in traversals_in(template) {
             if !variables.contains_key(&traversal.root) {
-                return Err(argument(
+                return Err(Failure::argument(
                     1,
                     format!(
                         "vars map does not contain key {:?}, referenced at {}",
@@ -178,6 +170,7 @@ impl Evaluator<'_> {
             }
         }
         let start = self.diagnostics.len();
+        let refused_start = self.refused.len();
         let frame = Frame::new(Binding::Closed(variables), Locals::Outermost);
         self.template_depth += 1;
         self.attempts += 1;
@@ -189,28 +182,28 @@ impl Evaluator<'_> {
             self.diagnostics
                 .push(Diagnostic::error("Template result is null", detail).at(template.span));
         }
-        if self.has_failed_since(start) {
-            let errors: Diagnostics = self.diagnostics.split_off(start).into_iter().collect();
-            // Only the outermost template adds its location, so that the message does not grow with the depth.
-            let inner =
-                errors.iter().find(|error| error.is_error()).filter(|_| self.template_depth > 0);
-            return Err(other(match inner {
-                Some(inner) => without_call_prefix(&inner.detail).to_owned(),
-                None => first_error(scope, &errors),
-            }));
+        let errors: Diagnostics = self.diagnostics.split_off(start).into_iter().collect();
+        let limits = self.refused.take_limits(refused_start..self.refused.len());
+        // Only the outermost template adds its location, so the message does not grow with depth.
+        let message = |errors: &Diagnostics| match errors.iter().next() {
+            Some(inner) if self.template_depth > 0 => without_call_prefix(&inner.detail).to_owned(),
+            _ => first_error(scope, errors),
+        };
+        if !limits.is_empty() {
+            return Err(Failure::limit(message(&limits)));
         }
-        Ok(value)
+        if errors.is_empty() { Ok(value) } else { Err(Failure::other(message(&errors))) }
     }
 }
 
-pub(super) fn parse(
-    scope: &dyn Scope,
-    name: &str,
-    text: &[u8],
-) -> std::result::Result<Expression, Diagnostics> {
+pub(super) fn parse(scope: &dyn Scope, name: &str, text: &[u8]) -> Result<Expression> {
     let file = scope.sources().add(name, text);
-    let (template, errors) = parse_template(scope.sources(), file, text, 0);
-    if errors.has_errors() { Err(errors) } else { Ok(template) }
+    let parsed = ParsedTemplate::new(scope.sources(), file, text, 0);
+    if !parsed.errors.has_errors() {
+        return Ok(parsed.expression);
+    }
+    let message = first_error(scope, &parsed.errors);
+    Err(if parsed.exceeds_limit { Failure::limit(message) } else { Failure::other(message) })
 }
 
 /// Formats the first error as one string, because a function's error can only be a message.
@@ -250,7 +243,7 @@ fn check_template_argument(expression: &Expression) -> Result<()> {
             "must be a direct reference to a single string from elsewhere, containing valid Terraform template syntax"
         }
     };
-    Err(argument(0, format!("invalid template expression: {detail}")))
+    Err(Failure::argument(0, format!("invalid template expression: {detail}")))
 }
 
 fn is_reference(expression: &Expression) -> bool {

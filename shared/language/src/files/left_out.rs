@@ -4,12 +4,10 @@
 //! by a marker: a symbolic link to itself, which no program can open. The link's target ends with a slash if it
 //! replaces a directory.
 
-use super::{DirectoryEntry, FileKind, FileSystem};
+use super::FileKind;
 use crate::diagnostics::Diagnostic;
 use std::ffi::{OsStr, OsString};
-use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
 
 /// The target of the link that marks the entry `name` as left out.
 pub fn marker_target(name: &OsStr, kind: FileKind) -> OsString {
@@ -49,42 +47,5 @@ impl LeftOut {
              deployment.toml."
         );
         Diagnostic::error("Source is incomplete", detail)
-    }
-}
-
-/// Wraps a file system, and records the first access to a path that the checkout omits, even if the caller ignores the
-/// error.
-pub(crate) struct WatchedFiles<'a> {
-    files: &'a dyn FileSystem,
-    left_out: OnceLock<LeftOut>,
-}
-
-impl WatchedFiles<'_> {
-    pub(crate) fn new(files: &dyn FileSystem) -> WatchedFiles<'_> {
-        WatchedFiles { files, left_out: OnceLock::new() }
-    }
-
-    pub(crate) fn into_left_out(self) -> Option<LeftOut> {
-        self.left_out.into_inner()
-    }
-
-    fn watch<T>(&self, result: io::Result<T>) -> io::Result<T> {
-        let cause = result.as_ref().err().and_then(io::Error::get_ref);
-        if let Some(left_out) = cause.and_then(|cause| cause.downcast_ref::<LeftOut>()) {
-            self.left_out.get_or_init(|| left_out.clone());
-        }
-        result
-    }
-}
-
-impl FileSystem for WatchedFiles<'_> {
-    fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
-        self.watch(self.files.read(path))
-    }
-    fn read_directory(&self, path: &Path) -> io::Result<Vec<DirectoryEntry>> {
-        self.watch(self.files.read_directory(path))
-    }
-    fn kind(&self, path: &Path) -> io::Result<FileKind> {
-        self.watch(self.files.kind(path))
     }
 }

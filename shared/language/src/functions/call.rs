@@ -1,12 +1,10 @@
 //! The definition of a built-in function, and the calling rules that all of them share.
 
 use super::FunctionContext;
+use super::failure::{CallError, Failure};
+use super::limits::check_length;
 use values::convert::convert;
 use values::{Marks, Type, Value};
-
-/// The longest string that a function may return, in bytes. A longer one is almost certainly a mistake, such as a huge
-/// width, and could exhaust memory.
-pub(super) const LONGEST_STRING: usize = 64 << 20;
 
 /// A built-in function: its signature and its implementation.
 pub struct Function {
@@ -27,7 +25,7 @@ pub struct Function {
 }
 
 /// Computes the type of a function's result from its arguments.
-type ResultType = fn(&[Value]) -> Result<Type, CallError>;
+type ResultType = fn(&[Value]) -> Result<Type, Failure>;
 
 /// One parameter of a function.
 pub struct Parameter {
@@ -81,23 +79,6 @@ pub enum ParameterType {
     MapOfListOfString,
 }
 
-/// Why a call failed. The message uses Terraform's wording and has no full stop, because the caller puts it into a
-/// diagnostic.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[allow(missing_docs, reason = "some names need no comment")]
-pub enum CallError {
-    /// One argument is at fault: "Invalid value for NAME parameter: MESSAGE."
-    #[error("{message}")]
-    Argument {
-        /// Position of the argument in the call.
-        index: usize,
-        message: String,
-    },
-    /// The call as a whole failed: "Call to function NAME failed: MESSAGE."
-    #[error("{message}")]
-    Other { message: String },
-}
-
 /// A call has too few or too many arguments.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ArityError {
@@ -127,7 +108,7 @@ pub enum ArityError {
 }
 
 pub(super) type Implementation =
-    fn(&FunctionContext<'_>, &[Value], &Type) -> Result<Value, CallError>;
+    fn(&FunctionContext<'_>, &[Value], &Type) -> Result<Value, Failure>;
 
 enum Body {
     /// Computes the result from the checked arguments and the result's type.
@@ -230,11 +211,19 @@ impl Function {
         context: &FunctionContext<'_>,
         arguments: &[Value],
     ) -> Result<Value, CallError> {
+        self.invoke(context, arguments).map_err(CallError::from)
+    }
+
+    /// Like [`Function::call`], with an error that says whether `try` may catch it.
+    pub(crate) fn invoke(
+        &self,
+        context: &FunctionContext<'_>,
+        arguments: &[Value],
+    ) -> Result<Value, Failure> {
         let Body::Native(implementation) = self.body else {
-            return Err(CallError::other("this function is called through the evaluator only"));
+            return Err(Failure::other("this function is called through the evaluator only"));
         };
-        self.check_arity(self.name, arguments.len())
-            .map_err(|e| CallError::other(e.to_string()))?;
+        self.check_arity(self.name, arguments.len()).map_err(|e| Failure::other(e.to_string()))?;
         let mut converted = Vec::with_capacity(arguments.len());
         for (index, argument) in arguments.iter().enumerate() {
             converted.push(match self.parameter(index) {
@@ -264,7 +253,7 @@ impl Function {
                         }
                         _ => "argument must not be null",
                     };
-                    return Err(CallError::argument(index, message));
+                    return Err(Failure::argument(index, message));
                 }
                 dynamic = !parameter.allow_dynamic && argument.ty() == Type::Dynamic;
             }
@@ -302,7 +291,7 @@ impl Function {
 
     /// Rejects a string result that is over the length limit and longer than the arguments, as repeated encoding can
     /// produce. File functions are exempt, because a file may have any size.
-    fn bounded(&self, result: Value, arguments: &[Value]) -> Result<Value, CallError> {
+    fn bounded(&self, result: Value, arguments: &[Value]) -> Result<Value, Failure> {
         let length = |value: &Value| value.as_str().map_or(0, str::len);
         if !self.name.starts_with("file") && length(&result) > arguments.iter().map(length).sum() {
             check_length(length(&result))?;
@@ -400,20 +389,11 @@ impl ParameterType {
             ParameterType::MapOfListOfString => Type::map(Type::list(Type::String)),
         }
     }
-    fn convert(self, argument: &Value, index: usize) -> Result<Value, CallError> {
+    fn convert(self, argument: &Value, index: usize) -> Result<Value, Failure> {
         if self == ParameterType::Any {
             return Ok(argument.clone());
         }
-        convert(argument, &self.ty()).map_err(|e| CallError::argument(index, e.to_string()))
-    }
-}
-
-impl CallError {
-    pub(super) fn argument(index: usize, message: impl Into<String>) -> CallError {
-        CallError::Argument { index, message: message.into() }
-    }
-    pub(super) fn other(message: impl Into<String>) -> CallError {
-        CallError::Other { message: message.into() }
+        convert(argument, &self.ty()).map_err(|e| Failure::argument(index, e.to_string()))
     }
 }
 
@@ -425,14 +405,4 @@ impl ArityError {
             ArityError::TooMany { .. } => "Too many function arguments",
         }
     }
-}
-
-/// Fails if a string result of this length would exceed the limit.
-pub(super) fn check_length(bytes: usize) -> Result<(), CallError> {
-    if bytes > LONGEST_STRING {
-        return Err(CallError::other(format!(
-            "the result would be {bytes} bytes long, but the limit for strings is {LONGEST_STRING} bytes"
-        )));
-    }
-    Ok(())
 }

@@ -2,7 +2,9 @@
 
 use super::FunctionContext;
 use super::arguments::{elements, equal, integer, number, quoted_unless_marked, text};
-use super::call::{CallError, Function, Parameter, ParameterType};
+use super::call::{Function, Parameter, ParameterType};
+use super::failure::Failure;
+use super::limits::{check_digits, conversion_failure};
 use unicode_segmentation::UnicodeSegmentation;
 use values::convert::{convert, unify};
 use values::{Kind, Number, Type, Value};
@@ -33,7 +35,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
     .typed_by(|a| {
         let types: Vec<Type> = a.iter().map(Value::ty).collect();
         let unified = if types.is_empty() { None } else { unify(&types) };
-        unified.ok_or_else(|| CallError::other("all arguments must have the same type"))
+        unified.ok_or_else(|| Failure::other("all arguments must have the same type"))
     }),
     Function::new(
         "coalescelist",
@@ -79,7 +81,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
         length,
     )
     .typed_by(|a| match a.first().map(Value::ty) {
-        Some(Type::Bool | Type::Number) => Err(CallError::other(
+        Some(Type::Bool | Type::Number) => Err(Failure::other(
             "argument must be a string, a collection type, or a structural type",
         )),
         _ => Ok(Type::Number),
@@ -116,7 +118,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
         .typed_by(|_| Ok(Type::Number)),
 ];
 
-fn alltrue(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn alltrue(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     for element in elements(a, 0) {
         if !element.is_known() {
             return Ok(Value::unknown(ty.clone()));
@@ -128,7 +130,7 @@ fn alltrue(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Cal
     Ok(Value::bool(true))
 }
 
-fn anytrue(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn anytrue(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let elements = elements(a, 0);
     if elements.iter().any(|e| e.as_bool() == Some(true)) {
         return Ok(Value::bool(true));
@@ -139,9 +141,9 @@ fn anytrue(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Cal
     }
 }
 
-fn coalesce(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn coalesce(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     for (i, value) in a.iter().enumerate() {
-        let value = convert(value, ty).map_err(|e| CallError::argument(i, e.to_string()))?;
+        let value = convert(value, ty).map_err(|e| Failure::argument(i, e.to_string()))?;
         if !value.is_known() {
             return Ok(Value::unknown(ty.clone()));
         }
@@ -149,26 +151,26 @@ fn coalesce(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Ca
             return Ok(value);
         }
     }
-    Err(CallError::other("no non-null, non-empty-string arguments"))
+    Err(Failure::other("no non-null, non-empty-string arguments"))
 }
 
-fn coalescelist_type(a: &[Value]) -> Result<Type, CallError> {
+fn coalescelist_type(a: &[Value]) -> Result<Type, Failure> {
     let Some(first) = a.first() else {
-        return Err(CallError::other("at least one argument is required"));
+        return Err(Failure::other("at least one argument is required"));
     };
     for value in a {
         if !value.is_known() {
             return Ok(Type::Dynamic);
         }
         if !matches!(value.ty(), Type::List(_) | Type::Tuple(_)) {
-            return Err(CallError::other("coalescelist arguments must be lists or tuples"));
+            return Err(Failure::other("coalescelist arguments must be lists or tuples"));
         }
     }
     let first = first.ty();
     Ok(if a.iter().all(|v| v.ty() == first) { first } else { Type::Dynamic })
 }
 
-fn coalescelist(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn coalescelist(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     for value in a {
         if !value.is_known() {
             return Ok(Value::unknown(ty.clone()));
@@ -177,13 +179,13 @@ fn coalescelist(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value
             return Ok(value.clone());
         }
     }
-    Err(CallError::other("no non-null arguments"))
+    Err(Failure::other("no non-null arguments"))
 }
 
-fn contains(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
-    let [list, wanted] = a else { return Err(CallError::other("wrong number of arguments")) };
+fn contains(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
+    let [list, wanted] = a else { return Err(Failure::other("wrong number of arguments")) };
     let Some(elements) = list.as_slice() else {
-        return Err(CallError::other("argument must be list, tuple, or set"));
+        return Err(Failure::other("argument must be list, tuple, or set"));
     };
     let mut unknown = false;
     for element in elements {
@@ -197,15 +199,15 @@ fn contains(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Ca
 }
 
 /// The position that `element` reads in a sequence of this length. A negative index counts from the end.
-fn wrapped(a: &[Value], length: usize) -> Result<usize, CallError> {
-    let index = integer(a, 1).map_err(|e| CallError::other(format!("invalid index: {e}")))?;
+fn wrapped(a: &[Value], length: usize) -> Result<usize, Failure> {
+    let index = integer(a, 1).map_err(|it| it.reworded(|e| format!("invalid index: {e}")))?;
     if length == 0 {
-        return Err(CallError::other("cannot use element function with an empty list"));
+        return Err(Failure::other("cannot use element function with an empty list"));
     }
     Ok(index.rem_euclid(length as i64) as usize)
 }
 
-fn element_type(a: &[Value]) -> Result<Type, CallError> {
+fn element_type(a: &[Value]) -> Result<Type, Failure> {
     let [list, index] = a else { return Ok(Type::Dynamic) };
     match &list.ty() {
         Type::List(t) => Ok((**t).clone()),
@@ -214,25 +216,25 @@ fn element_type(a: &[Value]) -> Result<Type, CallError> {
             let index = wrapped(a, types.len())?;
             Ok(types.get(index).cloned().unwrap_or(Type::Dynamic))
         }
-        ty => Err(CallError::other(format!("cannot read elements from {}", ty.friendly_name()))),
+        ty => Err(Failure::other(format!("cannot read elements from {}", ty.friendly_name()))),
     }
 }
 
-fn element(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn element(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let elements = elements(a, 0);
     let index = wrapped(a, elements.len())?;
     let found = elements.get(index).cloned().unwrap_or_else(|| Value::unknown(ty.clone()));
     Ok(found.with_marks(a.first().map(Value::marks).unwrap_or_default()))
 }
 
-fn index(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
-    let [list, wanted] = a else { return Err(CallError::other("wrong number of arguments")) };
+fn index(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
+    let [list, wanted] = a else { return Err(Failure::other("wrong number of arguments")) };
     if !matches!(list.ty(), Type::List(_) | Type::Tuple(_)) {
-        return Err(CallError::other("argument must be a list or tuple"));
+        return Err(Failure::other("argument must be a list or tuple"));
     }
     let elements = elements(a, 0);
     if elements.is_empty() {
-        return Err(CallError::other("cannot search an empty list"));
+        return Err(Failure::other("cannot search an empty list"));
     }
     for (i, element) in elements.iter().enumerate() {
         match equal(element, wanted) {
@@ -241,11 +243,11 @@ fn index(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallE
             None => return Ok(Value::unknown(ty.clone())),
         }
     }
-    Err(CallError::other("item not found"))
+    Err(Failure::other("item not found"))
 }
 
-fn length(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
-    let Some(value) = a.first() else { return Err(CallError::other("wrong number of arguments")) };
+fn length(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
+    let Some(value) = a.first() else { return Err(Failure::other("wrong number of arguments")) };
     let characters = |s: &str| s.graphemes(true).count();
     let result = match value.kind() {
         Kind::String(s) => Value::number(characters(s)),
@@ -259,11 +261,11 @@ fn length(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Call
     Ok(result.with_marks(value.marks()))
 }
 
-fn lookup_type(a: &[Value]) -> Result<Type, CallError> {
+fn lookup_type(a: &[Value]) -> Result<Type, Failure> {
     let (Some(map), Some(key)) = (a.first(), a.get(1)) else { return Ok(Type::Dynamic) };
     if a.len() > 3 {
         let message = format!("lookup() takes two or three arguments, got {}", a.len());
-        return Err(CallError::other(message));
+        return Err(Failure::other(message));
     }
     let default = a.get(2);
     match &map.ty() {
@@ -275,24 +277,24 @@ fn lookup_type(a: &[Value]) -> Result<Type, CallError> {
                 (None, None) => {
                     let key = quoted_unless_marked(key_text, key.marks());
                     let message = format!("the given object has no attribute {key}");
-                    Err(CallError::argument(0, message))
+                    Err(Failure::argument(0, message))
                 }
             }
         }
-        Type::Map(element) => match default.map(|d| convert(d, element)) {
-            Some(Err(_)) => Err(CallError::argument(
-                2,
-                "the default value must have the same type as the map elements",
-            )),
+        Type::Map(element) => match default {
+            Some(default) if convert(default, element).is_err() => {
+                let message = "the default value must have the same type as the map elements";
+                Err(conversion_failure(default, element, Failure::argument(2, message)))
+            }
             _ => Ok((**element).clone()),
         },
-        _ => Err(CallError::argument(0, "lookup() requires a map as the first argument")),
+        _ => Err(Failure::argument(0, "lookup() requires a map as the first argument")),
     }
 }
 
-fn lookup(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn lookup(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let (Some(map), Some(key)) = (a.first(), a.get(1)) else {
-        return Err(CallError::other("wrong number of arguments"));
+        return Err(Failure::other("wrong number of arguments"));
     };
     let marks = map.marks() | key.marks();
     if let Some(found) = map.as_map().and_then(|m| m.get(text(a, 1))) {
@@ -300,22 +302,22 @@ fn lookup(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Call
     }
     match a.get(2) {
         Some(default) => {
-            let default = convert(default, ty).map_err(|e| CallError::other(e.to_string()))?;
+            let default = convert(default, ty).map_err(|e| Failure::other(e.to_string()))?;
             Ok(default.with_marks(marks))
         }
-        None => Err(CallError::other(format!(
+        None => Err(Failure::other(format!(
             "lookup failed to find key {}",
             quoted_unless_marked(text(a, 1), key.marks())
         ))),
     }
 }
 
-fn not_one() -> CallError {
+fn not_one() -> Failure {
     let message = "must be a list, set, or tuple value with either zero or one elements";
-    CallError::argument(0, message)
+    Failure::argument(0, message)
 }
 
-fn one(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn one(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     match elements(a, 0) {
         [] => Ok(Value::null(ty.clone())),
         [only] => Ok(only.clone()),
@@ -327,9 +329,9 @@ fn one(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallErr
     }
 }
 
-fn sum(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
-    let Some(collection) = a.first() else { return Err(CallError::other("nothing to sum")) };
-    let refuse = |message: String| CallError::argument(0, message);
+fn sum(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
+    let Some(collection) = a.first() else { return Err(Failure::other("nothing to sum")) };
+    let refuse = |message: String| Failure::argument(0, message);
     let count = match collection.kind() {
         Kind::List(_, e) | Kind::Set(_, e) | Kind::Tuple(e) => e.len(),
         Kind::Map(_, e) | Kind::Object(e) => e.len(),
@@ -347,12 +349,13 @@ fn sum(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallErr
     }
     let mut total: Option<Number> = None;
     for element in elements {
+        check_digits(element.as_str().unwrap_or_default())?;
         let converted = convert(element, &Type::Number).unwrap_or_else(|_| element.clone());
         let next = number(std::slice::from_ref(&converted), 0)
             .map_err(|_| refuse("argument must be list, set, or tuple of number values".into()))?;
         let sum = total.as_ref().map_or_else(|| Some(next.clone()), |t| t.add(next));
         total =
-            Some(sum.ok_or_else(|| CallError::other("can't compute sum of opposing infinities"))?);
+            Some(sum.ok_or_else(|| Failure::other("can't compute sum of opposing infinities"))?);
     }
     Ok(total.map_or_else(|| Value::unknown(ty.clone()), Value::number))
 }

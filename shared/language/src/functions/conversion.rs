@@ -1,6 +1,8 @@
 //! Functions that convert a value's type, or that deal with its sensitive and ephemeral marks.
 
-use super::call::{CallError, Function, Parameter, ParameterType};
+use super::call::{Function, Parameter, ParameterType};
+use super::failure::Failure;
+use super::limits::conversion_failure;
 use values::convert::{Safety, conversion_exists, convert};
 use values::quote::quoted;
 use values::{Kind, Marks, Type, Value};
@@ -71,17 +73,17 @@ pub(super) static FUNCTIONS: &[Function] = &[
     conversion!("tostring", "Converts a value to a string.", ParameterType::String),
 ];
 
-fn same_type(a: &[Value]) -> Result<Type, CallError> {
+fn same_type(a: &[Value]) -> Result<Type, Failure> {
     Ok(a.first().map_or(Type::Dynamic, Value::ty))
 }
 
-fn refusal(got: &Type, want: &Type) -> CallError {
+fn refusal(got: &Type, want: &Type) -> Failure {
     let (got, want) = (got.friendly_name(), want.friendly_constraint_name());
-    CallError::argument(0, format!("cannot convert {got} to {want}"))
+    Failure::argument(0, format!("cannot convert {got} to {want}"))
 }
 
 /// Returns `want` if the value's type has a conversion to it.
-fn convertible(value: &Value, want: Type) -> Result<Type, CallError> {
+fn convertible(value: &Value, want: Type) -> Result<Type, Failure> {
     let got = value.ty();
     match conversion_exists(&got, &want, Safety::Unsafe) {
         true => Ok(want),
@@ -89,9 +91,9 @@ fn convertible(value: &Value, want: Type) -> Result<Type, CallError> {
     }
 }
 
-fn to(a: &[Value], want: &Type) -> Result<Value, CallError> {
+fn to(a: &[Value], want: &Type) -> Result<Value, Failure> {
     let Some(value) = a.first() else { return Ok(Value::null(want.clone())) };
-    convert(value, want).map_err(|_| {
+    let invalid = || {
         let marks = value.deep_marks();
         let got = value.ty();
         let hidden = match (marks.is_ephemeral(), marks.is_secret()) {
@@ -102,7 +104,7 @@ fn to(a: &[Value], want: &Type) -> Result<Value, CallError> {
         if let Some(hidden) = hidden {
             let (got, want) = (got.friendly_name(), want.friendly_constraint_name());
             let message = format!("cannot convert this {hidden} {got} to {want}");
-            return CallError::argument(0, message);
+            return Failure::argument(0, message);
         }
         let expected = match want {
             Type::Bool => "bool; only the strings \"true\" or \"false\" are allowed",
@@ -110,12 +112,11 @@ fn to(a: &[Value], want: &Type) -> Result<Value, CallError> {
             _ => return refusal(&got, want),
         };
         match value.as_str() {
-            Some(s) => {
-                CallError::argument(0, format!("cannot convert {} to {expected}", quoted(s)))
-            }
+            Some(s) => Failure::argument(0, format!("cannot convert {} to {expected}", quoted(s))),
             None => refusal(&got, want),
         }
-    })
+    };
+    convert(value, want).map_err(|_| conversion_failure(value, want, invalid()))
 }
 
 fn without_ephemeral(value: &Value) -> Value {

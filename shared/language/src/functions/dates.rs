@@ -2,7 +2,8 @@
 
 use super::FunctionContext;
 use super::arguments::text;
-use super::call::{CallError, Function, Parameter, ParameterType};
+use super::call::{Function, Parameter, ParameterType};
+use super::failure::Failure;
 use std::fmt;
 use values::quote::quoted;
 use values::{Type, Value};
@@ -115,7 +116,8 @@ impl fmt::Display for Time {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Civil { year, month, day, hour, minute, second, .. } = self.civil();
         let zone = self.offset_or_z();
-        write!(f, "{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}{zone}")
+        let (sign, year) = (if year < 0 { "-" } else { "" }, year.abs());
+        write!(f, "{sign}{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}{zone}")
     }
 }
 
@@ -136,8 +138,8 @@ fn days_in(year: i64, month: i64) -> i64 {
     }
 }
 
-fn invalid(message: &str) -> CallError {
-    CallError::other(format!("not a valid RFC3339 timestamp: {message}"))
+fn invalid(message: &str) -> Failure {
+    Failure::other(format!("not a valid RFC3339 timestamp: {message}"))
 }
 
 /// The part of a timestamp that has not been parsed yet.
@@ -145,7 +147,7 @@ struct Rest<'t>(&'t str);
 
 impl Rest<'_> {
     /// The error for an invalid `part` at the current position.
-    fn refuse(&self, part: &str) -> CallError {
+    fn refuse(&self, part: &str) -> Failure {
         match (part, self.0) {
             (part, "") => invalid(&format!("end of string before {part}")),
             ("hour", rest) if rest.contains(':') => {
@@ -162,7 +164,7 @@ impl Rest<'_> {
         digits.bytes().all(|b| b.is_ascii_digit()).then(|| digits.parse().ok()).flatten()
     }
     /// Parses a two-digit number. As in Terraform, the error for one that is out of range describes the text after it.
-    fn two(&mut self, part: &str, least: i64, most: i64) -> Result<i64, CallError> {
+    fn two(&mut self, part: &str, least: i64, most: i64) -> Result<i64, Failure> {
         let number = self.digits(2).ok_or_else(|| self.refuse(part))?;
         self.0 = self.0.get(2..).unwrap_or_default();
         match (least..=most).contains(&number) {
@@ -170,7 +172,7 @@ impl Rest<'_> {
             false => Err(self.refuse(part)),
         }
     }
-    fn literal(&mut self, literal: &str) -> Result<(), CallError> {
+    fn literal(&mut self, literal: &str) -> Result<(), Failure> {
         match self.0.strip_prefix(literal) {
             Some(rest) => {
                 self.0 = rest;
@@ -189,7 +191,14 @@ impl Rest<'_> {
     }
 }
 
-fn parse(text: &str) -> Result<Time, CallError> {
+#[derive(Clone, Copy, PartialEq)]
+enum Syntax {
+    Strict,
+    /// Also allows a one-digit hour, a decimal comma, and 24 hours or 60 minutes in the offset.
+    Lenient,
+}
+
+fn parse(text: &str, syntax: Syntax) -> Result<Time, Failure> {
     let mut rest = Rest(text);
     let year = rest.digits(4).ok_or_else(|| rest.refuse("year"))?;
     rest.0 = rest.0.get(4..).unwrap_or_default();
@@ -199,13 +208,13 @@ fn parse(text: &str) -> Result<Time, CallError> {
     let day = rest.two("day of month", 0, 99)?;
     rest.literal("T")?;
     // Terraform reports a one-digit hour only if the rest of the timestamp is valid.
-    let short_hour = rest.digits(2).is_none() && rest.digits(1).is_some();
+    let short_hour = rest.digits(1).filter(|_| rest.digits(2).is_none());
     let hour = match short_hour {
-        true => {
+        Some(hour) => {
             rest.0 = rest.0.get(1..).unwrap_or_default();
-            0
+            hour
         }
-        false => rest.two("hour", 0, 23)?,
+        None => rest.two("hour", 0, 23)?,
     };
     rest.literal(":")?;
     let minute = rest.two("minute", 0, 59)?;
@@ -241,7 +250,7 @@ fn parse(text: &str) -> Result<Time, CallError> {
             if hours > 24 || minutes > 60 {
                 return Err(rest.refuse("UTC offset"));
             }
-            if rest.0.is_empty() && (hours == 24 || minutes == 60) {
+            if syntax == Syntax::Strict && rest.0.is_empty() && (hours == 24 || minutes == 60) {
                 return Err(Rest(zone).refuse("UTC offset"));
             }
             sign * (hours * 60 + minutes) * 60
@@ -253,32 +262,32 @@ fn parse(text: &str) -> Result<Time, CallError> {
     if day < 1 || day > days_in(year, month) {
         return Err(invalid("day out of range"));
     }
-    if short_hour {
+    if syntax == Syntax::Strict && short_hour.is_some() {
         return Err(invalid("hour must have exactly two digits"));
     }
-    if comma {
+    if syntax == Syntax::Strict && comma {
         return Err(Rest(",").refuse("timestamp segment"));
     }
     let local = days_before(year, month, day) * 86_400 + hour * 3600 + minute * 60 + second;
     Ok(Time { instant: i128::from(local - offset) * NANOSECONDS + nanosecond, offset })
 }
 
-fn timeadd(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
-    let time = parse(text(a, 0))?;
+fn timeadd(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
+    let time = parse(text(a, 0), Syntax::Strict)?;
     let duration = parse_duration(text(a, 1))?;
     Ok(Value::string(Time { instant: time.instant + duration, ..time }.to_string()))
 }
 
-fn timecmp(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
-    let first = parse(text(a, 0)).map_err(|e| e.at(0))?;
-    let second = parse(text(a, 1)).map_err(|e| e.at(1))?;
+fn timecmp(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
+    let first = parse(text(a, 0), Syntax::Lenient).map_err(|e| e.at(0))?;
+    let second = parse(text(a, 1), Syntax::Lenient).map_err(|e| e.at(1))?;
     Ok(Value::number(first.instant.cmp(&second.instant) as i64))
 }
 
 /// Parses a duration such as `1h30m` into nanoseconds.
-fn parse_duration(text: &str) -> Result<i128, CallError> {
+fn parse_duration(text: &str) -> Result<i128, Failure> {
     const LONGEST: i128 = 1 << 63;
-    let invalid = || CallError::other(format!("time: invalid duration {}", quoted(text)));
+    let invalid = || Failure::other(format!("time: invalid duration {}", quoted(text)));
     let (negative, mut rest) = match text.strip_prefix(['-', '+']) {
         Some(rest) => (text.starts_with('-'), rest),
         None => (false, text),
@@ -305,7 +314,7 @@ fn parse_duration(text: &str) -> Result<i128, CallError> {
         let unit: i128 = match unit_name {
             "" => {
                 let message = format!("time: missing unit in duration {}", quoted(text));
-                return Err(CallError::other(message));
+                return Err(Failure::other(message));
             }
             "ns" => 1,
             "us" | "µs" | "μs" => 1_000,
@@ -316,7 +325,7 @@ fn parse_duration(text: &str) -> Result<i128, CallError> {
             unknown => {
                 let (unknown, text) = (quoted(unknown), quoted(text));
                 let message = format!("time: unknown unit {unknown} in duration {text}");
-                return Err(CallError::other(message));
+                return Err(Failure::other(message));
             }
         };
         let whole: i128 =
@@ -324,8 +333,11 @@ fn parse_duration(text: &str) -> Result<i128, CallError> {
         if whole > LONGEST {
             return Err(invalid());
         }
-        let part: f64 = format!("0.{fraction}0").parse().unwrap_or(0.0);
-        total += whole * unit + (part * unit as f64) as i128;
+        // The order of these operations is Go's, because it decides how the result is rounded.
+        let fraction = fraction.get(..18).unwrap_or(fraction);
+        let scale = 10u64.pow(fraction.len() as u32) as f64;
+        let part = fraction.parse().unwrap_or(0.0) * (unit as f64 / scale);
+        total += whole * unit + part as i128;
         if total > LONGEST {
             return Err(invalid());
         }
@@ -355,15 +367,16 @@ const MONTHS: [&str; 12] = [
 const DAYS: [&str; 7] =
     ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"];
 
-fn formatdate(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
-    let time = parse(text(a, 1)).map_err(|e| e.at(1))?;
+fn formatdate(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
+    let time = parse(text(a, 1), Syntax::Strict).map_err(|e| e.at(1))?;
     let civil = time.civil();
     let mut out = String::new();
     let mut rest = text(a, 0);
     while let Some(first) = rest.chars().next() {
         let length = match first {
-            '\'' => quoted_length(rest)
-                .ok_or_else(|| CallError::argument(0, "unterminated literal '"))?,
+            '\'' => {
+                quoted_length(rest).ok_or_else(|| Failure::argument(0, "unterminated literal '"))?
+            }
             c if c.is_ascii_alphabetic() => rest.find(|d| d != c).unwrap_or(rest.len()),
             _ => rest.find(|c: char| c == '\'' || c.is_ascii_alphabetic()).unwrap_or(rest.len()),
         };
@@ -378,7 +391,7 @@ fn formatdate(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, C
             c if c.is_ascii_alphabetic() => {
                 let shown = date_verb(token, c, time, &civil).map_err(|why| {
                     let verb = quoted(token);
-                    CallError::argument(0, format!("invalid date format verb {verb}{why}"))
+                    Failure::argument(0, format!("invalid date format verb {verb}{why}"))
                 })?;
                 out.push_str(&shown);
             }
@@ -444,5 +457,5 @@ fn date_verb(token: &str, verb: char, time: Time, civil: &Civil) -> Result<Strin
 
 /// Normalizes an RFC 3339 timestamp, dropping fractions of a second. Returns `None` if it is invalid.
 pub(super) fn normal(text: &str) -> Option<String> {
-    Some(parse(text).ok()?.to_string())
+    Some(parse(text, Syntax::Lenient).ok()?.to_string())
 }

@@ -1,7 +1,8 @@
 //! Functions on paths and files.
 
 use super::arguments::{hidden, quoted_unless_marked, text};
-use super::call::{CallError, Function, Parameter, ParameterType};
+use super::call::{Function, Parameter, ParameterType};
+use super::failure::Failure;
 use super::{FunctionContext, glob, hashing};
 use crate::files::{FileKind, OutsideRoots};
 use base64::Engine as _;
@@ -21,9 +22,9 @@ macro_rules! digest {
             &[PATH],
             ParameterType::String,
             |c, a, _| {
-                let path = expand(c, text(a, 0)).map_err(CallError::other)?;
+                let path = expand(c, text(a, 0))?;
                 let content =
-                    c.files.read(&path).map_err(|e| CallError::other(failure(&path, &e)))?;
+                    c.files.read(&path).map_err(|e| Failure::other(failure(&path, &e)))?;
                 Ok(Value::string($digest(&content)))
             },
         )
@@ -98,7 +99,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
         "Replaces a leading `~` in a path with the home directory.",
         &[PATH],
         ParameterType::String,
-        |c, a, _| match expand_home(c, text(a, 0)).map_err(CallError::other)? {
+        |c, a, _| match expand_home(c, text(a, 0))? {
             Some(path) => Ok(path_value(&path)),
             None => Ok(Value::string(text(a, 0))),
         },
@@ -135,20 +136,22 @@ fn base_name(path: &str) -> &str {
 }
 
 /// Expands a leading `~`. Returns `None` if the path has none.
-fn expand_home(context: &FunctionContext<'_>, path: &str) -> Result<Option<PathBuf>, String> {
+fn expand_home(context: &FunctionContext<'_>, path: &str) -> Result<Option<PathBuf>, Failure> {
     let Some(below) = path.strip_prefix('~') else { return Ok(None) };
     if !below.is_empty() && !below.starts_with(['/', '\\']) {
-        return Err("cannot expand user-specific home dir".into());
+        return Err(Failure::other("cannot expand user-specific home dir"));
     }
     match context.home_directory {
         Some(home) => Ok(Some(clean(&home.join(below.trim_start_matches('/'))))),
-        None => Err("the home directory is not known".into()),
+        // Terraform would look the user up.
+        None => Err(Failure::limit("the home directory is not known; set HOME")),
     }
 }
 
 /// Expands `~` in a path argument, and resolves it against the base directory.
-fn expand(context: &FunctionContext<'_>, path: &str) -> Result<PathBuf, String> {
-    let expanded = expand_home(context, path).map_err(|e| format!("failed to expand ~: {e}"))?;
+fn expand(context: &FunctionContext<'_>, path: &str) -> Result<PathBuf, Failure> {
+    let expanded = expand_home(context, path)
+        .map_err(|failure| failure.reworded(|e| format!("failed to expand ~: {e}")))?;
     let path = expanded.unwrap_or_else(|| PathBuf::from(path));
     Ok(clean(&context.base_directory.join(path)))
 }
@@ -173,10 +176,10 @@ fn failure(path: &Path, error: &io::Error) -> String {
 }
 
 /// The content of the file that the first argument names, and the argument's marks.
-fn read(context: &FunctionContext<'_>, a: &[Value]) -> Result<(Vec<u8>, Marks), CallError> {
+fn read(context: &FunctionContext<'_>, a: &[Value]) -> Result<(Vec<u8>, Marks), Failure> {
     let marks = a.first().map(Value::marks).unwrap_or_default();
-    let refuse = |message: String| CallError::argument(0, message);
-    let path = expand(context, text(a, 0)).map_err(refuse)?;
+    let refuse = |message: String| Failure::argument(0, message);
+    let path = expand(context, text(a, 0)).map_err(|failure| failure.at(0))?;
     let content = context.files.read(&path).map_err(|error| {
         refuse(match (error.kind(), hidden(marks)) {
             (io::ErrorKind::NotFound, _) => format!(
@@ -193,10 +196,10 @@ fn read(context: &FunctionContext<'_>, a: &[Value]) -> Result<(Vec<u8>, Marks), 
     Ok((content, marks))
 }
 
-fn file(context: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
+fn file(context: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     let (content, marks) = read(context, a)?;
     let content = String::from_utf8(content).map_err(|_| {
-        CallError::other(format!(
+        Failure::other(format!(
             "contents of {} are not valid UTF-8; use the filebase64 function to obtain the Base64 encoded contents or the other file functions (e.g. filemd5, filesha256) to obtain file hashing results instead",
             quoted_unless_marked(text(a, 0), marks)
         ))
@@ -204,34 +207,38 @@ fn file(context: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, C
     Ok(Value::string(content).with_marks(marks))
 }
 
-fn fileexists(context: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
+fn fileexists(context: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     let marks = a.first().map(Value::marks).unwrap_or_default();
-    let path = expand(context, text(a, 0)).map_err(CallError::other)?;
+    let path = expand(context, text(a, 0))?;
     let shown = || quoted_unless_marked(&path.to_string_lossy(), marks);
     let exists = match context.files.kind(&path) {
         Ok(FileKind::File) => true,
         Ok(FileKind::Directory) => {
-            return Err(CallError::other(format!("{} is a directory, not a file", shown())));
+            return Err(Failure::other(format!("{} is a directory, not a file", shown())));
         }
         Ok(FileKind::Other) => {
-            return Err(CallError::other(format!("{} is not a regular file", shown())));
+            return Err(Failure::other(format!("{} is not a regular file", shown())));
         }
         Err(error) if error.kind() == io::ErrorKind::NotFound => false,
         Err(error) if OutsideRoots::caused(&error) => {
-            return Err(CallError::other(format!("failed to stat {}: {error}", shown())));
+            return Err(Failure::other(format!("failed to stat {}: {error}", shown())));
         }
-        Err(_) => return Err(CallError::other(format!("failed to stat {}", shown()))),
+        Err(_) => return Err(Failure::other(format!("failed to stat {}", shown()))),
     };
     Ok(Value::bool(exists).with_marks(marks))
 }
 
-fn fileset(context: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
+fn fileset(context: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     let marks = a.iter().fold(Marks::NONE, |m, v| m | v.marks());
     let base = clean(&context.base_directory.join(text(a, 0)));
     let found = glob::files(context.files, &base, text(a, 1)).map_err(|error| {
         let whole = base.join(text(a, 1));
         let shown = hidden(marks).map_or_else(|| quoted(&whole.to_string_lossy()), str::to_owned);
-        CallError::other(format!("failed to glob pattern {shown}: {error}"))
+        let message = format!("failed to glob pattern {shown}: {error}");
+        match error {
+            glob::GlobError::Syntax => Failure::other(message),
+            _ => Failure::limit(message),
+        }
     })?;
     let names = found.iter().map(|path| path_value(path)).collect();
     Ok(Value::set(Type::String, names).with_marks(marks))

@@ -2,7 +2,9 @@
 
 use super::FunctionContext;
 use super::arguments::text;
-use super::call::{CallError, Function, LONGEST_STRING, Parameter, ParameterType, check_length};
+use super::call::{Function, Parameter, ParameterType};
+use super::failure::Failure;
+use super::limits::{LONGEST_STRING, check_length, conversion_failure};
 use dashu_int::IBig;
 use unicode_segmentation::UnicodeSegmentation;
 use values::convert::convert;
@@ -30,7 +32,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
     .variadic(&Parameter::any("args").null().unknown().dynamic()),
 ];
 
-fn format_one(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn format_one(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let (format, values) = (text(a, 0), a.get(1..).unwrap_or_default());
     if values.iter().all(Value::is_wholly_known) {
         return render(format, values).map(Value::string);
@@ -51,7 +53,7 @@ fn format_one(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, 
     ))
 }
 
-fn format_list(context: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn format_list(context: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let (format, values) = (text(a, 0), a.get(1..).unwrap_or_default());
     if values.is_empty() {
         let one = format_one(context, a, &Type::String)?;
@@ -84,7 +86,7 @@ fn format_list(context: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<
             None => chosen = Some((i, length)),
             Some((_, first)) if first == length => {}
             Some((j, first)) => {
-                return Err(CallError::argument(
+                return Err(Failure::argument(
                     i + 1,
                     format!(
                         "argument {} has length {length}, which is inconsistent with argument {} of length {first}",
@@ -114,7 +116,7 @@ fn format_list(context: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<
             continue;
         }
         let one = render(format, &now)
-            .map_err(|e| CallError::other(format!("error on format iteration {round}: {e}")))?;
+            .map_err(|it| it.reworded(|e| format!("error on format iteration {round}: {e}")))?;
         total = total.saturating_add(one.len());
         check_length(total)?;
         results.push(Value::string(one));
@@ -152,7 +154,7 @@ struct Verb<'f> {
     argument: usize,
 }
 
-fn render(format: &str, values: &[Value]) -> Result<String, CallError> {
+fn render(format: &str, values: &[Value]) -> Result<String, Failure> {
     let mut out = String::with_capacity(format.len());
     let mut at = 0;
     let mut next = 1;
@@ -178,15 +180,15 @@ fn render(format: &str, values: &[Value]) -> Result<String, CallError> {
     }
     match highest {
         _ if highest >= values.len() => Ok(out),
-        0 => Err(CallError::argument(1, "too many arguments; no verbs in format string")),
-        used => Err(CallError::argument(
+        0 => Err(Failure::argument(1, "too many arguments; no verbs in format string")),
+        used => Err(Failure::argument(
             used + 1,
             format!("too many arguments; only {used} used by format string"),
         )),
     }
 }
 
-fn parse_verb(format: &str, start: usize, next: usize) -> Result<Verb<'_>, CallError> {
+fn parse_verb(format: &str, start: usize, next: usize) -> Result<Verb<'_>, Failure> {
     let mut verb = Verb {
         raw: "",
         offset: start,
@@ -250,28 +252,28 @@ fn parse_verb(format: &str, start: usize, next: usize) -> Result<Verb<'_>, CallE
     }
 }
 
-fn unexpected(format: &str, at: usize) -> CallError {
+fn unexpected(format: &str, at: usize) -> Failure {
     match format.get(at..).and_then(|r| r.chars().next()) {
-        Some(c) => CallError::other(format!(
+        Some(c) => Failure::other(format!(
             "unrecognized format character {} at offset {at}",
             quoted_char(c)
         )),
         None => {
-            CallError::other(format!("invalid format string starting at offset {}", format.len()))
+            Failure::other(format!("invalid format string starting at offset {}", format.len()))
         }
     }
 }
 
-fn write_verb(verb: &Verb<'_>, values: &[Value], out: &mut String) -> Result<(), CallError> {
+fn write_verb(verb: &Verb<'_>, values: &[Value], out: &mut String) -> Result<(), Failure> {
     let refuse = |what: &str| {
-        CallError::other(format!(
+        Failure::other(format!(
             "unsupported value for {} at {}: {what}",
             quoted(verb.raw),
             verb.offset
         ))
     };
     let Some(value) = verb.argument.checked_sub(1).and_then(|i| values.get(i)) else {
-        return Err(CallError::other(format!(
+        return Err(Failure::other(format!(
             "not enough arguments for {} at {}: need index {} but have {} total",
             quoted(verb.raw),
             verb.offset,
@@ -282,7 +284,9 @@ fn write_verb(verb: &Verb<'_>, values: &[Value], out: &mut String) -> Result<(),
     if verb.mode != 'v' && value.is_null() {
         return Err(refuse("null value cannot be formatted"));
     }
-    let to = |ty: &Type| convert(value, ty).map_err(|e| refuse(&e.to_string()));
+    let to = |ty: &Type| {
+        convert(value, ty).map_err(|e| conversion_failure(value, ty, refuse(&e.message)))
+    };
     let number = |value: &Value| match value.as_number() {
         Some(n) => Ok(n.clone()),
         None => Err(refuse("a number is required")),
@@ -327,7 +331,7 @@ fn write_verb(verb: &Verb<'_>, values: &[Value], out: &mut String) -> Result<(),
             }
         }
         mode => {
-            return Err(CallError::other(format!(
+            return Err(Failure::other(format!(
                 "unsupported format verb {} in {} at offset {}",
                 quoted_char(mode),
                 quoted(verb.raw),
@@ -402,7 +406,7 @@ fn write_float(verb: &Verb<'_>, number: &Number, out: &mut String) {
     };
     let missing = verb.width.unwrap_or(0).saturating_sub(sign.len() + digits.len());
     let spaces = " ".repeat(missing);
-    match (verb.zero && !verb.minus && !number.is_infinite(), verb.minus) {
+    match (verb.zero && !number.is_infinite(), verb.minus) {
         (true, _) => out.extend([sign, &"0".repeat(missing), digits]),
         (_, true) => out.extend([sign, digits, &spaces]),
         _ => out.extend([&spaces, sign, digits]),

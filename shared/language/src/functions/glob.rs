@@ -1,7 +1,7 @@
 //! The glob patterns of `fileset`: `*` and `?` within a name, `[a-z]`, `{a,b}`, and `**` as a whole segment for any
 //! number of directories. Names that start with a dot get no special treatment.
 
-use super::arguments::MAX_ELEMENTS;
+use super::limits::MAX_ELEMENTS;
 use crate::files::{FileKind, FileSystem, OutsideRoots};
 use std::collections::BTreeSet;
 use std::io;
@@ -20,6 +20,10 @@ pub(super) enum GlobError {
     TooMany,
     #[error("more than {MAX_ELEMENTS} directories would have to be searched")]
     TooFar,
+    #[error("directories exceed the limit of {MAX_DEPTH} nesting levels")]
+    DeepDirectories,
+    #[error("braces exceed the limit of {MAX_BRACE_DEPTH} nesting levels")]
+    DeepBraces,
     #[error(transparent)]
     Outside(#[from] OutsideRoots),
 }
@@ -149,7 +153,7 @@ fn parse_items(chars: &[char], at: &mut usize, depth: usize) -> Result<Vec<Item>
                 Item::Char(escaped)
             }
             '[' => parse_class(chars, at)?,
-            '{' if depth == MAX_BRACE_DEPTH => return Err(GlobError::Syntax),
+            '{' if depth == MAX_BRACE_DEPTH => return Err(GlobError::DeepBraces),
             '{' => {
                 let mut choices = vec![parse_items(chars, at, depth + 1)?];
                 loop {
@@ -288,6 +292,7 @@ impl Walk<'_> {
                     FileKind::Directory if depth < MAX_DEPTH => {
                         self.descend(start, &path, segments, depth + 1)?;
                     }
+                    FileKind::Directory => return Err(GlobError::DeepDirectories),
                     _ => {}
                 }
             }

@@ -2,7 +2,8 @@
 
 use super::FunctionContext;
 use super::arguments::{integer, text};
-use super::call::{CallError, Function, Parameter, ParameterType};
+use super::call::{Function, Parameter, ParameterType};
+use super::failure::Failure;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use rsa::pkcs1::DecodeRsaPrivateKey;
@@ -110,13 +111,13 @@ pub(super) fn sha512(bytes: &[u8]) -> String {
     hex::encode(sha2::Sha512::digest(bytes))
 }
 
-fn bcrypt(context: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
+fn bcrypt(context: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     const DEFAULT_COST: i64 = 10;
     const LOWEST_COST: i64 = 4;
-    let failed = |e: String| CallError::other(format!("error occurred generating password {e}"));
+    let failed = |e: String| Failure::other(format!("error occurred generating password {e}"));
     let cost = if a.len() > 1 { integer(a, 1)? } else { DEFAULT_COST };
     if a.len() > 2 {
-        return Err(CallError::other("bcrypt() takes no more than two arguments"));
+        return Err(Failure::other("bcrypt() takes no more than two arguments"));
     }
     let cost = if cost < LOWEST_COST { DEFAULT_COST } else { cost };
     let Some(cost) = u32::try_from(cost).ok().filter(|c| *c <= 31) else {
@@ -134,32 +135,62 @@ fn bcrypt(context: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value,
     Ok(Value::string(hash.format_for_version(bcrypt::Version::TwoA)))
 }
 
-fn rsadecrypt(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
-    let [input, key_value] = a else { return Err(CallError::other("wrong number of arguments")) };
+fn rsadecrypt(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
+    let [input, key_value] = a else { return Err(Failure::other("wrong number of arguments")) };
     let ciphertext = super::encoding::decode_base64(text(a, 0)).map_err(|_| {
         let shown = super::arguments::quoted_unless_marked(text(a, 0), input.marks());
-        CallError::argument(
+        Failure::argument(
             0,
             format!("failed to decode input {shown}: cipher text must be base64-encoded"),
         )
     })?;
-    let refuse = |message: &str| CallError::argument(1, message);
-    let pem = text(a, 1);
-    if !pem.contains("-----BEGIN ") {
-        return Err(refuse("invalid private key: ssh: no key found"));
-    }
-    let key = rsa::RsaPrivateKey::from_pkcs1_pem(pem)
-        .ok()
-        .or_else(|| rsa::RsaPrivateKey::from_pkcs8_pem(pem).ok())
-        .ok_or_else(|| refuse("invalid private key: not a PEM-encoded RSA key"))?;
+    let key = private_key(text(a, 1)).map_err(|failure| failure.at(1))?;
     let clear = key
         .decrypt(rsa::Pkcs1v15Encrypt, &ciphertext)
-        .map_err(|_| CallError::other("failed to decrypt: crypto/rsa: decryption error"))?;
+        .map_err(|_| Failure::other("failed to decrypt: crypto/rsa: decryption error"))?;
     let clear = String::from_utf8_lossy(&clear);
     Ok(Value::string(clear).with_marks(input.marks() | key_value.marks()))
 }
 
-fn uuidv5(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
+/// Reads the first PEM block. As in Terraform, other text and the length of lines do not matter.
+fn private_key(text: &str) -> Result<rsa::RsaPrivateKey, Failure> {
+    let block = || {
+        let (label, rest) = text.split_once("-----BEGIN ")?.1.split_once("-----")?;
+        let body: String = rest.split_once("-----END ")?.0.split_ascii_whitespace().collect();
+        Some((label, STANDARD.decode(body).unwrap_or_default()))
+    };
+    let key = match block() {
+        None => return Err(Failure::other("invalid private key: ssh: no key found")),
+        Some(("RSA PRIVATE KEY", der)) => rsa::RsaPrivateKey::from_pkcs1_der(&der).ok(),
+        Some(("PRIVATE KEY", der)) => rsa::RsaPrivateKey::from_pkcs8_der(&der).ok(),
+        Some(("OPENSSH PRIVATE KEY", content)) => openssh_key(&content),
+        Some(_) => None,
+    };
+    key.ok_or_else(|| Failure::other("invalid private key: not an unencrypted RSA key"))
+}
+
+/// Reads the format that `ssh-keygen` writes, in which each field starts with its length.
+fn openssh_key(content: &[u8]) -> Option<rsa::RsaPrivateKey> {
+    fn fields<const N: usize>(mut rest: &[u8]) -> Option<([&[u8]; N], &[u8])> {
+        let mut fields = [rest; N];
+        for field in &mut fields {
+            let (length, after) = rest.split_first_chunk()?;
+            (*field, rest) = after.split_at_checked(u32::from_be_bytes(*length) as usize)?;
+        }
+        Some((fields, rest))
+    }
+    let ([cipher, _kdf, _options], rest) = fields(content.strip_prefix(b"openssh-key-v1\0")?)?;
+    let ([_public, private], _) = fields(rest.strip_prefix(&1u32.to_be_bytes())?)?;
+    // The private part starts with two check words.
+    let ([algorithm, n, e, d, _coefficient, p, q], _) = fields(private.get(8..)?)?;
+    if cipher != b"none" || algorithm != b"ssh-rsa" {
+        return None;
+    }
+    let [n, e, d, p, q] = [n, e, d, p, q].map(rsa::BigUint::from_bytes_be);
+    rsa::RsaPrivateKey::from_components(n, e, d, vec![p, q]).ok()
+}
+
+fn uuidv5(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     let given = text(a, 0);
     let namespace = match given {
         "dns" => Uuid::NAMESPACE_DNS,
@@ -171,7 +202,7 @@ fn uuidv5(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallE
                 32 | 36 | 38 | 45 => "invalid UUID format".to_owned(),
                 length => format!("invalid UUID length: {length}"),
             };
-            CallError::other(format!("uuidv5() doesn't support namespace {other} ({reason})"))
+            Failure::other(format!("uuidv5() doesn't support namespace {other} ({reason})"))
         })?,
     };
     Ok(Value::string(Uuid::new_v5(&namespace, text(a, 1).as_bytes()).to_string()))

@@ -2,7 +2,8 @@
 
 use super::FunctionContext;
 use super::arguments::elements;
-use super::call::{CallError, Function, Parameter, ParameterType};
+use super::call::{Function, Parameter, ParameterType};
+use super::failure::Failure;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::quote::quoted;
@@ -19,7 +20,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
     .typed_by(|a| match &a.first().map(Value::ty) {
         Some(Type::Map(_)) => Ok(Type::list(Type::String)),
         Some(Type::Object(o)) => Ok(Type::tuple(vec![Type::String; o.attributes.len()])),
-        _ => Err(CallError::argument(0, "must have map or object type")),
+        _ => Err(Failure::argument(0, "must have map or object type")),
     }),
     Function::new(
         "merge",
@@ -49,7 +50,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
         Some(Type::Object(o)) => {
             Ok(Type::tuple(o.attributes.values().cloned().collect::<Vec<_>>()))
         }
-        _ => Err(CallError::other("values() requires a map as the first argument")),
+        _ => Err(Failure::other("values() requires a map as the first argument")),
     }),
     Function::new(
         "zipmap",
@@ -64,7 +65,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
     .typed_by(zipmap_type),
 ];
 
-fn keys(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn keys(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let Some(map) = a.first() else { return Ok(Value::unknown(ty.clone())) };
     let result = match &(map.ty(), map.as_map()) {
         (Type::Object(o), _) => {
@@ -76,7 +77,7 @@ fn keys(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallEr
     Ok(result.with_marks(map.marks()))
 }
 
-fn merge_type(a: &[Value]) -> Result<Type, CallError> {
+fn merge_type(a: &[Value]) -> Result<Type, Failure> {
     let mut first: Option<Type> = None;
     let mut matching = true;
     let mut attributes: Option<BTreeMap<Arc<str>, Type>> = Some(BTreeMap::new());
@@ -102,7 +103,7 @@ fn merge_type(a: &[Value]) -> Result<Type, CallError> {
             }
             (ty, _) => {
                 let got = quoted(&ty.friendly_name());
-                return Err(CallError::other(format!(
+                return Err(Failure::other(format!(
                     "arguments must be maps or objects, got {got}"
                 )));
             }
@@ -120,7 +121,7 @@ fn merge_type(a: &[Value]) -> Result<Type, CallError> {
     }
 }
 
-fn merge(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn merge(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let marks = a.iter().filter(|v| !v.is_null()).fold(Marks::NONE, |m, v| m | v.marks());
     let items = a.iter().filter_map(Value::as_map).flatten();
     let merged: BTreeMap<Arc<str>, Value> = items.map(|(k, v)| (k.clone(), v.clone())).collect();
@@ -131,18 +132,18 @@ fn merge(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallE
     .with_marks(marks))
 }
 
-fn transpose(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn transpose(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let Some(map) = a.first().filter(|m| m.is_wholly_known()) else {
         return Ok(Value::unknown(ty.clone()));
     };
     let mut out: BTreeMap<&str, Vec<Value>> = BTreeMap::new();
     for (key, list) in map.as_map().into_iter().flatten() {
         let Some(items) = list.as_slice() else {
-            return Err(CallError::other("input must not contain null list"));
+            return Err(Failure::other("input must not contain null list"));
         };
         for item in items {
             let Some(item) = item.as_str() else {
-                return Err(CallError::other("input list must not contain null string"));
+                return Err(Failure::other("input list must not contain null string"));
             };
             // Keys come in order, so each list is sorted already.
             out.entry(item).or_default().push(Value::shared_string(key.clone()));
@@ -152,7 +153,7 @@ fn transpose(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, C
     Ok(Value::map(Type::list(Type::String), lists))
 }
 
-fn values(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn values(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let Some(map) = a.first() else { return Ok(Value::unknown(ty.clone())) };
     let items: Vec<Value> = map.as_map().into_iter().flatten().map(|(_, v)| v.clone()).collect();
     Ok(match ty {
@@ -162,15 +163,15 @@ fn values(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Call
     .with_marks(map.marks()))
 }
 
-fn lengths_differ(keys: usize, values: usize) -> CallError {
-    CallError::other(format!("number of keys ({keys}) does not match number of values ({values})"))
+fn lengths_differ(keys: usize, values: usize) -> Failure {
+    Failure::other(format!("number of keys ({keys}) does not match number of values ({values})"))
 }
 
-fn null_key(index: usize) -> CallError {
-    CallError::other(format!("keys list has null value at index {index}"))
+fn null_key(index: usize) -> Failure {
+    Failure::other(format!("keys list has null value at index {index}"))
 }
 
-fn zipmap_type(a: &[Value]) -> Result<Type, CallError> {
+fn zipmap_type(a: &[Value]) -> Result<Type, Failure> {
     let [keys, values] = a else { return Ok(Type::Dynamic) };
     match &values.ty() {
         Type::List(element) => Ok(Type::Map(element.clone())),
@@ -186,11 +187,11 @@ fn zipmap_type(a: &[Value]) -> Result<Type, CallError> {
             }
             Ok(Type::object(attributes))
         }
-        _ => Err(CallError::other("values argument must be a list or tuple value")),
+        _ => Err(Failure::other("values argument must be a list or tuple value")),
     }
 }
 
-fn zipmap(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn zipmap(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let [keys, values] = a else { return Ok(Value::unknown(ty.clone())) };
     let (names, items) = (elements(a, 0), elements(a, 1));
     let mut marks = keys.marks() | values.marks();

@@ -12,10 +12,12 @@ mod dates;
 mod elementary;
 mod encoding;
 mod expressions;
+pub(crate) mod failure;
 mod filesystem;
 mod format;
 mod glob;
 mod hashing;
+pub(crate) mod limits;
 mod maps;
 mod network;
 mod numbers;
@@ -27,8 +29,9 @@ mod special;
 mod strings;
 
 pub(crate) use call::check_arity;
-pub use call::{ArityError, CallError, Function, Parameter, ParameterType};
+pub use call::{ArityError, Function, Parameter, ParameterType};
 pub use context::{FunctionContext, Random};
+pub use failure::CallError;
 
 use crate::Dialect;
 use std::sync::LazyLock;

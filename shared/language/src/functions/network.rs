@@ -2,7 +2,8 @@
 
 use super::FunctionContext;
 use super::arguments::{integer, number, text};
-use super::call::{CallError, Function, Parameter, ParameterType};
+use super::call::{Function, Parameter, ParameterType};
+use super::failure::Failure;
 use dashu_int::IBig;
 use std::fmt;
 use std::net::{Ipv4Addr, Ipv6Addr};
@@ -71,7 +72,7 @@ impl Network {
         let bits: u32 = bits.parse().ok().filter(|_| plain)?;
         let (address, width) = match parse_v4(address) {
             Some(v4) => (u128::from(v4), 32),
-            None => (u128::from(address.parse::<Ipv6Addr>().ok()?), 128),
+            None => (parse_v6(address)?, 128),
         };
         (bits <= width).then(|| Network { address, bits, width }.cleared())
     }
@@ -136,64 +137,79 @@ fn parse_v4(text: &str) -> Option<u32> {
     octets.next().is_none().then_some(address)
 }
 
+/// Unlike Rust, Terraform accepts any number of leading zeros in each part.
+fn parse_v6(text: &str) -> Option<u128> {
+    let parts = text.split(':').map(|part| match parse_v4(part) {
+        Some(v4) => Ipv4Addr::from(v4).to_string(),
+        None if part.len() > 4 => format!("{:0>4}", part.trim_start_matches('0')),
+        None => part.to_owned(),
+    });
+    parts.collect::<Vec<_>>().join(":").parse::<Ipv6Addr>().ok().map(u128::from)
+}
+
 /// Formats an IPv6 address. A mapped one is shown as plain IPv4, without the `::ffff:` that Rust would write.
 fn show_v6(address: Ipv6Addr) -> String {
     let Some(mapped) = address.to_ipv4_mapped() else { return address.to_string() };
     mapped.to_string()
 }
 
-fn parse(a: &[Value]) -> Result<Network, CallError> {
+fn parse(a: &[Value]) -> Result<Network, Failure> {
     Network::parse(text(a, 0)).ok_or_else(|| {
-        CallError::other(format!("invalid CIDR expression: invalid CIDR address: {}", text(a, 0)))
+        Failure::other(format!("invalid CIDR expression: invalid CIDR address: {}", text(a, 0)))
     })
 }
 
 /// The argument at `index`, as an integer of any size.
-fn whole(a: &[Value], index: usize) -> Result<IBig, CallError> {
+fn whole(a: &[Value], index: usize) -> Result<IBig, Failure> {
     let whole = number(a, index)?.to_integer();
-    whole.ok_or_else(|| CallError::other("value must be a whole number"))
+    whole.ok_or_else(|| Failure::other("value must be a whole number"))
 }
 
 fn size(number: IBig) -> IBig {
     if number < IBig::ZERO { -number } else { number }
 }
 
-fn cidrhost(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
+/// The low 64 bits of a number's absolute value. Terraform checks only these against a range.
+fn low_bits(number: &IBig) -> u64 {
+    u64::try_from(size(number.clone()) & IBig::from(u64::MAX)).unwrap_or_default()
+}
+
+fn cidrhost(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     let given = whole(a, 1)?;
     let network = parse(a)?;
     let most = IBig::from(network.host_mask());
     // A negative number counts from the end: -1 is the last host.
     let host = if given < IBig::ZERO { &most + IBig::ONE + given } else { given };
-    if host < IBig::ZERO || host > most {
-        return Err(CallError::other(format!(
+    if host < IBig::ZERO || IBig::from(low_bits(&host).cast_signed()) > most {
+        return Err(Failure::other(format!(
             "prefix of {} does not accommodate a host numbered {host}",
             network.bits
         )));
     }
     // For a mapped range, Terraform shifts the host number 96 bits too far left. This does the same.
     let host = if network.is_mapped() { host << 96 } else { host };
-    let address = network.with_bits(host).ok_or_else(|| CallError::other("no such address"))?;
+    let address = network.with_bits(host).ok_or_else(|| Failure::other("no such address"))?;
     Ok(Value::string(network.show(address)))
 }
 
-fn cidrnetmask(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
+fn cidrnetmask(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     let network = parse(a)?;
     if network.width != 32 && !network.is_mapped() {
         let shown = text(a, 0);
         let message = format!("IPv6 addresses cannot have a netmask: {shown}");
-        return Err(CallError::other(message));
+        return Err(Failure::other(message));
     }
     let all = if network.width == 32 { u128::from(u32::MAX) } else { u128::MAX };
     Ok(Value::string(network.show(all & !network.host_mask())))
 }
 
-fn cidrsubnet(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
+fn cidrsubnet(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     let extension = integer(a, 1)?;
     let subnet = whole(a, 2)?;
     let network = parse(a)?;
     let bits = i64::from(network.bits).saturating_add(extension);
     let Some(bits) = u32::try_from(bits).ok().filter(|b| *b <= network.width) else {
-        return Err(CallError::other(format!(
+        return Err(Failure::other(format!(
             "insufficient address space to extend prefix of {} by {extension}",
             network.bits
         )));
@@ -201,17 +217,17 @@ fn cidrsubnet(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, C
     let added = bits.checked_sub(network.bits);
     let most = added.map_or(u128::MAX, |added| u128::MAX.checked_shr(128 - added).unwrap_or(0));
     // A negative number is checked by its absolute value, and inserted as two's complement.
-    let fits = u128::try_from(&size(subnet.clone())).is_ok_and(|size| size <= most);
+    let fits = u128::from(low_bits(&subnet)) <= most;
     let shifted = || subnet.clone() << (network.width - bits) as usize;
     let Some(address) = fits.then(|| network.with_bits(shifted())).flatten() else {
-        return Err(CallError::other(format!(
+        return Err(Failure::other(format!(
             "prefix extension of {extension} does not accommodate a subnet numbered {subnet}"
         )));
     };
     Ok(Value::string(Network { address, bits, ..network }.to_string()))
 }
 
-fn cidrsubnets(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
+fn cidrsubnets(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     let network = parse(a).map_err(|e| e.at(0))?;
     let end = network.address | network.host_mask();
     // The first free address, or `None` if the range is full.
@@ -219,7 +235,7 @@ fn cidrsubnets(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, 
     let mut last: Option<Network> = None;
     let mut subnets = Vec::with_capacity(a.len());
     for index in 1..a.len() {
-        let refuse = |message: String| CallError::argument(index, message);
+        let refuse = |message: String| Failure::argument(index, message);
         let added = integer(a, index).map_err(|e| e.at(index))?;
         if added < 1 {
             return Err(refuse("must extend prefix by at least one bit".into()));
@@ -238,7 +254,8 @@ fn cidrsubnets(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, 
         // Subnets start at a multiple of their size.
         let aligned = free.and_then(|f| f.checked_add(subnet.host_mask()));
         let start = aligned.map(|f| f & !subnet.host_mask());
-        let start = start.filter(|s| network.contains(*s) && !network.is_mapped());
+        // Terraform takes a subnet at address zero for one that has wrapped around.
+        let start = start.filter(|s| *s != 0 && network.contains(*s) && !network.is_mapped());
         let Some(start) = start else {
             let after = match network.is_mapped() {
                 true => "<nil>".to_owned(),
@@ -261,15 +278,15 @@ pub(super) fn cidrcontains(
     _: &FunctionContext<'_>,
     a: &[Value],
     _: &Type,
-) -> Result<Value, CallError> {
+) -> Result<Value, Failure> {
     let outer = parse(a)?.unmapped();
     let given = text(a, 1);
     let host =
         || Network::parse(&format!("{given}/{}", if given.contains(':') { 128 } else { 32 }));
     let inner = Network::parse(given).or_else(host).map(Network::unmapped);
-    let inner = inner.ok_or_else(|| CallError::argument(1, "invalid IP address or prefix"))?;
+    let inner = inner.ok_or_else(|| Failure::argument(1, "invalid IP address or prefix"))?;
     if inner.width != outer.width {
-        return Err(CallError::other("address family mismatch: one is IPv4 and the other IPv6"));
+        return Err(Failure::other("address family mismatch: one is IPv4 and the other IPv6"));
     }
     Ok(Value::bool(inner.bits >= outer.bits && outer.contains(inner.address)))
 }

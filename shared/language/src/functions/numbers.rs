@@ -2,8 +2,10 @@
 
 use super::FunctionContext;
 use super::arguments::{hidden, integer, number, quoted_unless_marked};
-use super::call::{CallError, Function, Parameter, ParameterType};
+use super::call::{Function, Parameter, ParameterType};
 use super::elementary::{logarithm, power};
+use super::failure::Failure;
+use super::limits::too_many_digits;
 use dashu_int::IBig;
 use values::{Number, Type, Value};
 
@@ -64,7 +66,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
     )
     .typed_by(|a| match a.first().map(Value::ty) {
         Some(Type::String) | None => Ok(Type::Number),
-        Some(ty) => Err(CallError::argument(
+        Some(ty) => Err(Failure::argument(
             0,
             format!("first argument must be a string, not {}", ty.friendly_name()),
         )),
@@ -85,12 +87,12 @@ pub(super) static FUNCTIONS: &[Function] = &[
     ),
 ];
 
-fn float(result: f64) -> Result<Value, CallError> {
+fn float(result: f64) -> Result<Value, Failure> {
     let result = Number::from_f64(result);
-    result.map(Value::number).ok_or_else(|| CallError::other("the result is not a number"))
+    result.map(Value::number).ok_or_else(|| Failure::other("the result is not a number"))
 }
 
-fn extreme(a: &[Value], better: fn(&Number, &Number) -> bool) -> Result<Value, CallError> {
+fn extreme(a: &[Value], better: fn(&Number, &Number) -> bool) -> Result<Value, Failure> {
     let mut best: Option<&Number> = None;
     for index in 0..a.len() {
         let candidate = number(a, index)?;
@@ -98,23 +100,23 @@ fn extreme(a: &[Value], better: fn(&Number, &Number) -> bool) -> Result<Value, C
             best = Some(candidate);
         }
     }
-    let best = best.ok_or_else(|| CallError::other("must pass at least one number"))?;
+    let best = best.ok_or_else(|| Failure::other("must pass at least one number"))?;
     Ok(Value::number(best.clone()))
 }
 
-fn parseint(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
-    let [text, base_value] = a else { return Err(CallError::other("wrong number of arguments")) };
+fn parseint(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
+    let [text, base_value] = a else { return Err(Failure::other("wrong number of arguments")) };
     let digits = text.as_str().unwrap_or_default();
     let base = integer(a, 1).map_err(|e| e.at(1))?;
     let Some(base) = u32::try_from(base).ok().filter(|b| (2..=62).contains(b)) else {
-        return Err(CallError::argument(
-            1,
-            "base must be a whole number between 2 and 62 inclusive",
-        ));
+        return Err(Failure::argument(1, "base must be a whole number between 2 and 62 inclusive"));
     };
+    if digits.trim_start_matches(['-', '+']).len() > Number::MOST_DIGITS {
+        return Err(too_many_digits().at(0));
+    }
     let parsed = parse_integer(digits, base).ok_or_else(|| {
         let shown_base = hidden(base_value.marks()).map_or_else(|| base.to_string(), str::to_owned);
-        CallError::argument(
+        Failure::argument(
             0,
             format!(
                 "cannot parse {} as a base {shown_base} integer",
@@ -130,7 +132,7 @@ fn parse_integer(text: &str, base: u32) -> Option<IBig> {
         Some(digits) => (text.starts_with('-'), digits),
         None => (false, text),
     };
-    if digits.is_empty() || digits.len() > Number::MOST_DIGITS {
+    if digits.is_empty() {
         return None;
     }
     let value = |c: u8| match c {

@@ -2,8 +2,10 @@
 
 use super::FunctionContext;
 use super::arguments::text;
-use super::call::{CallError, Function, LONGEST_STRING, Parameter, ParameterType, check_length};
+use super::call::{Function, Parameter, ParameterType};
 use super::encoding::decode_base64;
+use super::failure::Failure;
+use super::limits::{LONGEST_STRING, check_length};
 use super::network::cidrcontains;
 use flate2::read::MultiGzDecoder;
 use std::io::Read as _;
@@ -35,20 +37,20 @@ pub(super) static FUNCTIONS: &[Function] = &[
     ),
 ];
 
-fn base64gunzip(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
+fn base64gunzip(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     let compressed = decode_base64(text(a, 0)).map_err(|offset| {
-        CallError::other(format!("failed to decode base64 data at offset {offset}"))
+        Failure::other(format!("failed to decode base64 data at offset {offset}"))
     })?;
     let mut bytes = Vec::new();
     MultiGzDecoder::new(compressed.as_slice())
         .take(LONGEST_STRING as u64 + 1)
         .read_to_end(&mut bytes)
-        .map_err(|error| CallError::other(format!("failed to gunzip the data: {error}")))?;
+        .map_err(|error| Failure::other(format!("failed to gunzip the data: {error}")))?;
     check_length(bytes.len())?;
     string(bytes)
 }
 
-fn urldecode(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
+fn urldecode(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     let mut bytes = Vec::new();
     let mut rest = text(a, 0).as_bytes();
     while let Some((&byte, after)) = rest.split_first() {
@@ -58,7 +60,7 @@ fn urldecode(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Ca
             b'%' => {
                 let escaped = rest.get(..2).and_then(|digits| hex::decode(digits).ok());
                 bytes.extend(escaped.ok_or_else(|| {
-                    CallError::other("a percent sign must be followed by two hexadecimal digits")
+                    Failure::other("a percent sign must be followed by two hexadecimal digits")
                 })?);
                 rest = &rest[2..];
             }
@@ -68,7 +70,7 @@ fn urldecode(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Ca
     string(bytes)
 }
 
-fn string(bytes: Vec<u8>) -> Result<Value, CallError> {
+fn string(bytes: Vec<u8>) -> Result<Value, Failure> {
     let text = String::from_utf8(bytes);
-    text.map(Value::string).map_err(|_| CallError::other("the result is not valid UTF-8"))
+    text.map(Value::string).map_err(|_| Failure::other("the result is not valid UTF-8"))
 }

@@ -1,6 +1,7 @@
 //! Removed functions. Calling one returns an error that names its replacement.
 
-use super::call::{CallError, Function, Parameter, ParameterType};
+use super::call::{Function, Parameter, ParameterType};
+use super::failure::Failure;
 
 const VALUES: Parameter = Parameter::any("vals").null().unknown().dynamic().marked();
 
@@ -13,14 +14,14 @@ pub(super) static FUNCTIONS: &[Function] = &[
         .typed_by(|_| Err(map())),
 ];
 
-fn list() -> CallError {
-    CallError::other(
+fn list() -> Failure {
+    Failure::other(
         "the \"list\" function was deprecated in Terraform v0.12 and is no longer available; use tolist([ ... ]) syntax to write a literal list",
     )
 }
 
-fn map() -> CallError {
-    CallError::other(
+fn map() -> Failure {
+    Failure::other(
         "the \"map\" function was deprecated in Terraform v0.12 and is no longer available; use tomap({ ... }) syntax to write a literal map",
     )
 }

@@ -1,8 +1,10 @@
 //! Functions that build lists and tuples.
 
 use super::FunctionContext;
-use super::arguments::{MAX_ELEMENTS, check_count, elements, equal, integer, number};
-use super::call::{CallError, Function, Parameter, ParameterType};
+use super::arguments::{elements, equal, integer, number};
+use super::call::{Function, Parameter, ParameterType};
+use super::failure::Failure;
+use super::limits::{MAX_ELEMENTS, check_count};
 use crate::syntax::ast::with_stack;
 use std::collections::BTreeSet;
 use values::convert::{convert, settle_elements, unify};
@@ -63,7 +65,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
     )
     .typed_by(|a| match unify(&[type_of(a, 1), type_of(a, 2)]) {
         Some(_) => Ok(type_of(a, 0)),
-        None => Err(CallError::other("keys and searchset must be of the same type")),
+        None => Err(Failure::other("keys and searchset must be of the same type")),
     }),
     Function::new(
         "range",
@@ -119,10 +121,10 @@ fn sequence(ty: &Type, items: Vec<Value>) -> Value {
     }
 }
 
-fn chunklist(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
-    let size = integer(a, 1).map_err(|e| CallError::other(format!("invalid size: {e}")))?;
-    let size = usize::try_from(size)
-        .map_err(|_| CallError::other("the size argument must be positive"))?;
+fn chunklist(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
+    let size = integer(a, 1).map_err(|it| it.reworded(|e| format!("invalid size: {e}")))?;
+    let size =
+        usize::try_from(size).map_err(|_| Failure::other("the size argument must be positive"))?;
     let list_type = element_type(ty);
     let items = elements(a, 0);
     let size = if size == 0 { items.len().max(1) } else { size };
@@ -130,7 +132,7 @@ fn chunklist(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, C
     Ok(Value::list(list_type, chunks).with_marks(marks_of(a, 0) | marks_of(a, 1)))
 }
 
-fn compact(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn compact(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let items = elements(a, 0);
     if !items.iter().all(Value::is_known) {
         return Ok(Value::unknown(ty.clone()));
@@ -139,10 +141,10 @@ fn compact(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Cal
     Ok(Value::list(Type::String, kept.cloned().collect()))
 }
 
-fn concat_type(a: &[Value]) -> Result<Type, CallError> {
+fn concat_type(a: &[Value]) -> Result<Type, Failure> {
     let types: Vec<Type> = a.iter().map(Value::ty).collect();
     if types.is_empty() {
-        return Err(CallError::other("at least one argument is required"));
+        return Err(Failure::other("at least one argument is required"));
     }
     // A tuple's type has an entry for each element, even if the tuple is unknown, so check the limit here already.
     let lengths = a.iter().zip(&types).map(|(value, ty)| match ty {
@@ -166,20 +168,20 @@ fn concat_type(a: &[Value]) -> Result<Type, CallError> {
             _ => {
                 let got = ty.friendly_name();
                 let message = format!("all arguments must be lists or tuples; got {got}");
-                return Err(CallError::argument(i, message));
+                return Err(Failure::argument(i, message));
             }
         }
     }
     Ok(Type::tuple(members))
 }
 
-fn concat(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn concat(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let marks = a.iter().fold(Marks::NONE, |m, v| m | v.marks());
     let mut items = Vec::new();
     for (i, value) in a.iter().enumerate() {
         let converted = match ty {
             Type::List(_) if value.ty() != *ty => {
-                &convert(value, ty).map_err(|e| CallError::argument(i, e.to_string()))?
+                &convert(value, ty).map_err(|e| Failure::argument(i, e.to_string()))?
             }
             _ => value,
         };
@@ -188,11 +190,11 @@ fn concat(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Call
     let Type::List(element) = ty else { return Ok(Value::tuple(items).with_marks(marks)) };
     // An empty list of unknown element type leaves the unified type open, so take it from the elements.
     let element = settle_elements(element, items.iter_mut())
-        .ok_or_else(|| CallError::other("all elements must have the same type"))?;
+        .ok_or_else(|| Failure::other("all elements must have the same type"))?;
     Ok(Value::list(element, items).with_marks(marks))
 }
 
-fn distinct(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn distinct(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let items = elements(a, 0);
     if !items.iter().all(Value::is_wholly_known) {
         return Ok(Value::unknown(ty.clone()));
@@ -212,7 +214,7 @@ struct Flattened {
 }
 
 impl Flattened {
-    fn of(value: &Value) -> Result<Flattened, CallError> {
+    fn of(value: &Value) -> Result<Flattened, Failure> {
         let mut flattened =
             Flattened { items: Vec::new(), count: 0, marks: Marks::NONE, known: true };
         flattened.add(value);
@@ -244,23 +246,23 @@ impl Flattened {
     }
 }
 
-fn flatten_type(a: &[Value]) -> Result<Type, CallError> {
+fn flatten_type(a: &[Value]) -> Result<Type, Failure> {
     let Some(value) = a.first() else { return Ok(Type::Dynamic) };
     if !value.is_wholly_known() {
         return Ok(Type::Dynamic);
     }
     match value.ty() {
         Type::List(_) | Type::Set(_) | Type::Tuple(_) => {}
-        _ => return Err(CallError::other("can only flatten lists, sets and tuples")),
+        _ => return Err(Failure::other("can only flatten lists, sets and tuples")),
     }
     let flattened = Flattened::of(value)?;
     Ok(Type::tuple(flattened.items.iter().map(Value::ty).collect::<Vec<_>>()))
 }
 
-fn flatten(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn flatten(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let Some(value) = a.first() else { return Ok(Value::unknown(ty.clone())) };
     if !matches!(value.ty(), Type::List(_) | Type::Set(_) | Type::Tuple(_)) {
-        return Err(CallError::other("can only flatten lists, sets and tuples"));
+        return Err(Failure::other("can only flatten lists, sets and tuples"));
     }
     let Flattened { items, marks, known, .. } = Flattened::of(value)?;
     match known {
@@ -269,17 +271,17 @@ fn flatten(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Cal
     }
 }
 
-fn matchkeys(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn matchkeys(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let [values, keys, wanted] = a else {
-        return Err(CallError::other("wrong number of arguments"));
+        return Err(Failure::other("wrong number of arguments"));
     };
     let items = elements(a, 0);
     if items.len() != elements(a, 1).len() {
-        return Err(CallError::other("length of keys and values should be equal"));
+        return Err(Failure::other("length of keys and values should be equal"));
     }
     let common = unify(&[keys.ty(), wanted.ty()]).unwrap_or(Type::Dynamic);
     let to_common =
-        |value: &Value| convert(value, &common).map_err(|e| CallError::other(e.to_string()));
+        |value: &Value| convert(value, &common).map_err(|e| Failure::other(e.to_string()));
     let (keys, wanted) = (to_common(keys)?, to_common(wanted)?);
     let (keys, wanted) =
         (keys.as_slice().unwrap_or_default(), wanted.as_slice().unwrap_or_default());
@@ -306,7 +308,7 @@ fn matchkeys(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, C
     Ok(sequence(ty, found))
 }
 
-fn range(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
+fn range(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     const MAX_RANGE_LENGTH: usize = 1024;
     let one = |down: bool| Number::from(if down { -1i64 } else { 1 });
     let zero = Number::from(0i64);
@@ -317,61 +319,61 @@ fn range(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallEr
             (start.clone(), end.clone(), one(end < start))
         }
         3 => (number(a, 0)?.clone(), number(a, 1)?.clone(), number(a, 2)?.clone()),
-        _ => return Err(CallError::other("must have one, two, or three arguments")),
+        _ => return Err(Failure::other("must have one, two, or three arguments")),
     };
     let down = step < zero;
     if down && end > start {
         let message = "end must be less than start when step is negative";
-        return Err(CallError::argument(1, message));
+        return Err(Failure::argument(1, message));
     }
     if !down && end < start {
         let message = "end must be greater than start when step is positive";
-        return Err(CallError::argument(1, message));
+        return Err(Failure::argument(1, message));
     }
     let mut numbers = Vec::new();
     let mut next = start;
     while if down { next > end } else { next < end } {
         if numbers.len() >= MAX_RANGE_LENGTH {
-            return Err(CallError::other(format!(
+            return Err(Failure::other(format!(
                 "more than {MAX_RANGE_LENGTH} values were generated; either decrease the difference between start and end or use a smaller step"
             )));
         }
         let after = next.add(&step);
         numbers.push(Value::number(next));
-        next = after.ok_or_else(|| CallError::other("the step never reaches the end value"))?;
+        next = after.ok_or_else(|| Failure::other("the step never reaches the end value"))?;
     }
     Ok(Value::list(Type::Number, numbers))
 }
 
-fn reverse_type(a: &[Value]) -> Result<Type, CallError> {
+fn reverse_type(a: &[Value]) -> Result<Type, Failure> {
     match &type_of(a, 0) {
         Type::Tuple(types) => Ok(Type::tuple(types.iter().rev().cloned().collect::<Vec<_>>())),
         Type::List(element) | Type::Set(element) => Ok(Type::List(element.clone())),
         ty => {
             let got = ty.friendly_name();
             let message = format!("can only reverse list or tuple values, not {got}");
-            Err(CallError::argument(0, message))
+            Err(Failure::argument(0, message))
         }
     }
 }
 
-fn reverse(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn reverse(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let reversed = elements(a, 0).iter().rev().cloned().collect();
     Ok(sequence(ty, reversed).with_marks(marks_of(a, 0)))
 }
 
 /// The start and end index of `slice`, checked against each other and the length. An unknown one is `None`.
-fn bounds(a: &[Value]) -> Result<(Option<usize>, Option<usize>), CallError> {
+fn bounds(a: &[Value]) -> Result<(Option<usize>, Option<usize>), Failure> {
     let length = match &(type_of(a, 0), a.first().and_then(Value::as_slice)) {
         (Type::Tuple(types), _) => Some(types.len()),
         (_, items) => items.map(<[Value]>::len),
     };
-    let bound = |index: usize, name: &str| -> Result<Option<usize>, CallError> {
+    let bound = |index: usize, name: &str| -> Result<Option<usize>, Failure> {
         if !a.get(index).is_some_and(Value::is_known) {
             return Ok(None);
         }
-        let refuse = |message: String| CallError::argument(index, message);
-        let i = integer(a, index).map_err(|e| refuse(format!("invalid {name}: {e}")))?;
+        let refuse = |message: String| Failure::argument(index, message);
+        let i = integer(a, index).map_err(|e| refuse(format!("invalid {name}: {}", e.message)))?;
         let i =
             usize::try_from(i).map_err(|_| refuse(format!("{name} must not be less than zero")))?;
         match length {
@@ -384,23 +386,23 @@ fn bounds(a: &[Value]) -> Result<(Option<usize>, Option<usize>), CallError> {
     let (start, end) = (bound(1, "start index")?, bound(2, "end index")?);
     match (start, end) {
         (Some(start), Some(end)) if start > end => {
-            Err(CallError::argument(1, "start index must not be greater than end index"))
+            Err(Failure::argument(1, "start index must not be greater than end index"))
         }
         bounds => Ok(bounds),
     }
 }
 
-fn slice_type(a: &[Value]) -> Result<Type, CallError> {
+fn slice_type(a: &[Value]) -> Result<Type, Failure> {
     let ty = type_of(a, 0);
     match &ty {
         Type::Set(_) => {
-            return Err(CallError::argument(
+            return Err(Failure::argument(
                 0,
                 "cannot slice a set, because its elements do not have indices; explicitly convert to a list if the ordering of the result is not important",
             ));
         }
         Type::List(_) | Type::Tuple(_) => {}
-        _ => return Err(CallError::argument(0, "must be a list or tuple value")),
+        _ => return Err(Failure::argument(0, "must be a list or tuple value")),
     }
     let bounds = bounds(a)?;
     match (&ty, bounds) {
@@ -412,7 +414,7 @@ fn slice_type(a: &[Value]) -> Result<Type, CallError> {
     }
 }
 
-fn slice(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn slice(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let (Some(start), Some(end)) = bounds(a)? else {
         return Ok(Value::unknown(ty.clone()).with_marks(marks_of(a, 0)));
     };
@@ -420,7 +422,7 @@ fn slice(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallE
     Ok(sequence(ty, items).with_marks(marks_of(a, 0)))
 }
 
-fn sort(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn sort(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let Some(list) = a.first() else { return Ok(Value::unknown(ty.clone())) };
     if !list.is_wholly_known() {
         // The length does not change by sorting.
@@ -445,7 +447,7 @@ fn sort(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallEr
     }
     let mut items = elements(a, 0).to_vec();
     if let Some(i) = items.iter().position(Value::is_null) {
-        return Err(CallError::other(format!(
+        return Err(Failure::other(format!(
             "given list element {i} is null; a null string cannot be sorted"
         )));
     }

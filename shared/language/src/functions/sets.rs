@@ -1,8 +1,9 @@
 //! Functions on sets.
 
 use super::FunctionContext;
-use super::arguments::check_count;
-use super::call::{CallError, Function, Parameter, ParameterType};
+use super::call::{Function, Parameter, ParameterType};
+use super::failure::Failure;
+use super::limits::check_count;
 use std::collections::BTreeSet;
 use values::convert::{convert, unify};
 use values::{Marks, Refinement, Type, Value};
@@ -55,7 +56,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
 ];
 
 /// The set type that can hold the elements of all arguments.
-fn common_type(a: &[Value]) -> Result<Type, CallError> {
+fn common_type(a: &[Value]) -> Result<Type, Failure> {
     let mut types = Vec::new();
     for value in a {
         let element = value.ty().element().cloned().unwrap_or(Type::Dynamic);
@@ -69,11 +70,11 @@ fn common_type(a: &[Value]) -> Result<Type, CallError> {
         return Ok(Type::set(Type::Dynamic));
     }
     let common = unify(&types).map(Type::set);
-    common.ok_or_else(|| CallError::other("given sets must all have compatible element types"))
+    common.ok_or_else(|| Failure::other("given sets must all have compatible element types"))
 }
 
-fn converted(a: &[Value], ty: &Type) -> Result<Vec<Value>, CallError> {
-    let each = |(i, value)| convert(value, ty).map_err(|e| CallError::argument(i, e.to_string()));
+fn converted(a: &[Value], ty: &Type) -> Result<Vec<Value>, Failure> {
+    let each = |(i, value)| convert(value, ty).map_err(|e| Failure::argument(i, e.to_string()));
     a.iter().enumerate().map(each).collect()
 }
 
@@ -83,7 +84,7 @@ fn combine(
     a: &[Value],
     ty: &Type,
     step: fn(Vec<Value>, &BTreeSet<&Value>) -> Vec<Value>,
-) -> Result<Value, CallError> {
+) -> Result<Value, Failure> {
     let sets = converted(a, ty)?;
     if !sets.iter().all(Value::is_wholly_known) {
         return Ok(Value::unknown(ty.clone()));
@@ -96,15 +97,15 @@ fn combine(
     Ok(Value::set(ty.element().cloned().unwrap_or(Type::Dynamic), all))
 }
 
-fn setunion(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn setunion(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let sets = converted(a, ty)?;
     let all = sets.iter().flat_map(|s| s.as_slice().unwrap_or_default()).cloned().collect();
     Ok(Value::set(ty.element().cloned().unwrap_or(Type::Dynamic), all))
 }
 
-fn setproduct_type(a: &[Value]) -> Result<Type, CallError> {
+fn setproduct_type(a: &[Value]) -> Result<Type, Failure> {
     if a.len() < 2 {
-        return Err(CallError::other("at least two arguments are required"));
+        return Err(Failure::other("at least two arguments are required"));
     }
     let mut members = Vec::with_capacity(a.len());
     let mut any_set = false;
@@ -117,15 +118,15 @@ fn setproduct_type(a: &[Value]) -> Result<Type, CallError> {
             Type::List(element) => (**element).clone(),
             Type::Tuple(types) if types.is_empty() => Type::Dynamic,
             Type::Tuple(types) => unify(types)
-                .ok_or_else(|| CallError::argument(i, "all elements must be of the same type"))?,
-            _ => return Err(CallError::argument(i, "a set or a list is required")),
+                .ok_or_else(|| Failure::argument(i, "all elements must be of the same type"))?,
+            _ => return Err(Failure::argument(i, "a set or a list is required")),
         });
     }
     let combination = Type::tuple(members);
     Ok(if any_set { Type::set(combination) } else { Type::list(combination) })
 }
 
-fn setproduct(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn setproduct(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let marks = a.iter().fold(Marks::NONE, |m, v| m | v.marks());
     let combination = ty.element().cloned().unwrap_or(Type::Dynamic);
     let of = |items| match ty {
@@ -145,9 +146,9 @@ fn setproduct(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, 
     let Type::Tuple(types) = &combination else { return Ok(of(Vec::new()).with_marks(marks)) };
     let mut sources = Vec::with_capacity(a.len());
     for (i, (value, ty)) in a.iter().zip(types.iter()).enumerate() {
-        let each = |v| convert(v, ty).map_err(|e| CallError::argument(i, e.to_string()));
+        let each = |v| convert(v, ty).map_err(|e| Failure::argument(i, e.to_string()));
         let items = value.as_slice().unwrap_or_default();
-        sources.push(items.iter().map(each).collect::<Result<Vec<Value>, CallError>>()?);
+        sources.push(items.iter().map(each).collect::<Result<Vec<Value>, Failure>>()?);
     }
     let mut products = Vec::with_capacity(total);
     for n in 0..total {

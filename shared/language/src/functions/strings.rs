@@ -1,7 +1,9 @@
 //! String functions. Lengths and offsets count grapheme clusters, but case is mapped for each code point.
 
-use super::arguments::{check_count, integer, text};
-use super::call::{CallError, Function, Parameter, ParameterType, check_length};
+use super::arguments::{integer, text};
+use super::call::{Function, Parameter, ParameterType};
+use super::failure::Failure;
+use super::limits::{check_count, check_length};
 use super::{FunctionContext, expressions};
 use ParameterType as T;
 use unicode_segmentation::UnicodeSegmentation;
@@ -153,13 +155,13 @@ pub(super) static FUNCTIONS: &[Function] = &[
     ),
 ];
 
-fn chomp(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
+fn chomp(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     Ok(Value::string(text(a, 0).trim_end_matches(['\n', '\r'])))
 }
 
-fn indent(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
+fn indent(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     let spaces = usize::try_from(integer(a, 0)?)
-        .map_err(|_| CallError::other("the number of spaces must not be negative"))?;
+        .map_err(|_| Failure::other("the number of spaces must not be negative"))?;
     let s = text(a, 1);
     let lines = s.matches('\n').count();
     check_length(s.len().saturating_add(lines.saturating_mul(spaces)))?;
@@ -169,11 +171,11 @@ fn indent(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallE
     Ok(Value::string(s.replace('\n', &format!("\n{}", " ".repeat(spaces)))))
 }
 
-fn join(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn join(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let separator = text(a, 0);
     let lists = a.get(1..).unwrap_or_default();
     if lists.is_empty() {
-        return Err(CallError::other("at least one list is required"));
+        return Err(Failure::other("at least one list is required"));
     }
     if !lists.iter().all(Value::is_wholly_known) {
         return Ok(Value::unknown(ty.clone()));
@@ -188,7 +190,7 @@ fn join(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallEr
                     _ => format!("element {e} of list {}", l + 1),
                 };
                 let message = format!("{place} is null; cannot concatenate null values");
-                return Err(CallError::argument(l + 1, message));
+                return Err(Failure::argument(l + 1, message));
             };
             length = length.saturating_add(part.len()).saturating_add(separator.len());
             parts.push(part);
@@ -198,7 +200,7 @@ fn join(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallEr
     Ok(Value::string(parts.join(separator)))
 }
 
-fn replace(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
+fn replace(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     let (s, pattern, by) = (text(a, 0), text(a, 1), text(a, 2));
     let expression = pattern.strip_prefix('/').and_then(|p| p.strip_suffix('/'));
     if let Some(expression) = expression {
@@ -212,7 +214,7 @@ fn replace(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Call
     Ok(Value::string(s.replace(pattern, by)))
 }
 
-fn split(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
+fn split(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     let (separator, s) = (text(a, 0), text(a, 1));
     check_count(s.matches(separator).count())?;
     let parts = match separator.is_empty() {
@@ -222,7 +224,7 @@ fn split(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallEr
     Ok(Value::list(Type::String, parts))
 }
 
-fn startswith(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn startswith(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let prefix = text(a, 1);
     let Some(s) = a.first().filter(|s| !s.is_known()) else {
         return Ok(Value::bool(text(a, 0).starts_with(prefix)));
@@ -235,7 +237,7 @@ fn startswith(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, 
     })
 }
 
-fn substr(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
+fn substr(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     let s = text(a, 0);
     let (mut offset, length) = (integer(a, 1)?, integer(a, 2)?);
     // As in Terraform, a length of zero with a negative offset means the rest of the string.
@@ -255,12 +257,12 @@ fn byte_of(s: &str, character: u64) -> usize {
     s.grapheme_indices(true).nth(character).map_or(s.len(), |(at, _)| at)
 }
 
-fn trim(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
+fn trim(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     let cutset: Vec<char> = text(a, 1).chars().collect();
     Ok(Value::string(text(a, 0).trim_matches(|c| cutset.contains(&c))))
 }
 
-fn title(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
+fn title(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     let mut previous = ' ';
     let titled: String = text(a, 0)
         .chars()

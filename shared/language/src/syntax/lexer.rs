@@ -423,6 +423,11 @@ impl<'t> Lexer<'t> {
             let Some(length) = self.sign_length(start) else {
                 return self.literal_rest(bare, start);
             };
+            // As in HCL, a sign takes a line's last byte with it, so that `~` does not trim that.
+            let takes_last = length == 1
+                && self.byte(start + 1).is_ascii()
+                && matches!(self.byte(start + 2), b'\r' | b'\n');
+            let length = length + usize::from(takes_last);
             if let Some(heredoc) = self.heredocs.last_mut().filter(|_| !bare) {
                 heredoc.at_line_start = false;
             }

@@ -59,9 +59,23 @@ pub fn parse_template(
     text: &[u8],
     base: u32,
 ) -> (Expression, Diagnostics) {
-    let mut parser = Parser::new(sources, file, text, base, Start::Template);
-    let expression = parser.bare_template();
-    (expression, parser.finish())
+    let ParsedTemplate { expression, errors, .. } = ParsedTemplate::new(sources, file, text, base);
+    (expression, errors)
+}
+
+pub(crate) struct ParsedTemplate {
+    pub(crate) expression: Expression,
+    pub(crate) errors: Diagnostics,
+    /// Whether one of the errors is about the template's size or nesting.
+    pub(crate) exceeds_limit: bool,
+}
+
+impl ParsedTemplate {
+    pub(crate) fn new(sources: &Sources, file: FileId, text: &[u8], base: u32) -> ParsedTemplate {
+        let mut parser = Parser::new(sources, file, text, base, Start::Template);
+        let expression = parser.bare_template();
+        ParsedTemplate { expression, exceeds_limit: parser.exceeds_limit, errors: parser.finish() }
+    }
 }
 
 /// Parses a static traversal that starts at offset `base` of `file`. Returns `None` if it does not start with a name,
@@ -146,6 +160,7 @@ struct Parser<'t> {
     newlines: Vec<bool>,
     recovering: bool,
     depth: u32,
+    exceeds_limit: bool,
     diagnostics: Diagnostics,
     /// Interned strings, for names that occur many times.
     names: HashSet<Arc<str>, BuildHasherDefault<NameHasher>>,
@@ -165,10 +180,11 @@ impl<'t> Parser<'t> {
             newlines: vec![true],
             recovering: false,
             depth: 0,
+            exceeds_limit: text.len() > limit,
             diagnostics: Diagnostics::new(),
             names: HashSet::default(),
         };
-        if text.len() > limit {
+        if parser.exceeds_limit {
             let detail = "A configuration file must be smaller than 4 GiB. Split this file.";
             let place = Span::new(file, base, base);
             parser.diagnostics.push(Diagnostic::error("File too large", detail).at(place));
@@ -345,6 +361,7 @@ impl<'t> Parser<'t> {
                      the inner parts into local values."
                 );
                 self.report("Configuration nested too deeply", detail, place);
+                self.exceeds_limit = true;
             }
             self.recovering = true;
             self.lexer.abandon();

@@ -7,6 +7,9 @@ const LITERAL_PRECISION: u32 = 512;
 /// Extra bits of precision for the power of five in a decimal exponent (10^n = 2^n * 5^n).
 const GUARD_BITS: u32 = 64;
 
+/// A valid number has too many digits.
+struct TooLong;
+
 impl Number {
     /// Parses a decimal (`1`, `-1.5e3`, `.5`, `5.`) with 512 bits of precision. Returns `None` if
     /// the text is not a number, or has more than [`Number::MOST_DIGITS`] digits before or after
@@ -14,21 +17,31 @@ impl Number {
     ///
     /// As in Terraform, `inf` and a binary exponent (`1p3` is 8) are also accepted.
     pub fn parse(text: &str) -> Option<Number> {
+        Number::read(text)?.ok()
+    }
+
+    /// Whether [`Number::parse`] rejects a number that Terraform accepts, for its many digits.
+    #[doc(hidden)]
+    pub fn is_too_long(text: &str) -> bool {
+        matches!(Number::read(text), Some(Err(TooLong)))
+    }
+
+    fn read(text: &str) -> Option<Result<Number, TooLong>> {
         let (negative, digits) = match text.as_bytes().first()? {
             b'-' => (true, &text[1..]),
             b'+' => (false, &text[1..]),
             _ => (false, text),
         };
         if digits == "inf" || digits == "Inf" {
-            return Some(Number::infinity(negative));
+            return Some(Ok(Number::infinity(negative)));
         }
         // Fast path: nearly every literal is a small integer.
         if digits.len() <= 18 && !digits.is_empty() && digits.bytes().all(|b| b.is_ascii_digit()) {
             let n: i64 = digits.parse().ok()?;
-            return Some(match n {
+            return Some(Ok(match n {
                 0 => Number::zero(negative, LITERAL_PRECISION),
                 n => Number::small(if negative { -n } else { n }, 0, LITERAL_PRECISION),
-            });
+            }));
         }
         let split = digits.find(['e', 'E', 'p', 'P']);
         let (mantissa, exponent) = match split {
@@ -51,12 +64,15 @@ impl Number {
         let significant = [whole, fraction].concat();
         let significant = significant.trim_start_matches('0');
         if significant.is_empty() {
-            return Some(Number::zero(negative, LITERAL_PRECISION));
+            return Some(Ok(Number::zero(negative, LITERAL_PRECISION)));
         }
         let reach = (significant.len() as i64).checked_add(power_ten)?;
         let places = reach.unsigned_abs().max(power_ten.unsigned_abs());
         if places > Number::MOST_DIGITS as u64 || power_two.unsigned_abs() > LIMIT.unsigned_abs() {
-            return None;
+            // Terraform's exponents have 32 bits.
+            return i32::try_from(power_ten.checked_add(power_two)?)
+                .is_ok()
+                .then_some(Err(TooLong));
         }
         let mantissa = UBig::from_str_radix(significant, 10).ok()?;
         let parts = Parts { negative, mantissa, exponent: power_two + power_ten };
@@ -70,7 +86,7 @@ impl Number {
                 parts.divide(&power_of_five(power_ten.unsigned_abs(), guarded), LITERAL_PRECISION)
             }
         };
-        Some(Number::exact(parts, LITERAL_PRECISION))
+        Some(Ok(Number::exact(parts, LITERAL_PRECISION)))
     }
 }
 

@@ -8,7 +8,7 @@ use language::functions::FunctionContext;
 use language::module::Configuration;
 use language::module::test_file::{Command, Run, TestFile};
 use language::reference::{Reference, Subject, traversals_in};
-use language::scope::Scope;
+use language::scope::{ProviderFunctionName, Scope};
 use language::source::Sources;
 use language::syntax::ast::{Expression, Traversal, TraversalStep};
 use std::collections::BTreeMap;
@@ -135,6 +135,10 @@ impl Scope for TestFileScope<'_> {
             _ => None,
         }
         .unwrap_or_else(Value::dynamic))
+    }
+
+    fn lacks_provider(&self, _: &ProviderFunctionName<'_>) -> bool {
+        true
     }
 
     fn function_context(&self) -> FunctionContext<'_> {

@@ -57,6 +57,16 @@ pub(super) fn call(
     }
 }
 
+/// Whether the function's provider is declared, but does not start.
+pub(super) fn cannot_start(
+    context: &EvalContext,
+    node: &ModuleNode,
+    name: &ProviderFunctionName<'_>,
+) -> bool {
+    provider(node, name)
+        .is_some_and(|it| !matches!(wait(context.pool.unconfigured(it)), Some(Ok(_))))
+}
+
 /// Resolves the function's provider, which must be in the module's `required_providers`.
 fn provider<'n>(
     node: &'n ModuleNode,

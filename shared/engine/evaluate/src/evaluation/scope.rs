@@ -463,6 +463,10 @@ impl Scope for ModuleScope<'_> {
         provider_functions::call(self.context, self.node, name, arguments)
     }
 
+    fn lacks_provider(&self, name: &ProviderFunctionName<'_>) -> bool {
+        provider_functions::cannot_start(self.context, self.node, name)
+    }
+
     fn function_context(&self) -> FunctionContext<'_> {
         let environment = &self.context.environment;
         FunctionContext {

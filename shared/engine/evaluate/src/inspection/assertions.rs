@@ -172,6 +172,10 @@ impl Scope for TestScope<'_> {
         self.module.call_provider_function(name, arguments)
     }
 
+    fn lacks_provider(&self, name: &ProviderFunctionName<'_>) -> bool {
+        self.module.lacks_provider(name)
+    }
+
     fn function_context(&self) -> FunctionContext<'_> {
         self.module.function_context()
     }

@@ -356,6 +356,10 @@ impl Scope for TracingScope<'_, '_> {
         self.inner.call_provider_function(name, arguments)
     }
 
+    fn lacks_provider(&self, name: &ProviderFunctionName<'_>) -> bool {
+        self.inner.lacks_provider(name)
+    }
+
     fn function_context(&self) -> FunctionContext<'_> {
         let context = FunctionContext { pure_only: true, ..self.inner.function_context() };
         match &self.tracer.view {

@@ -1,18 +1,18 @@
-use super::super::arguments::check_count;
-use super::super::call::CallError;
+use crate::functions::failure::Failure;
+use crate::functions::limits::check_count;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use values::quote::quoted;
 use values::{Type, Value};
 
 /// The type of a row: an object with one string attribute for each column of the header line.
-pub(super) fn row_type(text: &str) -> Result<Type, CallError> {
+pub(super) fn row_type(text: &str) -> Result<Type, Failure> {
     let mut reader = Reader { rest: text, line: 0 };
     Ok(Type::object(header(&mut reader)?.into_iter().map(|name| (name, Type::String))))
 }
 
 /// Parses CSV into a list of objects.
-pub(super) fn rows(text: &str) -> Result<Value, CallError> {
+pub(super) fn rows(text: &str) -> Result<Value, Failure> {
     let mut reader = Reader { rest: text, line: 0 };
     let names = header(&mut reader)?;
     let ty = Type::object(names.iter().map(|name| (name.as_str(), Type::String)));
@@ -29,19 +29,19 @@ pub(super) fn rows(text: &str) -> Result<Value, CallError> {
     Ok(Value::list(ty, rows))
 }
 
-fn header(reader: &mut Reader<'_>) -> Result<Vec<String>, CallError> {
+fn header(reader: &mut Reader<'_>) -> Result<Vec<String>, Failure> {
     let Some((_, names)) = reader.record()? else {
-        return Err(CallError::other("missing header line"));
+        return Err(Failure::other("missing header line"));
     };
     let mut seen = BTreeSet::new();
     match names.iter().find(|name| !seen.insert(*name)) {
-        Some(name) => Err(CallError::other(format!("duplicate column name {}", quoted(name)))),
+        Some(name) => Err(Failure::other(format!("duplicate column name {}", quoted(name)))),
         None => Ok(names),
     }
 }
 
-fn failure(line: usize, reason: &str) -> CallError {
-    CallError::other(format!("CSV parse error on line {line}: {reason}"))
+fn failure(line: usize, reason: &str) -> Failure {
+    Failure::other(format!("CSV parse error on line {line}: {reason}"))
 }
 
 struct Reader<'t> {
@@ -65,7 +65,7 @@ impl<'t> Reader<'t> {
     }
 
     /// The next record and the line that it starts on; empty lines are skipped.
-    fn record(&mut self) -> Result<Option<(usize, Vec<String>)>, CallError> {
+    fn record(&mut self) -> Result<Option<(usize, Vec<String>)>, Failure> {
         const QUOTE: &str = "extraneous or missing \" in quoted-field";
         let (mut line, mut end) = loop {
             match self.line() {

@@ -1,16 +1,17 @@
 //! The parser of `jsondecode`. Types are inferred from the JSON, and numbers do not pass through floating point.
 
-use super::super::call::CallError;
+use crate::functions::failure::Failure;
+use crate::functions::limits::check_digits;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::quote::quoted_char;
 use values::{Number, Type, Value};
 
-/// The nesting limit.
+/// The nesting limit, which is also Terraform's.
 const MAX_DEPTH: usize = 10_000;
 
 /// Infers the result type for an unknown string from its known prefix.
-pub(super) fn type_of_prefix(text: &Value) -> Result<Type, CallError> {
+pub(super) fn type_of_prefix(text: &Value) -> Result<Type, Failure> {
     let prefix = text.refinement().and_then(|r| r.string_prefix.as_deref()).unwrap_or_default();
     match prefix.trim().chars().next() {
         None | Some('{' | '[' | 'n') => Ok(Type::Dynamic),
@@ -20,17 +21,18 @@ pub(super) fn type_of_prefix(text: &Value) -> Result<Type, CallError> {
         Some(c) => {
             let c = quoted_char(c);
             let message = format!("a JSON document cannot begin with the character {c}");
-            Err(CallError::argument(0, message))
+            Err(Failure::argument(0, message))
         }
     }
 }
 
-pub(super) fn decode(text: &str) -> Result<Value, CallError> {
+pub(super) fn decode(text: &str) -> Result<Value, Failure> {
     let mut reader = Reader { text, at: 0 };
-    let value = reader.value(0).map_err(CallError::other)?;
+    let value = reader.value(0)?;
     match reader.token() {
-        None => Ok(value),
-        Some(_) => Err(CallError::other("extraneous data after JSON object")),
+        // Terraform ignores everything from a stray closing bracket on.
+        None | Some(']' | '}') => Ok(value),
+        Some(_) => Err(Failure::other("extraneous data after JSON object")),
     }
 }
 
@@ -55,19 +57,21 @@ impl Reader<'_> {
         }
         self.peek()
     }
-    fn unexpected<T>(&self, where_: &str) -> Result<T, String> {
+    fn unexpected<T>(&self, where_: &str) -> Result<T, Failure> {
         match self.peek() {
-            Some(c) => Err(format!("invalid character {} {where_}", quoted_char(c))),
-            None => Err("unexpected EOF".into()),
+            Some(c) => {
+                Err(Failure::other(format!("invalid character {} {where_}", quoted_char(c))))
+            }
+            None => Err(Failure::other("unexpected EOF")),
         }
     }
 
-    fn value(&mut self, depth: usize) -> Result<Value, String> {
-        if depth > MAX_DEPTH {
-            return Err("exceeded max depth".into());
+    fn value(&mut self, depth: usize) -> Result<Value, Failure> {
+        if depth > MAX_DEPTH && matches!(self.token(), Some('{' | '[')) {
+            return Err(Failure::other("exceeded max depth"));
         }
         match self.token() {
-            None => Err("EOF".into()),
+            None => Err(Failure::other("EOF")),
             Some('{') => stacker::maybe_grow(64 << 10, 1 << 20, || self.object(depth)),
             Some('[') => stacker::maybe_grow(64 << 10, 1 << 20, || self.array(depth)),
             Some('"') => self.string().map(Value::string),
@@ -79,7 +83,7 @@ impl Reader<'_> {
         }
     }
 
-    fn array(&mut self, depth: usize) -> Result<Value, String> {
+    fn array(&mut self, depth: usize) -> Result<Value, Failure> {
         self.at += 1;
         let mut items = Vec::new();
         if self.token() == Some(']') {
@@ -94,13 +98,13 @@ impl Reader<'_> {
                     self.at += 1;
                     return Ok(Value::tuple(items));
                 }
-                None => return Err("EOF".into()),
+                None => return Err(Failure::other("EOF")),
                 Some(_) => return self.unexpected("after array element"),
             }
         }
     }
 
-    fn object(&mut self, depth: usize) -> Result<Value, String> {
+    fn object(&mut self, depth: usize) -> Result<Value, Failure> {
         self.at += 1;
         let mut items: BTreeMap<Arc<str>, Value> = BTreeMap::new();
         if self.token() == Some('}') {
@@ -110,19 +114,19 @@ impl Reader<'_> {
         loop {
             let key = match self.token() {
                 Some('"') => Value::string(self.string()?),
-                None => return Err("EOF".into()),
+                None => return Err(Failure::other("EOF")),
                 Some(_) => return self.unexpected("looking for beginning of object key string"),
             };
             match self.token() {
                 Some(':') => self.at += 1,
-                None => return Err("EOF".into()),
+                None => return Err(Failure::other("EOF")),
                 Some(_) => return self.unexpected("after object key"),
             }
             let value = self.value(depth + 1)?;
             let key = key.as_str().unwrap_or_default();
             // As in Terraform, the last of two properties with one name wins only if their types are equal.
             if items.get(key).is_some_and(|first| first.ty() != value.ty()) {
-                return Err(format!("duplicate {key:?} property in JSON object"));
+                return Err(Failure::other(format!("duplicate {key:?} property in JSON object")));
             }
             items.insert(key.into(), value);
             match self.token() {
@@ -131,13 +135,13 @@ impl Reader<'_> {
                     self.at += 1;
                     return Ok(Value::object(items));
                 }
-                None => return Err("EOF".into()),
+                None => return Err(Failure::other("EOF")),
                 Some(_) => return self.unexpected("after object key:value pair"),
             }
         }
     }
 
-    fn word(&mut self, word: &str) -> Result<(), String> {
+    fn word(&mut self, word: &str) -> Result<(), Failure> {
         for expected in word.chars() {
             if self.peek() != Some(expected) {
                 let expected = quoted_char(expected);
@@ -148,7 +152,7 @@ impl Reader<'_> {
         Ok(())
     }
 
-    fn digits(&mut self, where_: &str) -> Result<(), String> {
+    fn digits(&mut self, where_: &str) -> Result<(), Failure> {
         if !self.peek().is_some_and(|c| c.is_ascii_digit()) {
             return self.unexpected(where_);
         }
@@ -158,7 +162,7 @@ impl Reader<'_> {
         Ok(())
     }
 
-    fn number(&mut self) -> Result<Value, String> {
+    fn number(&mut self) -> Result<Value, Failure> {
         let start = self.at;
         if self.peek() == Some('-') {
             self.at += 1;
@@ -179,15 +183,18 @@ impl Reader<'_> {
             self.digits("in exponent of numeric literal")?;
         }
         let digits = self.text.get(start..self.at).unwrap_or_default();
-        let number = Number::parse(digits).ok_or_else(|| format!("invalid number {digits}"))?;
+        let Some(number) = Number::parse(digits) else {
+            check_digits(digits)?;
+            return Err(Failure::other(format!("invalid number {digits}")));
+        };
         Ok(Value::number(number))
     }
 
-    fn string(&mut self) -> Result<String, String> {
+    fn string(&mut self) -> Result<String, Failure> {
         self.at += 1;
         let mut out = String::new();
         loop {
-            let Some(c) = self.peek() else { return Err("unexpected EOF".into()) };
+            let Some(c) = self.peek() else { return Err(Failure::other("unexpected EOF")) };
             match c {
                 '"' => {
                     self.at += 1;
@@ -206,7 +213,7 @@ impl Reader<'_> {
         }
     }
 
-    fn escape(&mut self) -> Result<char, String> {
+    fn escape(&mut self) -> Result<char, Failure> {
         let c = match self.peek() {
             Some(c @ ('"' | '\\' | '/')) => c,
             Some('b') => '\u{8}',
@@ -224,7 +231,7 @@ impl Reader<'_> {
         Ok(c)
     }
 
-    fn hex(&mut self) -> Result<u32, String> {
+    fn hex(&mut self) -> Result<u32, Failure> {
         let mut code = 0;
         for _ in 0..4 {
             let Some(digit) = self.peek().and_then(|c| c.to_digit(16)) else {
@@ -237,7 +244,7 @@ impl Reader<'_> {
     }
 
     /// Parses the digits after `\u`. An unpaired surrogate becomes the replacement character.
-    fn unicode_escape(&mut self) -> Result<char, String> {
+    fn unicode_escape(&mut self) -> Result<char, Failure> {
         let first = self.hex()?;
         if !(0xd800..0xdc00).contains(&first) {
             return Ok(char::from_u32(first).unwrap_or('\u{fffd}'));

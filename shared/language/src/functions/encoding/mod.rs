@@ -11,7 +11,8 @@ pub(super) use base64::decode as decode_base64;
 
 use super::FunctionContext;
 use super::arguments::{quoted_unless_marked, text as text_of};
-use super::call::{CallError, Function, Parameter, ParameterType};
+use super::call::{Function, Parameter, ParameterType};
+use super::failure::Failure;
 use ::base64::Engine as _;
 use ::base64::engine::general_purpose::STANDARD;
 use values::quote::{query_encoded, quoted};
@@ -110,23 +111,23 @@ pub(super) static FUNCTIONS: &[Function] = &[
     ),
 ];
 
-fn base64decode(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
+fn base64decode(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     let marks = a.first().map(Value::marks).unwrap_or_default();
     let bytes = base64::decode(text_of(a, 0)).map_err(|_| {
         let shown = quoted_unless_marked(text_of(a, 0), marks);
-        CallError::other(format!("failed to decode base64 data {shown}"))
+        Failure::other(format!("failed to decode base64 data {shown}"))
     })?;
     let decoded = String::from_utf8(bytes).map_err(|_| {
-        CallError::other("the result of decoding the provided string is not valid UTF-8")
+        Failure::other("the result of decoding the provided string is not valid UTF-8")
     })?;
     Ok(Value::string(decoded).with_marks(marks))
 }
 
-fn jsonencode(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
+fn jsonencode(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let Some(value) = a.first() else { return Ok(Value::unknown(ty.clone())) };
     if value.is_wholly_known() {
         let json = values::json::to_json(value, &value.ty());
-        return json.map(Value::string).map_err(|e| CallError::other(e.to_string()));
+        return json.map(Value::string).map_err(|e| Failure::other(e.to_string()));
     }
     // The type determines the first character, unless the value may be null.
     let first = match value.ty() {
@@ -146,10 +147,15 @@ fn jsonencode(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, 
     ))
 }
 
-fn encoding_named(a: &[Value]) -> Result<text::Encoding, CallError> {
-    let name = text_of(a, 1);
+fn encoding_named(a: &[Value]) -> Result<text::Encoding, Failure> {
+    let name = text_of(a, 1).trim();
+    if text::is_unsupported(name) {
+        let message =
+            "Plumbline does not support this encoding; convert the text with iconv instead";
+        return Err(Failure::limit(message).at(1));
+    }
     text::Encoding::named(name).ok_or_else(|| {
-        CallError::argument(
+        Failure::argument(
             1,
             format!(
                 "{} is not a supported IANA encoding name or alias in this Terraform version",
@@ -159,10 +165,10 @@ fn encoding_named(a: &[Value]) -> Result<text::Encoding, CallError> {
     })
 }
 
-fn textencodebase64(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
+fn textencodebase64(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     let encoding = encoding_named(a)?;
     let encoded = encoding.encode(text_of(a, 0)).ok_or_else(|| {
-        CallError::argument(
+        Failure::argument(
             0,
             format!(
                 "the given string contains characters that cannot be represented in {}",
@@ -173,14 +179,14 @@ fn textencodebase64(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Va
     Ok(Value::string(STANDARD.encode(encoded)))
 }
 
-fn textdecodebase64(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
+fn textdecodebase64(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     let encoding = encoding_named(a)?;
     let bytes = base64::decode(text_of(a, 0)).map_err(|offset| {
         let message = format!("the given value is has an invalid base64 symbol at offset {offset}");
-        CallError::argument(0, message)
+        Failure::argument(0, message)
     })?;
     let decoded = encoding.decode(&bytes).ok_or_else(|| {
-        CallError::argument(
+        Failure::argument(
             0,
             format!(
                 "the given string contains symbols that are not defined for {}",

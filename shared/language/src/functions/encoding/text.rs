@@ -1,6 +1,8 @@
 //! Character encodings by their IANA names.
 
 use encoding_rs as web;
+use std::collections::HashMap;
+use std::sync::LazyLock;
 
 #[derive(Clone, Copy)]
 pub(super) struct Encoding {
@@ -82,12 +84,29 @@ static ENCODINGS: &[(&str, &[&str], Kind)] = &[
     ),
     (
         "ISO_8859-6:1987",
-        &["iso-ir-127", "ISO_8859-6", "ISO-8859-6", "ECMA-114", "ASMO-708", "arabic"],
+        &[
+            "iso-ir-127",
+            "ISO_8859-6",
+            "ISO-8859-6",
+            "ECMA-114",
+            "ASMO-708",
+            "arabic",
+            "csISOLatinArabic",
+        ],
         Kind::Web(web::ISO_8859_6),
     ),
     (
         "ISO_8859-7:1987",
-        &["iso-ir-126", "ISO_8859-7", "ISO-8859-7", "ELOT_928", "ECMA-118", "greek", "greek8"],
+        &[
+            "iso-ir-126",
+            "ISO_8859-7",
+            "ISO-8859-7",
+            "ELOT_928",
+            "ECMA-118",
+            "greek",
+            "greek8",
+            "csISOLatinGreek",
+        ],
         Kind::Web(web::ISO_8859_7),
     ),
     (
@@ -105,16 +124,28 @@ static ENCODINGS: &[(&str, &[&str], Kind)] = &[
         &["iso-ir-157", "l6", "ISO_8859-10:1992", "csISOLatin6", "latin6"],
         Kind::Web(web::ISO_8859_10),
     ),
+    ("ISO_8859-6-E", &["ISO-8859-6-E", "csISO88596E"], Kind::Web(web::ISO_8859_6)),
+    ("ISO_8859-6-I", &["ISO-8859-6-I", "csISO88596I"], Kind::Web(web::ISO_8859_6)),
+    ("ISO_8859-8-E", &["ISO-8859-8-E", "csISO88598E"], Kind::Web(web::ISO_8859_8)),
+    ("ISO_8859-8-I", &["ISO-8859-8-I", "csISO88598I"], Kind::Web(web::ISO_8859_8)),
     ("ISO-8859-13", &["csISO885913"], Kind::Web(web::ISO_8859_13)),
     (
         "ISO-8859-14",
-        &["iso-ir-199", "ISO_8859-14:1998", "ISO_8859-14", "latin8", "iso-celtic", "l8"],
+        &[
+            "iso-ir-199",
+            "ISO_8859-14:1998",
+            "ISO_8859-14",
+            "latin8",
+            "iso-celtic",
+            "l8",
+            "csISO885914",
+        ],
         Kind::Web(web::ISO_8859_14),
     ),
     ("ISO-8859-15", &["ISO_8859-15", "Latin-9", "csISO885915"], Kind::Web(web::ISO_8859_15)),
     (
         "ISO-8859-16",
-        &["iso-ir-226", "ISO_8859-16:2001", "ISO_8859-16", "latin10", "l10"],
+        &["iso-ir-226", "ISO_8859-16:2001", "ISO_8859-16", "latin10", "l10", "csISO885916"],
         Kind::Web(web::ISO_8859_16),
     ),
     ("Shift_JIS", &["MS_Kanji", "csShiftJIS"], Kind::Web(web::SHIFT_JIS)),
@@ -144,6 +175,19 @@ static ENCODINGS: &[(&str, &[&str], Kind)] = &[
     ("windows-1258", &["cswindows1258"], Kind::Web(web::WINDOWS_1258)),
 ];
 
+/// The names of the encodings that only Terraform has.
+const UNSUPPORTED: &str = "\
+    ibm037 cp037 ebcdic-cp-us ebcdic-cp-ca ebcdic-cp-wt ebcdic-cp-nl csibm037 ibm437 cp437 437 \
+    cspc8codepage437 ibm850 cp850 850 cspc850multilingual ibm852 cp852 852 cspcp852 ibm855 cp855 \
+    855 csibm855 ibm00858 ccsid00858 cp00858 pc-multilingual-850+euro csibm00858 ibm860 cp860 \
+    860 csibm860 ibm862 cp862 862 cspc862latinhebrew ibm863 cp863 863 csibm863 ibm865 cp865 865 \
+    csibm865 ibm1047 ibm-1047 csibm1047 ibm01140 ccsid01140 cp01140 ebcdic-us-37+euro csibm01140 \
+    hz-gb-2312";
+
+pub(super) fn is_unsupported(name: &str) -> bool {
+    UNSUPPORTED.split(' ').any(|known| known.eq_ignore_ascii_case(name))
+}
+
 impl Encoding {
     pub(super) fn named(name: &str) -> Option<Encoding> {
         let same = |other: &&str| other.eq_ignore_ascii_case(name);
@@ -158,10 +202,9 @@ impl Encoding {
     /// Returns `None` if the encoding cannot represent a character.
     pub(super) fn encode(self, text: &str) -> Option<Vec<u8>> {
         match self.kind {
-            Kind::Web(encoding) => {
-                let (bytes, _, lossy) = encoding.encode(text);
-                (!lossy).then(|| bytes.into_owned())
-            }
+            Kind::Web(_) if self.has_undefined_control(text) => None,
+            Kind::Web(encoding) if encoding == web::EUC_JP => encode_euc_jp(text),
+            Kind::Web(encoding) => encode_web(encoding, text),
             Kind::Bytes(limit) => {
                 text.chars().map(|c| u8::try_from(c).ok().filter(|_| (c as u32) < limit)).collect()
             }
@@ -212,12 +255,38 @@ impl Encoding {
                 char::decode_utf16(pairs.iter().map(unit)).collect::<Result<String, _>>().ok()?
             }
         };
-        // The Windows encodings decode undefined bytes to control characters. A replacement character always counts as
-        // undefined.
-        let undefined = text.contains('\u{fffd}')
-            || (matches!(self.kind, Kind::Web(_))
-                && self.name.starts_with("windows")
-                && text.chars().any(|c| ('\u{80}'..='\u{9f}').contains(&c)));
-        (!undefined).then_some(text)
+        // A replacement character always counts as undefined.
+        (!text.contains('\u{fffd}') && !self.has_undefined_control(&text)).then_some(text)
     }
+
+    /// WHATWG fills the gaps of single-byte encodings with control characters. Terraform does not.
+    fn has_undefined_control(self, text: &str) -> bool {
+        matches!(self.kind, Kind::Web(encoding) if encoding.is_single_byte())
+            && text.chars().any(|c| ('\u{80}'..='\u{9f}').contains(&c))
+    }
+}
+
+fn encode_web(encoding: &'static web::Encoding, text: &str) -> Option<Vec<u8>> {
+    let (bytes, _, lossy) = encoding.encode(text);
+    (!lossy).then(|| bytes.into_owned())
+}
+
+/// Terraform also writes the three-byte characters of JIS X 0212, which WHATWG only reads.
+fn encode_euc_jp(text: &str) -> Option<Vec<u8>> {
+    static SUPPLEMENT: LazyLock<HashMap<String, [u8; 3]>> = LazyLock::new(|| {
+        let codes = (0xa1..=0xfe).flat_map(|row| (0xa1..=0xfe).map(move |cell| [0x8f, row, cell]));
+        let decoded = |code: [u8; 3]| {
+            let text = web::EUC_JP.decode_without_bom_handling_and_without_replacement(&code)?;
+            Some((text.into_owned(), code))
+        };
+        codes.filter_map(decoded).collect()
+    });
+    let mut bytes = Vec::new();
+    for character in text.matches(|_: char| true) {
+        match encode_web(web::EUC_JP, character) {
+            Some(code) => bytes.extend(code),
+            None => bytes.extend(SUPPLEMENT.get(character)?),
+        }
+    }
+    Some(bytes)
 }

@@ -76,8 +76,7 @@ fn deep_json_and_yaml_are_read_or_refused() {
     assert!(scope.evaluate(&encoded).1.is_empty());
     let error = refused(&format!("jsondecode(\"{}\")", deep("[", "]", 1_000_000)));
     assert!(error.contains("exceeded max depth"), "{error}");
-    // It must terminate, with or without an error.
-    let _ = scope.evaluate(&format!("yamldecode(\"{}\")", deep("[", "]", 5_000)));
+    assert!(scope.evaluate(&format!("yamldecode(\"{}\")", deep("[", "]", 5_000))).1.is_empty());
 }
 
 /// An expression that applies `step`, a function of `x`, to `first` this many times.
@@ -143,14 +142,14 @@ fn numbers_have_as_many_digits_as_can_be_written() {
     let written = |text: &str| scope.evaluate(&format!("tostring({text})")).0;
     assert_eq!(written("1e-18000"), format!("0.{}1", "0".repeat(17_999)).into());
     assert_eq!(written("1e18000"), format!("1{}", "0".repeat(18_000)).into());
-    assert!(refused("tonumber(\"1e-1000000\")").contains("cannot convert"));
-    assert!(refused("parseint(format(\"1%020000d\", 0), 10)").contains("cannot parse"));
+    assert!(refused("tonumber(\"1e-1000000\")").contains("19000 digits"));
+    assert!(refused("parseint(format(\"1%020000d\", 0), 10)").contains("19000 digits"));
 }
 
 #[test]
 fn patterns_of_files_end() {
     let pattern = |part: &str| format!("replace(format(\"%200000s\", \"\"), \" \", \"{part}\")");
-    assert!(refused(&format!("fileset(\".\", {})", pattern("{"))).contains("syntax error"));
+    assert!(refused(&format!("fileset(\".\", {})", pattern("{"))).contains("32 nesting levels"));
     let scope = Constants::new();
     let all = scope.evaluate("fileset(\".\", \"**\")").0;
     assert_eq!(scope.evaluate(&format!("fileset(\".\", {})", pattern("**/"))).0, all);

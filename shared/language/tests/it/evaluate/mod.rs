@@ -4,8 +4,10 @@ mod bodies;
 mod expressions;
 mod json_bodies;
 mod limits;
+mod patterns;
 mod reads;
 mod references;
+mod refusals;
 mod types;
 mod unknowns;
 

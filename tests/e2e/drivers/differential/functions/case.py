@@ -43,6 +43,10 @@ class Case:
                         yield replace(self, texts=texts)
 
 
+def words(text: str) -> list[str]:
+    return text.split()
+
+
 def some(random: Random, pieces: Sequence[str], most: int) -> str:
     return "".join(random.choices(pieces, k=random.randint(0, most)))
 

@@ -30,7 +30,7 @@ class Console:
         self.program = os.path.abspath(shutil.which(program) or program)
         probe = self._run([Case("probe", "1")])
         if isinstance(probe, Stopped):
-            raise RuntimeError(f"{program} console does not work: {probe.message}")
+            raise ChildProcessError(f"{program} console does not work: {probe.message}")
 
     def evaluate(self, cases: list[Case]) -> list[Outcome]:
         """Splits a batch that stops the program until the responsible cases are alone."""

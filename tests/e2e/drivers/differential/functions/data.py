@@ -3,13 +3,13 @@
 import json
 from random import Random
 
-from .case import Case, quoted, some, with_typos
+from .case import Case, quoted, some, with_typos, words
 
 WORDS = ["a", "b", "web", "Prod", "eu-west-1", "42", " ", " ", "é", "日本", "x_y"]
 UNUSUAL = [*"\t\r\0\x1b\x7f\x85\xa0\u2028\u2029\ufeff\ufffd😀ßİǆΣſ绿！", "e\u0301", "\r\n"]
 PIECES = [*WORDS * 5, *"\n" * 8, *"\"'\\<>&:#-,./$%{}[]+=~", *UNUSUAL]
-NUMBERS = """0 1 -1 7 42 255 -0 0.5 -2.5 0.1 1.10 1e3 1E-7 1e21 123456789.125 0.000012345 999999.5
-    9007199254740993 18446744073709551616 3.141592653589793238462643383279 1e100""".split()
+NUMBERS = words("""0 1 -1 7 42 255 -0 0.5 -2.5 0.1 1.10 1e3 1E-7 1e21 123456789.125 0.000012345 999999.5
+    9007199254740993 18446744073709551616 3.141592653589793238462643383279 1e100""")
 
 
 def text(random: Random) -> str:

@@ -8,15 +8,15 @@ from pathlib import Path
 from random import Random
 
 from . import patterns
-from .case import Case, some
+from .case import Case, some, words
 
 BATCH = 2000
 STRING = r'"(?:[^"\\\n]|\\.)*"'
 PATTERN = re.compile(rf'\bregex(?:all)?\(\s*({STRING})|("/(?:[^"\\\n]|\\.)+/")')
 SUBJECTS = [
-    *"""web my-bucket-01 My_Name 123456789012 10.0.0.0/16 eu-west-1a v1.2.3 a@example.com t3.micro
+    *words("""web my-bucket-01 My_Name 123456789012 10.0.0.0/16 eu-west-1a v1.2.3 a@example.com t3.micro
     arn:aws:iam::123456789012:role/a https://example.com/a.git projects/p/locations/l Zürich
-    01234567-89ab-cdef-0123-456789abcdef /subscriptions/a/resourceGroups/b 30s""".split(),
+    01234567-89ab-cdef-0123-456789abcdef /subscriptions/a/resourceGroups/b 30s"""),
     *["", "two words\n"],
 ]
 
@@ -55,8 +55,8 @@ def _pattern_cases(text: str) -> Iterator[Case]:
             pattern = literal[1:-1]
         pattern = pattern if argument else pattern[1:-1]
         random = Random(pattern)
-        words = re.findall(r"[\w/:.-]+", pattern) + list("a1-")
+        pieces = re.findall(r"[\w/:.-]+", pattern) + list("a1-")
         # Replacing each class with one character often gives a text that matches.
         outline = re.sub(r"\{[\d,]*\}|[\\^$()?*+]", "", re.sub(r"\[.*?\]|\\[dw]", "1", pattern))
-        for subject in [*SUBJECTS, outline, *(some(random, words, 4) for _ in range(4))]:
+        for subject in [*SUBJECTS, outline, *(some(random, pieces, 4) for _ in range(4))]:
             yield patterns.call(random, pattern, subject)

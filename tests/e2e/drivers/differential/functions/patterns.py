@@ -2,18 +2,18 @@
 
 from random import Random
 
-from .case import Case, some, with_typos
+from .case import Case, some, with_typos, words
 
-CLASSES = r"""\d \D \w \W \s \S \pL \p{L} \p{L} \p{Lu} \p{Ll} \PL \p{N} \p{Z} \p{P} \p{^L} \p{C}
-    \p{Greek} \p{Han} \p{latin} \p{Letter} \p{Any} \p{ASCII}""".split()
-RARE = r"""\p{Alphabetic} \p{Latn} \p{IsL} \p{Cs} \p{Assigned} \p{Old_Italic} \p{Decimal-Number}
+CLASSES = words(r"""\d \D \w \W \s \S \pL \p{L} \p{L} \p{Lu} \p{Ll} \PL \p{N} \p{Z} \p{P} \p{^L} \p{C}
+    \p{Greek} \p{Han} \p{latin} \p{Letter} \p{Any} \p{ASCII}""")
+RARE = words(r"""\p{Alphabetic} \p{Latn} \p{IsL} \p{Cs} \p{Assigned} \p{Old_Italic} \p{Decimal-Number}
     \Qa.\E \Q\E \x41 \x{e9} \x{d800} \101 \0 \1 \Z \_ \< \h (?=a) (?<!a) (?ii) (?i-i) (?)
-    { } ] a{,2} a{01} \n \t \/ \- [^\s\S]""".split()
-MEMBERS = [*CLASSES, *r"a-z A-Z 0-9 a b k _ . - ^ [ \] && -- ~~ é [:alpha:] [:^upper:]".split()]
-ANCHORS = r"^ $ \b \B \A \z (?i) (?m) (?s) (?U) (?-i)".split()
-REPEATS = "* * + + ? ? *? +? ?? {0} {1} {2} {0,} {2,} {0,2} {1,3} {1,3}?".split()
+    { } ] a{,2} a{01} \n \t \/ \- [^\s\S]""")
+MEMBERS = [*CLASSES, *words(r"a-z A-Z 0-9 a b k _ . - ^ [ \] && -- ~~ é [:alpha:] [:^upper:]")]
+ANCHORS = words(r"^ $ \b \B \A \z (?i) (?m) (?s) (?U) (?-i)")
+REPEATS = words("* * + + ? ? *? +? ?? {0} {1} {2} {0,} {2,} {0,2} {1,3} {1,3}?")
 LETTERS = [*"aaaabbbcABk01 -_.\n", *"éÉαΣςſ日😀٣\t\r\v\xa0"]
-REFERENCES = "$0 $1 $2 ${1} $1a $01 $x ${x} ${y $$ $ $1² $é - \\1".split()
+REFERENCES = words("$0 $1 $2 ${1} $1a $01 $x ${x} ${y $$ $ $1² $é - \\1")
 
 
 def generated(random: Random) -> Case:

@@ -3,16 +3,16 @@
 import base64
 from random import Random
 
-from .case import Case, some, with_typos
+from .case import Case, some, with_typos, words
 from .data import NUMBERS, PIECES, WORDS, text, value
 
 VARIABLES = '{s = "a b", n = 1.5, t = true, l = ["x", "y"], m = {k = 1}, z = null}'
 DATE_VERBS = "YYYY YY M MM MMM MMMM D DD EEE EEEE h hh H HH AA aa m mm s ss Z ZZZ ZZZZ ZZZZZ 'T' ''"
-ADDRESSES = """10.0.0.0 10.1.2.3 172.16.0.0 192.168.001.0 0.0.0.0 255.255.255.255 :: fd00::
-    2001:db8:0:1::1 2001:0DB8:0:0:1:0:0:0 ::ffff:10.0.0.0 64:ff9b::1.2.3.04 ffff:ffff::""".split()
-ENCODINGS = """UTF-8 utf8 UTF-16 UTF-16LE UTF-16BE UTF-32 US-ASCII latin1 ISO-8859-2 ISO-8859-9
+ADDRESSES = words("""10.0.0.0 10.1.2.3 172.16.0.0 192.168.001.0 0.0.0.0 255.255.255.255 :: fd00::
+    2001:db8:0:1::1 2001:0DB8:0:0:1:0:0:0 ::ffff:10.0.0.0 64:ff9b::1.2.3.04 ffff:ffff::""")
+ENCODINGS = words("""UTF-8 utf8 UTF-16 UTF-16LE UTF-16BE UTF-32 US-ASCII latin1 ISO-8859-2 ISO-8859-9
     ISO-8859-15 csISOLatinGreek windows-1250 windows-1252 KOI8-R macintosh Shift_JIS EUC-JP EUC-KR
-    GBK GB18030""".split()
+    GBK GB18030""")
 
 
 def _template(random: Random, depth: int) -> str:
@@ -57,7 +57,7 @@ def _timestamp(random: Random) -> str:
 def date(random: Random) -> Case:
     stamp = _timestamp(random)
     layout = random.choice("- :é").join(random.choices(DATE_VERBS.split(), k=3))
-    units = "1h 30m 1.5h .5s 1.s 8760h 2562047h 500ms 1µs 1ns 0.7m 0.35h 1d 0".split()
+    units = words("1h 30m 1.5h .5s 1.s 8760h 2562047h 500ms 1µs 1ns 0.7m 0.35h 1d 0")
     duration = random.choice(["", "-", "+"]) + some(random, units, 3)
     function, *texts = random.choice([
         ("formatdate", with_typos(random, layout, "'YxM"), stamp),
@@ -71,7 +71,7 @@ def network(random: Random) -> Case:
     address = random.choice(ADDRESSES)
     lengths = [0, 32, 48, 56, 64, 104, 128] if ":" in address else [0, 8, 16, 20, 24, 31, 32]
     prefix = with_typos(random, f"{address}/{random.choice(lengths)}", "0:./f ")
-    bits = random.choices("0 1 1 2 2 4 4 8 8 16 32 33 64 72".split(), k=random.randint(1, 4))
+    bits = random.choices(words("0 1 1 2 2 4 4 8 8 16 32 33 64 72"), k=random.randint(1, 4))
     index = random.choice([0, 1, 2, 3, 15, 255, 256, -1, -2, -257, 1.5, 2**32, 2**64])
     form = random.choice([
         "cidrnetmask(«0»)",
@@ -101,9 +101,9 @@ def number(random: Random) -> Case:
 
 
 def string(random: Random) -> Case:
-    unary = """upper lower title trimspace chomp strrev length urlencode base64encode base64gzip
-        basename dirname""".split()
-    binary = "trim trimprefix trimsuffix strcontains startswith endswith".split()
+    unary = words("""upper lower title trimspace chomp strrev length urlencode base64encode base64gzip
+        basename dirname""")
+    binary = words("trim trimprefix trimsuffix strcontains startswith endswith")
     form = random.choice([
         *(f"{name}(«0»)" for name in unary),
         *(f"{name}(«0», «1»)" for name in binary),
@@ -121,7 +121,7 @@ def encoding(random: Random) -> Case:
     encoded = with_typos(random, base64.b64encode(raw).decode(), "=\n -")
     form, source = random.choice([
         (f'textencodebase64(«0», "{name}")', plain),
-        (f'textdecodebase64(«0», "{name}")', encoded),
+        (f'urlencode(textdecodebase64(«0», "{name}"))', encoded),
         ("base64decode(«0»)", encoded),
     ])
     return Case("encoding", form, (source,))

@@ -2,21 +2,21 @@
 
 from random import Random
 
-from .case import Case, some, with_typos
+from .case import Case, some, with_typos, words
 from .data import NUMBERS, UNUSUAL, WORDS
 
 PLAIN = [
     *NUMBERS,
     *WORDS * 4,
-    *"""~ null Null yes No ON off y n True 010 0o17 0x1F -0x1F 0b11 1_000 +1 .5 5. .5p2 1:30 1.2.3
+    *words("""~ null Null yes No ON off y n True 010 0o17 0x1F -0x1F 0b11 1_000 +1 .5 5. .5p2 1:30 1.2.3
     .inf -.INF .nan inf 0xFFFFFFFFFFFFFFFFF 2024-02-29 2023-02-29 2024-1-2 2024-01-02T03:04:05Z
     2024-1-2t3:4:5.5+01:00 2024-01-02T03:04:05,5-24:00 2024-01-02T03:04:05 << = aGk= a#b -a :a a:
-    https://example.com/a?b=c arn:aws:s3::: ${a} a,b 50% a[0]""".split(),
+    https://example.com/a?b=c arn:aws:s3::: ${a} a,b 50% a[0]"""),
     *["", "two words", "2024-01-02 03:04:05", "2024-01-02  3:04:05.25"],
 ]
 ESCAPES = ["\\" + it for it in [*"0abtnvfre \"'/\\N_LP\t\n", "x41", "u00e9", "U0001F600", "ud83d"]]
-TAGS = """!!str !!str !!int !!float !!bool !!null !!binary !!timestamp !!map !!seq !!set ! !Ref
-    !e!str !!s%74r !<tag:yaml.org,2002:str>""".split()
+TAGS = words("""!!str !!str !!int !!float !!bool !!null !!binary !!timestamp !!map !!seq !!set ! !Ref
+    !e!str !!s%74r !<tag:yaml.org,2002:str>""")
 STARTS = [
     *["---\n", "--- ", "# comment\n", "\n", "\ufeff", "...\n", "%YAML 1.1\n---\n"],
     *["%YAML 1.2\n---\n", "%TAG !e! tag:yaml.org,2002: # comment\n---\n"],

@@ -1,430 +1,307 @@
-//! `yamldecode`. The type of an unquoted scalar follows from its text, with YAML 1.1's booleans. Anchors and merge keys
-//! are supported.
+//! `yamldecode`: a recursive-descent parser that works directly on the characters of a document.
+//!
+//! Terraform accepts no collection as a key. Looking past one scalar therefore tells whether a
+//! block mapping starts, and parsing takes linear time.
+//!
+//! A parameter named `indent` is the first column inside the enclosing block entry: one more than
+//! the column of its key or dash, and zero at the top level.
 
-use super::super::super::arguments::MAX_ELEMENTS;
-use super::super::super::call::CallError;
-use saphyr_parser::{Event, Parser, ScalarStyle, ScanError, Span, Tag};
-use std::borrow::Cow;
-use std::collections::{BTreeMap, HashMap};
-use std::sync::Arc;
-use values::quote::quoted;
-use values::{Number, Type, Value};
+use super::block_scalar;
+use super::builder::{Builder, Collection, Entries, Node, Properties};
+use super::cursor::{Context, Cursor, is_name, is_separator, is_white};
+use super::resolve::resolve;
+use super::scalars::{self, Scalar};
+use super::tags::Directives;
+use crate::functions::failure::Failure;
+use values::Value;
 
-/// The nesting limit.
-const MAX_DEPTH: usize = 10_000;
-
-/// The limit on the total bytes that are parsed again after replacing tabs that the parser rejects.
-const MAX_REPARSED_BYTES: usize = 1 << 28;
+/// YAML's limit on the characters of a key that has no `?`.
+const LONGEST_IMPLICIT_KEY: usize = 1024;
+const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// Parses a text that contains exactly one YAML document.
-pub(in super::super) fn decode(text: &str) -> Result<Value, CallError> {
-    let mut text = Cow::Borrowed(text.strip_prefix('\u{feff}').unwrap_or(text));
-    if names_other_version(&text) {
-        return Err(CallError::other("found incompatible YAML document"));
-    }
-    let mut reread = 0;
-    loop {
-        let (error, stopped) = match read(&text) {
-            Ok(value) => return Ok(value),
-            Err(refused) => refused,
-        };
-        let Some(tab) = stopped.and_then(|at| tab_after_colon(&text, at)) else {
-            return Err(error);
-        };
-        reread += text.len();
-        if reread > MAX_REPARSED_BYTES {
-            return Err(error);
-        }
-        let mut spaced = text.into_owned();
-        spaced.replace_range(tab..=tab, " ");
-        text = Cow::Owned(spaced);
-    }
+pub(in super::super) fn decode(text: &str) -> Result<Value, Failure> {
+    let mut cursor = Cursor::new(text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text));
+    check_characters(cursor)?;
+    // Terraform reads a second byte order mark as indentation.
+    cursor.eat(BYTE_ORDER_MARK);
+    cursor.in_margin = true;
+    let directives = Directives::read(&mut cursor)?;
+    Parser { cursor, directives, builder: Builder::default() }.document()
 }
 
-/// Makes one attempt to parse. An error comes with the position where the parser stopped, if it is a syntax error.
-fn read(text: &str) -> Result<Value, (CallError, Option<usize>)> {
-    let mut reader = Reader {
-        events: Parser::new_from_str(text),
-        lines: text.split('\n').collect(),
-        anchors: HashMap::new(),
-        budget: MAX_ELEMENTS,
-        flow: 0,
-        stopped: None,
-    };
-    reader.document().map_err(|error| (error, reader.stopped))
-}
-
-/// The byte offset of the first tab, if only tabs are between a colon and the character position `stopped`. YAML 1.1
-/// accepts them as spaces there, but the parser does not.
-fn tab_after_colon(text: &str, stopped: usize) -> Option<usize> {
-    let end = text.char_indices().nth(stopped).map_or(text.len(), |(at, _)| at);
-    let before = text.get(..end)?;
-    let key = before.trim_end_matches('\t');
-    (key.len() < before.len() && key.ends_with(':')).then_some(key.len())
-}
-
-/// Whether a `%YAML` directive names a version other than 1.1.
-fn names_other_version(text: &str) -> bool {
-    let before = |line: &&str| line.starts_with(['%', '#']) || line.trim().is_empty();
-    let mut directives = text.lines().take_while(before);
-    directives.any(|line| match line.strip_prefix("%YAML") {
-        Some(version) => version.split_whitespace().next() != Some("1.1"),
-        None => false,
-    })
-}
-
-struct Reader<'t> {
-    events: Parser<'t, saphyr_parser::StrInput<'t>>,
-    lines: Vec<&'t str>,
-    /// The value of each anchor, or `None` while its definition is still being parsed.
-    anchors: HashMap<usize, Option<Value>>,
-    /// How many more elements aliases may copy. Nested aliases can grow a document exponentially.
-    budget: usize,
-    /// How many brackets and braces are open.
-    flow: usize,
-    /// Where the parser stopped, in characters.
-    stopped: Option<usize>,
-}
-
-fn scan_error(error: &ScanError) -> CallError {
-    let marker = error.marker();
-    CallError::other(format!(
-        "on line {}, column {}: {}",
-        marker.line(),
-        marker.col() + 1,
-        error.info()
-    ))
-}
-
-/// The prefix of YAML's standard tags.
-const CORE: &str = "tag:yaml.org,2002:";
-
-/// The short name of a standard tag, whether it is written as `!!str` or in full.
-fn core_name(tag: &Tag) -> Option<&str> {
-    match tag.is_yaml_core_schema() {
-        true => Some(&tag.suffix),
-        false => tag.suffix.strip_prefix(CORE).filter(|_| matches!(&*tag.handle, "" | "!")),
-    }
-}
-
-fn cannot_interpret(what: &str, tag: &Tag) -> CallError {
-    match core_name(tag) {
-        Some(name) => CallError::other(format!("can't interpret {what} as {CORE}{name}")),
-        None => {
-            let tag = quoted(&format!("{}{}", tag.handle, tag.suffix));
-            CallError::other(format!("unsupported tag {tag}"))
-        }
-    }
-}
-
-impl<'t> Reader<'t> {
-    fn document(&mut self) -> Result<Value, CallError> {
-        let start = |message: &str| CallError::other(format!("on line 1, column 1: {message}"));
-        loop {
-            match self.event()?.0 {
-                Event::DocumentStart(_) => break,
-                Event::StreamEnd => return Err(start("missing start of document")),
-                _ => {}
-            }
-        }
-        let first = self.event()?;
-        let value = self.node(first, 0)?;
-        loop {
-            match self.event()?.0 {
-                Event::DocumentEnd => {}
-                Event::StreamEnd => return Ok(value),
-                _ => return Err(start("unexpected extra content after value")),
-            }
-        }
-    }
-
-    fn event(&mut self) -> Result<(Event<'t>, Span), CallError> {
-        match self.events.next() {
-            Some(Ok((event, span))) => {
-                let node = match &event {
-                    Event::Scalar(text, ..) => !text.is_empty(),
-                    event => matches!(
-                        event,
-                        Event::Alias(_) | Event::SequenceStart(..) | Event::MappingStart(..)
-                    ),
-                };
-                if node && self.flow == 0 {
-                    self.check_indentation(&span)?;
-                }
-                Ok((event, span))
-            }
-            Some(Err(error)) => {
-                self.stopped = Some(error.marker().index());
-                Err(scan_error(&error))
-            }
-            None => Err(CallError::other("found unexpected end of stream")),
-        }
-    }
-
-    /// Rejects tabs in the indentation of a block node, as YAML 1.1 does.
-    fn check_indentation(&self, span: &Span) -> Result<(), CallError> {
-        let number = span.start.line();
-        let line = self.lines.get(number.saturating_sub(1)).copied().unwrap_or_default();
-        let before = line.chars().take(span.start.col());
-        for c in before {
-            match c {
-                ' ' | '-' | '?' => {}
-                '\t' => {
-                    let place = match number {
-                        0 | 1 => String::new(),
-                        number => format!("on line {number}, column 1: "),
-                    };
-                    return Err(CallError::other(format!(
-                        "{place}found character that cannot start any token"
-                    )));
-                }
-                _ => break,
-            }
-        }
-        Ok(())
-    }
-
-    /// Whether a node starts with a bracket or a brace.
-    fn is_flow(&self, span: &Span) -> bool {
-        let line = self.lines.get(span.start.line().saturating_sub(1)).copied().unwrap_or_default();
-        matches!(line.chars().nth(span.start.col()), Some('[' | '{'))
-    }
-
-    fn node(&mut self, (event, span): (Event<'t>, Span), depth: usize) -> Result<Value, CallError> {
-        if depth > MAX_DEPTH {
-            return Err(CallError::other("exceeded max depth"));
-        }
-        match event {
-            Event::Alias(anchor) => {
-                let value = self.anchors.get(&anchor).cloned().flatten().ok_or_else(|| {
-                    CallError::other("cannot refer to an anchor from inside its own definition")
-                })?;
-                let size = value.as_slice().map_or(0, <[Value]>::len)
-                    + value.as_map().map_or(0, BTreeMap::len);
-                self.budget = self
-                    .budget
-                    .checked_sub(size)
-                    .ok_or_else(|| CallError::other("aliases would repeat too many elements"))?;
-                Ok(value)
-            }
-            Event::Scalar(text, style, anchor, tag) => {
-                let value = scalar(&text, style, tag.as_deref())?;
-                Ok(self.keep(anchor, value))
-            }
-            Event::SequenceStart(anchor, tag) => {
-                if let Some(tag) = tag.filter(|t| core_name(t) != Some("seq")) {
-                    return Err(cannot_interpret("sequence", &tag));
-                }
-                self.open(anchor);
-                let outside = self.flow;
-                self.flow += usize::from(outside > 0 || self.is_flow(&span));
-                let value = stacker::maybe_grow(64 << 10, 1 << 20, || self.sequence(depth))?;
-                self.flow = outside;
-                Ok(self.keep(anchor, value))
-            }
-            Event::MappingStart(anchor, tag) => {
-                if let Some(tag) = tag.filter(|t| core_name(t) != Some("map")) {
-                    return Err(cannot_interpret("mapping", &tag));
-                }
-                self.open(anchor);
-                let outside = self.flow;
-                self.flow += usize::from(outside > 0 || self.is_flow(&span));
-                let value = stacker::maybe_grow(64 << 10, 1 << 20, || self.mapping(depth))?;
-                self.flow = outside;
-                Ok(self.keep(anchor, value))
-            }
-            _ => Err(CallError::other("did not find expected node content")),
-        }
-    }
-
-    fn open(&mut self, anchor: usize) {
-        if anchor > 0 {
-            self.anchors.insert(anchor, None);
-        }
-    }
-    fn keep(&mut self, anchor: usize, value: Value) -> Value {
-        if anchor > 0 {
-            self.anchors.insert(anchor, Some(value.clone()));
-        }
-        value
-    }
-
-    fn sequence(&mut self, depth: usize) -> Result<Value, CallError> {
-        let mut items = Vec::new();
-        loop {
-            match self.event()? {
-                (Event::SequenceEnd, _) => return Ok(Value::tuple(items)),
-                event => items.push(self.node(event, depth + 1)?),
-            }
-        }
-    }
-
-    fn mapping(&mut self, depth: usize) -> Result<Value, CallError> {
-        let mut items: BTreeMap<Arc<str>, Value> = BTreeMap::new();
-        loop {
-            let event = self.event()?;
-            if let Event::MappingEnd = event.0 {
-                return Ok(Value::object(items));
-            }
-            let is_merge = matches!(
-                &event.0,
-                Event::Scalar(text, ScalarStyle::Plain, _, None) if text == "<<"
-            );
-            let key = self.node(event, depth + 1)?;
-            let event = self.event()?;
-            let value = self.node(event, depth + 1)?;
-            if is_merge {
-                let merged = value.as_map().filter(|_| !value.is_null()).ok_or_else(|| {
-                    let got = value.ty().friendly_name();
-                    CallError::other(format!("cannot merge {got} into mapping"))
-                })?;
-                items.extend(merged.iter().map(|(k, v)| (k.clone(), v.clone())));
-                continue;
-            }
-            items.insert(key_name(&key)?, value);
-        }
-    }
-}
-
-fn key_name(key: &Value) -> Result<Arc<str>, CallError> {
-    if key.is_null() {
-        return Err(CallError::other("mapping key cannot be null"));
-    }
-    let name = values::convert::convert(key, &Type::String).ok();
-    match name.as_ref().and_then(Value::as_str) {
-        Some(name) => Ok(name.into()),
-        None => Err(CallError::other("only strings are allowed as mapping keys")),
-    }
-}
-
-fn scalar(text: &str, style: ScalarStyle, tag: Option<&Tag>) -> Result<Value, CallError> {
-    let Some(tag) = tag else {
-        return match style {
-            ScalarStyle::Plain => plain(text),
-            // An empty block scalar is null.
-            ScalarStyle::Literal | ScalarStyle::Folded if text.is_empty() => {
-                Ok(Value::null(Type::String))
-            }
-            _ => Ok(Value::string(text)),
-        };
-    };
-    let Some(name) = core_name(tag) else { return Err(cannot_interpret("scalar", tag)) };
-    match (name, style) {
-        ("str" | "binary", _) => Ok(Value::string(text)),
-        ("int" | "float" | "bool" | "null" | "timestamp", ScalarStyle::Plain) => {
-            let value = plain(text)?;
-            let number = value.as_number().is_some() || value.is_null();
-            match matches!(name, "int" | "float") && !number {
-                true => {
-                    Err(CallError::other(format!("cannot parse {} as {CORE}{name}", quoted(text))))
-                }
-                false => Ok(value),
-            }
-        }
-        ("int" | "float" | "bool" | "null" | "timestamp", _) => Ok(Value::string(text)),
-        (name, _) => {
-            Err(CallError::other(format!("unsupported tag {}", quoted(&format!("{CORE}{name}")))))
-        }
-    }
-}
-
-/// The value of a scalar without quotes and tag.
-fn plain(text: &str) -> Result<Value, CallError> {
-    match text {
-        "" | "~" | "null" | "Null" | "NULL" => return Ok(Value::dynamic_null()),
-        "true" | "True" | "TRUE" | "y" | "Y" | "yes" | "Yes" | "YES" | "on" | "On" | "ON" => {
-            return Ok(Value::bool(true));
-        }
-        "false" | "False" | "FALSE" | "n" | "N" | "no" | "No" | "NO" | "off" | "Off" | "OFF" => {
-            return Ok(Value::bool(false));
-        }
-        ".nan" | ".NaN" | ".NAN" => {
-            return Err(CallError::other("floating point NaN is not supported"));
-        }
-        ".inf" | ".Inf" | ".INF" | "+.inf" | "+.Inf" | "+.INF" => {
-            return Ok(infinity(f64::INFINITY));
-        }
-        "-.inf" | "-.Inf" | "-.INF" => return Ok(infinity(f64::NEG_INFINITY)),
-        _ => {}
-    }
-    if let Some(number) = number(text) {
-        return Ok(Value::number(number));
-    }
-    Ok(Value::string(timestamp(text).as_deref().unwrap_or(text)))
-}
-
-fn infinity(f: f64) -> Value {
-    Number::from_f64(f).map_or_else(Value::dynamic_null, Value::number)
-}
-
-fn number(text: &str) -> Option<Number> {
-    let unsigned = text.strip_prefix(['-', '+']).unwrap_or(text);
-    let radix = match unsigned.get(..2) {
-        Some("0x") => Some(16),
-        Some("0o") => Some(8),
-        _ => None,
-    };
-    if let Some(radix) = radix {
-        let digits = unsigned.get(2..)?;
-        let plain = !digits.is_empty() && digits.chars().all(|c| c.is_digit(radix));
-        let magnitude = dashu_int::IBig::from_str_radix(digits, radix).ok().filter(|_| plain)?;
-        let negative = text.starts_with('-');
-        return Some(Number::from_integer(if negative { -magnitude } else { magnitude }));
-    }
-    let (mantissa, exponent) = match unsigned.split_once(['e', 'E']) {
-        Some((mantissa, exponent)) => (mantissa, Some(exponent)),
-        None => (unsigned, None),
-    };
-    let digits = |s: &str| s.bytes().all(|b| b.is_ascii_digit());
-    let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
-    let exponent_right = exponent.is_none_or(|e| {
-        let e = e.strip_prefix(['-', '+']).unwrap_or(e);
-        !e.is_empty() && digits(e)
+fn check_characters(mut cursor: Cursor) -> Result<(), Failure> {
+    cursor.take_while(|c| {
+        is_separator(c) || !(c.is_control() || matches!(c, '\u{fffe}' | '\u{ffff}'))
     });
-    if !digits(whole) || !digits(fraction) || !exponent_right || (whole.len() + fraction.len()) == 0
-    {
-        return None;
+    match cursor.peek() {
+        Some(_) => Err(cursor.error("an unprintable character must be escaped, in double quotes")),
+        None => Ok(()),
     }
-    let sign = if text.starts_with('-') { "-" } else { "" };
-    let whole = if whole.is_empty() { "0" } else { whole };
-    let fraction = if fraction.is_empty() { "0" } else { fraction };
-    let exponent = exponent.unwrap_or("0");
-    Number::parse(&format!("{sign}{whole}.{fraction}e{exponent}"))
 }
 
-/// Converts a YAML date or timestamp to RFC 3339, without fractions of a second.
-fn timestamp(text: &str) -> Option<String> {
-    let (date, time) = match text.find(['T', 't', ' ']) {
-        Some(at) => (text.get(..at)?, Some(text.get(at..)?)),
-        None => (text, None),
-    };
-    let [year, month, day] = numbers(date, '-')?;
-    if year.len() != 4 {
-        return None;
-    }
-    let (clock, zone) = match time {
-        None => ("0:0:0", "Z"),
-        Some(time) => match (time.strip_prefix(' '), time.get(1..)?) {
-            (Some(clock), _) => (clock, "Z"),
-            (None, rest) => rest.split_at_checked(rest.find(['Z', '+', '-'])?)?,
-        },
-    };
-    let (clock, fraction) = clock.split_once('.').unwrap_or((clock, "0"));
-    let [hour, minute, second] = numbers(clock, ':')?;
-    if fraction.is_empty() || !fraction.bytes().all(|b| b.is_ascii_digit()) {
-        return None;
-    }
-    super::super::super::dates::normal(&format!(
-        "{year}-{month:0>2}-{day:0>2}T{hour:0>2}:{minute:0>2}:{second:0>2}{zone}"
-    ))
+struct Parser<'t> {
+    cursor: Cursor<'t>,
+    directives: Directives<'t>,
+    builder: Builder<'t>,
 }
 
-/// Splits a text into three numbers. The second and third may have at most two digits.
-fn numbers(text: &str, separator: char) -> Option<[&str; 3]> {
-    let mut parts = text.split(separator);
-    let found = [parts.next()?, parts.next()?, parts.next()?];
-    let digits = |s: &&str| !s.is_empty() && s.bytes().all(|b| b.is_ascii_digit());
-    let [_, second, third] = found;
-    let valid = found.iter().all(digits) && second.len() <= 2 && third.len() <= 2;
-    (valid && parts.next().is_none()).then_some(found)
+impl<'t> Parser<'t> {
+    fn document(&mut self) -> Result<Value, Failure> {
+        if !self.cursor.eat_first_word("---", 0) {
+            if !self.directives.is_empty() {
+                return Err(self.cursor.expected("--- after the directives"));
+            }
+            if self.cursor.at_document_boundary() {
+                return Err(self.cursor.error("missing start of document"));
+            }
+        }
+        let root = self.block_value(0, None)?;
+        self.cursor.skip_separation(Context::Block)?;
+        while self.cursor.eat_first_word("...", 0) {
+            self.cursor.skip_separation(Context::Block)?;
+        }
+        match self.cursor.peek() {
+            Some(_) => Err(self.cursor.error("unexpected extra content after value")),
+            None => Ok(root),
+        }
+    }
+
+    fn block_value(&mut self, indent: usize, parent: Option<Collection>) -> Result<Value, Failure> {
+        let node = self.block_node(indent, parent)?;
+        Ok(self.builder.value(node))
+    }
+
+    fn block_node(
+        &mut self,
+        indent: usize,
+        parent: Option<Collection>,
+    ) -> Result<Node<'t>, Failure> {
+        let mut properties = Properties::default();
+        loop {
+            self.cursor.skip_separation(Context::Block)?;
+            let start = self.cursor;
+            let at_dash = start.in_margin && start.at_word("-");
+            let at_header = matches!(start.peek(), Some('|' | '>'));
+            // These two may start in the same column as the entry that contains them.
+            let may_align = at_header || (at_dash && matches!(parent, Some(Collection::Mapping)));
+            if start.at_document_boundary() || start.column + usize::from(may_align) < indent {
+                return self.scalar(properties, |_| Ok(Scalar::default()));
+            }
+            if at_header {
+                return self.scalar(properties, |cursor| block_scalar::read(cursor, indent));
+            }
+            if at_dash {
+                return self.collection(properties, Collection::Sequence, Self::block_sequence);
+            }
+            if start.in_margin && (start.at_word("?") || at_block_key(start)) {
+                return self.collection(properties, Collection::Mapping, Self::block_mapping);
+            }
+            if !self.property(&mut properties)? {
+                return self.content(properties, indent, Context::Block);
+            }
+        }
+    }
+
+    fn block_sequence(&mut self) -> Result<Value, Failure> {
+        let column = self.cursor.column;
+        let mut items = Vec::new();
+        while self.block_continues(column)? && self.cursor.eat_entry_indicator("-", column) {
+            items.push(self.block_value(column + 1, Some(Collection::Sequence))?);
+        }
+        Ok(Value::tuple(items))
+    }
+
+    fn block_mapping(&mut self) -> Result<Value, Failure> {
+        let column = self.cursor.column;
+        let (indent, parent) = (column + 1, Some(Collection::Mapping));
+        let mut entries = Entries::new();
+        while self.block_continues(column)? {
+            let start = self.cursor;
+            let (key, has_value) = if self.cursor.eat_entry_indicator("?", column) {
+                let key = self.block_node(indent, parent)?;
+                (key, self.block_continues(column)? && self.cursor.eat_entry_indicator(":", column))
+            } else if at_block_key(start) {
+                (self.flow_node(indent, Context::Block)?, self.cursor.eat(':'))
+            } else {
+                return Err(start.expected("a key, followed by a colon and a space"));
+            };
+            let value =
+                if has_value { self.block_value(indent, parent)? } else { Value::dynamic_null() };
+            self.builder.insert(&mut entries, &key, value).map_err(|it| start.locate(it))?;
+        }
+        Ok(Value::object(entries))
+    }
+
+    /// Moves to the next content, and returns whether it lines up with the entries in `column`.
+    fn block_continues(&mut self, column: usize) -> Result<bool, Failure> {
+        self.cursor.skip_separation(Context::Block)?;
+        if self.cursor.at_document_boundary() {
+            return Ok(false);
+        }
+        if !self.cursor.in_margin || self.cursor.column > column {
+            return Err(self
+                .cursor
+                .expected("the end of the value; check its indentation and quotes"));
+        }
+        Ok(self.cursor.column == column)
+    }
+
+    /// Reads a block mapping's key or a node in brackets or braces, and the white space around it.
+    fn flow_node(&mut self, indent: usize, context: Context) -> Result<Node<'t>, Failure> {
+        let mut properties = Properties::default();
+        self.cursor.skip_separation(context)?;
+        while self.property(&mut properties)? {
+            self.cursor.skip_separation(context)?;
+        }
+        let node = self.content(properties, indent, context)?;
+        self.cursor.skip_separation(context)?;
+        Ok(node)
+    }
+
+    /// Reads an anchor or a tag, if the node has none of that kind yet.
+    fn property(&mut self, properties: &mut Properties<'t>) -> Result<bool, Failure> {
+        match self.cursor.peek() {
+            Some('&') if properties.anchor.is_none() => {
+                properties.anchor = Some(anchor_name(&mut self.cursor)?);
+            }
+            Some('!') if properties.tag.is_none() => {
+                properties.tag = Some(self.directives.tag(&mut self.cursor)?);
+            }
+            _ => return Ok(false),
+        }
+        Ok(true)
+    }
+
+    /// Reads the kinds of content that both contexts allow.
+    fn content(
+        &mut self,
+        properties: Properties<'t>,
+        indent: usize,
+        context: Context,
+    ) -> Result<Node<'t>, Failure> {
+        let start = self.cursor;
+        match start.peek() {
+            Some('[') => {
+                self.collection(properties, Collection::Sequence, |it| it.flow_sequence(indent))
+            }
+            Some('{') => {
+                self.collection(properties, Collection::Mapping, |it| it.flow_mapping(indent))
+            }
+            Some('*') if properties.is_empty() => {
+                self.builder.alias(anchor_name(&mut self.cursor)?).map_err(|it| start.locate(it))
+            }
+            Some(',' | ']' | '}' | ':') if context == Context::Flow || start.at_word(":") => {
+                self.scalar(properties, |_| Ok(Scalar::default()))
+            }
+            _ => self.scalar(properties, |cursor| scalars::read(cursor, indent, context)),
+        }
+    }
+
+    fn flow_sequence(&mut self, indent: usize) -> Result<Value, Failure> {
+        let mut items = Vec::new();
+        self.flow_entries(indent, ']', |builder, node, value| {
+            let Some(value) = value else {
+                items.push(builder.value(node));
+                return Ok(());
+            };
+            let mut pair = Entries::new();
+            builder.insert(&mut pair, &node, value)?;
+            items.push(Value::object(pair));
+            Ok(())
+        })?;
+        Ok(Value::tuple(items))
+    }
+
+    fn flow_mapping(&mut self, indent: usize) -> Result<Value, Failure> {
+        let mut entries = Entries::new();
+        self.flow_entries(indent, '}', |builder, key, value| {
+            builder.insert(&mut entries, &key, value.unwrap_or_else(Value::dynamic_null))
+        })?;
+        Ok(Value::object(entries))
+    }
+
+    /// Reads from an opening bracket or brace to `closer`. `add` receives the first node of each
+    /// entry and, if the entry is a pair, its value.
+    fn flow_entries(
+        &mut self,
+        indent: usize,
+        closer: char,
+        mut add: impl FnMut(&mut Builder<'t>, Node<'t>, Option<Value>) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        self.cursor.take();
+        loop {
+            self.cursor.skip_separation(Context::Flow)?;
+            if self.cursor.eat(closer) {
+                return Ok(());
+            }
+            let start = self.cursor;
+            if matches!(start.peek(), None | Some(',')) {
+                return Err(start.expected(&format!("an entry or {closer}")));
+            }
+            let is_explicit = self.cursor.eat('?');
+            let node = self.flow_node(indent, Context::Flow)?;
+            let may_be_key = is_explicit || fits_implicit_key(start, self.cursor);
+            let value = if may_be_key && self.cursor.eat(':') {
+                let value = self.flow_node(indent, Context::Flow)?;
+                Some(self.builder.value(value))
+            } else {
+                is_explicit.then(Value::dynamic_null)
+            };
+            add(&mut self.builder, node, value).map_err(|it| start.locate(it))?;
+            if !self.cursor.eat(',') && self.cursor.peek() != Some(closer) {
+                return Err(self.cursor.expected(&format!("a comma or {closer}")));
+            }
+        }
+    }
+
+    fn scalar(
+        &mut self,
+        properties: Properties<'t>,
+        read: impl FnOnce(&mut Cursor<'t>) -> Result<Scalar, Failure>,
+    ) -> Result<Node<'t>, Failure> {
+        let start = self.cursor;
+        let scalar = read(&mut self.cursor)?;
+        let value = resolve(&scalar, properties.tag.as_deref()).map_err(|it| start.locate(it))?;
+        Ok(Node::Scalar(value, properties))
+    }
+
+    fn collection(
+        &mut self,
+        properties: Properties<'t>,
+        kind: Collection,
+        read: impl FnOnce(&mut Self) -> Result<Value, Failure>,
+    ) -> Result<Node<'t>, Failure> {
+        self.builder.open(&properties, kind).map_err(|it| self.cursor.locate(it))?;
+        let value = stacker::maybe_grow(64 << 10, 1 << 20, || read(self))?;
+        Ok(self.builder.close(properties, value))
+    }
+}
+
+/// Whether a scalar or an alias is next, with any properties, and then a colon on the same line.
+fn at_block_key(start: Cursor) -> bool {
+    let mut ahead = start;
+    while let Some(sigil) = ahead.take_if(|c| matches!(c, '&' | '*' | '!')) {
+        ahead.take_while(|c| if sigil == '!' { !is_separator(c) } else { is_name(c) });
+        ahead.take_while(is_white);
+    }
+    if !ahead.at_word(":") && scalars::read(&mut ahead, start.column + 1, Context::Block).is_err() {
+        return false;
+    }
+    ahead.take_while(is_white);
+    ahead.at_word(":") && fits_implicit_key(start, ahead)
+}
+
+fn fits_implicit_key(start: Cursor, colon: Cursor) -> bool {
+    colon.line == start.line && colon.column <= start.column + LONGEST_IMPLICIT_KEY
+}
+
+/// Reads `&name` or `*name`.
+fn anchor_name<'t>(cursor: &mut Cursor<'t>) -> Result<&'t str, Failure> {
+    cursor.take();
+    let name = cursor.take_while(is_name);
+    if name.is_empty() || !cursor.peek().is_none_or(|c| is_separator(c) || ",]}:?".contains(c)) {
+        return Err(cursor.expected("an anchor's name; if this is meant as text, put it in quotes"));
+    }
+    Ok(name)
 }

@@ -1,7 +1,9 @@
 //! `yamlencode`. It writes block style, with strings in quotes or, if they have several lines, as literal blocks. The
 //! output must equal Terraform's byte for byte, or resources that store it would show a change.
 
-use super::super::super::call::CallError;
+use super::cursor::is_break;
+use super::scalars::ESCAPES;
+use crate::functions::failure::Failure;
 use values::{Kind, Value};
 
 /// The column after which long strings are broken.
@@ -9,33 +11,15 @@ const WIDTH: usize = 80;
 /// The longest key that is written on one line with its colon, in bytes.
 const LONGEST_SIMPLE_KEY: usize = 128;
 
-pub(in super::super) fn encode(value: &Value) -> Result<String, CallError> {
+pub(in super::super) fn encode(value: &Value) -> Result<String, Failure> {
     let mut writer = Writer { out: String::new() };
     writer.node(value, 0, Place::Root)?;
-    writer.out.push('\n');
+    writer.line(0);
     // A bare scalar needs the end-of-document marker.
     if matches!(value.kind(), Kind::Null(_) | Kind::Bool(_) | Kind::Number(_)) {
         writer.out.push_str("...\n");
     }
-    // A literal block that keeps its trailing line breaks already ends with a newline.
-    while writer.out.ends_with("\n\n\n")
-        || (writer.out.ends_with("\n\n") && value.as_str().is_none_or(|s| !s.ends_with('\n')))
-    {
-        if keeps_breaks(value) {
-            break;
-        }
-        writer.out.pop();
-    }
     Ok(writer.out)
-}
-
-fn keeps_breaks(value: &Value) -> bool {
-    match value.kind() {
-        Kind::String(s) => s.ends_with("\n\n") || &**s == "\n",
-        Kind::List(_, e) | Kind::Set(_, e) | Kind::Tuple(e) => e.last().is_some_and(keeps_breaks),
-        Kind::Map(_, e) | Kind::Object(e) => e.values().next_back().is_some_and(keeps_breaks),
-        _ => false,
-    }
 }
 
 struct Writer {
@@ -55,7 +39,7 @@ enum Place {
 impl Writer {
     /// Writes the indentation, after a newline unless the output is already at the start of a line.
     fn line(&mut self, indent: usize) {
-        if !self.out.is_empty() && !self.out.ends_with('\n') {
+        if !self.out.is_empty() && !self.out.ends_with(is_break) {
             self.out.push('\n');
         }
         self.out.push_str(&" ".repeat(indent));
@@ -63,7 +47,7 @@ impl Writer {
 
     /// Writes a node. `indent` is the indentation of its parent. After `- `, the node's first line has already been
     /// started.
-    fn node(&mut self, value: &Value, indent: usize, place: Place) -> Result<(), CallError> {
+    fn node(&mut self, value: &Value, indent: usize, place: Place) -> Result<(), Failure> {
         let space = if place == Place::Value { " " } else { "" };
         match value.kind() {
             Kind::Null(_) => self.out.extend([space, "null"]),
@@ -77,7 +61,7 @@ impl Writer {
                 let indent = if place == Place::Root { 2 } else { indent + 2 };
                 self.string(s, indent);
             }
-            Kind::Unknown(..) => return Err(CallError::other("cannot encode an unknown value")),
+            Kind::Unknown(..) => return Err(Failure::other("cannot encode an unknown value")),
             Kind::List(_, e) | Kind::Set(_, e) | Kind::Tuple(e) => {
                 if e.is_empty() {
                     self.out.extend([space, "[]"]);
@@ -97,7 +81,7 @@ impl Writer {
         Ok(())
     }
 
-    fn items(&mut self, items: &[Value], indent: usize, place: Place) -> Result<(), CallError> {
+    fn items(&mut self, items: &[Value], indent: usize, place: Place) -> Result<(), Failure> {
         // A sequence in a mapping is not indented further.
         let indent = if place == Place::Item { indent + 2 } else { indent };
         for (i, item) in items.iter().enumerate() {
@@ -115,13 +99,13 @@ impl Writer {
         pairs: impl Iterator<Item = (&'v str, &'v Value)>,
         indent: usize,
         place: Place,
-    ) -> Result<(), CallError> {
+    ) -> Result<(), Failure> {
         let indent = if place == Place::Root { 0 } else { indent + 2 };
         for (i, (key, value)) in pairs.enumerate() {
             if i > 0 || place != Place::Item {
                 self.line(indent);
             }
-            if !key.contains('\n') && key.len() <= LONGEST_SIMPLE_KEY {
+            if !key.contains(is_break) && key.len() <= LONGEST_SIMPLE_KEY {
                 self.quoted(key, indent + 2, false);
                 self.out.push(':');
                 self.node(value, indent, Place::Value)?;
@@ -138,8 +122,7 @@ impl Writer {
 
     fn string(&mut self, text: &str, indent: usize) {
         let literal = text.contains('\n')
-            && !text.contains(" \n")
-            && !text.ends_with(' ')
+            && !text.split(is_break).any(|line| line.ends_with(' '))
             && text.chars().all(|c| c == '\n' || is_printable(c));
         match literal {
             true => self.literal(text, indent),
@@ -149,39 +132,33 @@ impl Writer {
 
     fn literal(&mut self, text: &str, indent: usize) {
         self.out.push('|');
-        if text.starts_with([' ', '\n']) {
+        if text.starts_with(|c| c == ' ' || is_break(c)) {
             self.out.push('2');
         }
-        match text.strip_suffix('\n') {
+        match text.strip_suffix(is_break) {
             None => self.out.push('-'),
-            Some(rest) if rest.is_empty() || rest.ends_with('\n') => self.out.push('+'),
+            Some(rest) if rest.is_empty() || rest.ends_with(is_break) => self.out.push('+'),
             Some(_) => {}
         }
         self.out.push('\n');
-        let lines = text.strip_suffix('\n').unwrap_or(text);
-        for (i, line) in lines.split('\n').enumerate() {
-            if i > 0 {
-                self.out.push('\n');
+        for line in text.split_inclusive(is_break) {
+            if !line.starts_with(is_break) {
+                self.line(indent);
             }
-            if !line.is_empty() {
-                self.out.push_str(&" ".repeat(indent));
-                self.out.push_str(line);
-            }
-        }
-        if text.ends_with('\n') && (lines.is_empty() || lines.ends_with('\n')) {
-            self.out.push('\n');
+            self.out.push_str(line);
         }
     }
 
     fn quoted(&mut self, text: &str, indent: usize, may_break: bool) {
-        let line = self.out.rfind('\n').map_or(0, |at| at + 1);
-        let mut column = self.out.get(line..).map_or(0, |l| l.chars().count());
+        let mut column = self.out.chars().rev().take_while(|c| !is_break(*c)).count();
+        // Terraform escapes every character of a string that starts with a byte order mark.
+        let escapes_all = text.starts_with('\u{feff}');
         self.out.push('"');
         column += 1;
         let mut after_space = false;
         let mut chars = text.char_indices().peekable();
         while let Some((at, c)) = chars.next() {
-            if c == ' ' {
+            if c == ' ' && !escapes_all {
                 let last = chars.peek().is_none();
                 if may_break && !after_space && column > WIDTH && at > 0 && !last {
                     self.out.push('\n');
@@ -199,29 +176,16 @@ impl Writer {
                 continue;
             }
             after_space = false;
-            let escape = match c {
-                '"' => "\\\"".to_owned(),
-                '\\' => "\\\\".to_owned(),
-                '\0' => "\\0".to_owned(),
-                '\u{7}' => "\\a".to_owned(),
-                '\u{8}' => "\\b".to_owned(),
-                '\t' => "\\t".to_owned(),
-                '\n' => "\\n".to_owned(),
-                '\u{b}' => "\\v".to_owned(),
-                '\u{c}' => "\\f".to_owned(),
-                '\r' => "\\r".to_owned(),
-                '\u{1b}' => "\\e".to_owned(),
-                '\u{85}' => "\\N".to_owned(),
-                '\u{2028}' => "\\L".to_owned(),
-                '\u{2029}' => "\\P".to_owned(),
-                c if is_printable(c) => {
-                    self.out.push(c);
-                    column += 1;
-                    continue;
-                }
-                c if (c as u32) < 0x100 => format!("\\x{:02X}", c as u32),
-                c if (c as u32) < 0x1_0000 => format!("\\u{:04X}", c as u32),
-                c => format!("\\U{:08X}", c as u32),
+            if !escapes_all && is_printable(c) && !is_break(c) && !matches!(c, '"' | '\\') {
+                self.out.push(c);
+                column += 1;
+                continue;
+            }
+            let escape = match (ESCAPES.iter().find(|(_, known)| *known == c), u32::from(c)) {
+                (Some((letter, _)), _) => format!("\\{letter}"),
+                (None, code @ ..=0xff) => format!("\\x{code:02X}"),
+                (None, code @ ..=0xffff) => format!("\\u{code:04X}"),
+                (None, code) => format!("\\U{code:08X}"),
             };
             self.out.push_str(&escape);
             column += escape.len();
@@ -232,5 +196,5 @@ impl Writer {
 
 /// Whether a character can be written without an escape.
 fn is_printable(c: char) -> bool {
-    matches!(c, ' '..='~' | '\u{a0}'..='\u{2027}' | '\u{202a}'..='\u{d7ff}' | '\u{e000}'..='\u{fefe}' | '\u{ff00}'..='\u{fffd}')
+    matches!(c, ' '..='~' | '\u{a0}'..='\u{d7ff}' | '\u{e000}'..='\u{fefe}' | '\u{ff00}'..='\u{fffd}')
 }

@@ -1,0 +1,79 @@
+//! The errors of function calls.
+
+/// Why a call failed. The message uses Terraform's wording and has no full stop, because the caller
+/// puts it into a diagnostic.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[allow(missing_docs, reason = "some names need no comment")]
+pub enum CallError {
+    /// One argument is at fault: "Invalid value for NAME parameter: MESSAGE."
+    #[error("{message}")]
+    Argument {
+        /// Position of the argument in the call.
+        index: usize,
+        message: String,
+    },
+    /// The call as a whole failed: "Call to function NAME failed: MESSAGE."
+    #[error("{message}")]
+    Other { message: String },
+}
+
+/// Decides whether `try` and `can` catch an error.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum FailureKind {
+    /// Terraform fails too, so a configuration may rely on catching the error.
+    Invalid,
+    /// Terraform may return a value, so catching the error could plan something else than it does.
+    Limit,
+}
+
+/// A failed call. It does not implement `Display`, so that wrapping its message cannot lose its
+/// kind: use [`Failure::reworded`].
+#[derive(Debug)]
+pub(crate) struct Failure {
+    pub(crate) kind: FailureKind,
+    /// The position of the argument that is at fault, if one is.
+    pub(crate) argument: Option<usize>,
+    pub(crate) message: String,
+}
+
+impl Failure {
+    pub(crate) fn argument(index: usize, message: impl Into<String>) -> Failure {
+        Failure::other(message).at(index)
+    }
+
+    pub(crate) fn other(message: impl Into<String>) -> Failure {
+        Failure { kind: FailureKind::Invalid, argument: None, message: message.into() }
+    }
+
+    pub(crate) fn limit(message: impl Into<String>) -> Failure {
+        Failure { kind: FailureKind::Limit, ..Failure::other(message) }
+    }
+
+    /// Attributes an error about the whole call to the argument at `index`.
+    pub(crate) fn at(self, index: usize) -> Failure {
+        Failure { argument: self.argument.or(Some(index)), ..self }
+    }
+
+    /// An error of the same kind about the whole call, with a message made from this one's.
+    pub(crate) fn reworded(self, message: impl FnOnce(String) -> String) -> Failure {
+        Failure { kind: self.kind, argument: None, message: message(self.message) }
+    }
+}
+
+impl From<CallError> for Failure {
+    fn from(error: CallError) -> Failure {
+        match error {
+            CallError::Argument { index, message } => Failure::argument(index, message),
+            CallError::Other { message } => Failure::other(message),
+        }
+    }
+}
+
+impl From<Failure> for CallError {
+    fn from(Failure { argument, message, .. }: Failure) -> CallError {
+        match argument {
+            Some(index) => CallError::Argument { index, message },
+            None => CallError::Other { message },
+        }
+    }
+}

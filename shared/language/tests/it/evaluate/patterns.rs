@@ -1,0 +1,33 @@
+//! Regular expressions at sizes that the recorded cases do not reach.
+
+use super::Constants;
+
+#[track_caller]
+fn assert_holds(condition: &str) {
+    let scope = Constants::new();
+    let (value, errors, _) = scope.evaluate(condition);
+    assert_eq!(value.as_bool(), Some(true), "{condition}: {}", scope.errors(&errors));
+}
+
+#[test]
+fn nested_repetitions_do_not_backtrack_exponentially() {
+    for pattern in ["( *)*x", "( |  )+x", ".*.*.*x"] {
+        assert_holds(&format!(r#"!can(regex("{pattern}", format("%20000s", "")))"#));
+    }
+}
+
+#[test]
+fn matches_are_found_at_every_offset_of_a_long_text() {
+    assert_holds(
+        r#"alltrue([for n in range(71, 300) :
+            length(regex(" {1,70}(?:a|b)", format("%${n}s", "b"))) == 71])"#,
+    );
+}
+
+#[test]
+fn patterns_keep_matching_when_they_overflow_the_cache() {
+    let large = "x{0,1000}".repeat(100);
+    assert_holds(&format!(
+        r#"alltrue([for n in concat(range(6), [5, 0]) : regex("${{n}}{large}", "543210") == tostring(n)])"#
+    ));
+}
