@@ -29,7 +29,7 @@ impl ObjectId {
     }
 
     pub fn of_stored(object: &StoredObject) -> ObjectId {
-        let json: serde_json::Value = serde_json::from_str(&object.attributes).unwrap_or_default();
+        let json = crate::stored_json::parse(&object.attributes).unwrap_or_default();
         let id = ObjectId::new(&object.provider, |name| json[name].as_str().map(str::to_owned));
         let identity = object.identity.as_ref().filter(|_| id.arn.is_none());
         ObjectId { identity: identity.map(|it| it.attributes.to_string()), ..id }

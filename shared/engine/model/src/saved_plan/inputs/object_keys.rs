@@ -22,7 +22,7 @@ impl ObjectKeys {
         if object.provider.to_string() != self.provider {
             return None;
         }
-        let json: Json = serde_json::from_str(&object.attributes).ok()?;
+        let json = crate::stored_json::parse(&object.attributes).ok()?;
         let parts = self.attributes.iter().filter_map(|at| Some((at.as_str(), json.pointer(at)?)));
         self.instances.get(&key_digest(parts))
     }
