@@ -1,6 +1,7 @@
 //! Makes an apply wait for the one before it, if the estate's applies take turns.
 
 use crate::context::OperationContext;
+use crate::validate::require_uninterrupted;
 use backends::RunError;
 use engine_model::environment::stop::Deadline;
 use engine_model::saved_plan::SavedPlan;
@@ -35,6 +36,7 @@ pub(super) async fn take(
                 continue;
             }
         }
+        require_uninterrupted(context)?;
         let verdict = Verdict::reject(Stage::Records, RejectCode::Busy, reason);
         return Ok(EstateTurn::Refused(Box::new(verdict.remedy(Remedy::AwaitOtherRun))));
     }

@@ -231,7 +231,7 @@ pub async fn apply(
                 }
                 Err(error) => {
                     let _ = transaction.put_off().await;
-                    return Err(error);
+                    return without_verdict(saved, error, context.stop.cause());
                 }
             }
             transaction.waive(waivers.iter().map(ToString::to_string));

@@ -6,6 +6,7 @@ mod table;
 
 use cloud::{ATTACHMENT, INTERFACE, THING, UNLISTED};
 use engine_model::applied::Ending;
+use engine_model::environment::stop::Stop;
 use engine_transaction::transaction::{Transaction, is_only_busy};
 use scene::{Apply, Scene};
 use std::sync::atomic::Ordering;
@@ -230,5 +231,20 @@ fn with_the_setting_a_run_is_busy_even_while_the_other_is_paused() {
         first.succeed().await;
         second.succeed().await;
         assert_eq!([scene.between("slow", "last"), scene.between("last", "thing")], [150, 1]);
+    });
+}
+
+#[test]
+fn an_interrupted_wait_for_the_estate_gives_no_verdict_and_leaves_the_plan_usable() {
+    with_detach(true, async |scene, detach| {
+        let mut attach = adding(scene, &[&attached("new")]).await;
+        let interrupt = scene.after(5, async { attach.context.stop.request() });
+        let (_, outcome, _) =
+            tokio::join!(detach.succeed(), scene.after(2, attach.invoke()), interrupt);
+        assert!(outcome.verdicts.is_empty(), "{:?}", outcome.verdicts);
+        assert!(outcome.applied.is_none() && outcome.diagnostics.has_errors());
+        attach.context.stop = Stop::new();
+        attach.succeed().await;
+        assert_eq!(scene.cloud.groups(), "base new");
     });
 }
