@@ -11,10 +11,10 @@ use values::remedy::Remedy;
 
 /// How an apply got the estate's turn.
 pub(super) enum EstateTurn {
-    /// It was free, or the estate's applies take none.
+    /// No other apply has run since planning began, or the estate's applies take no turns.
     AtOnce,
-    /// Remote objects may have changed during the wait.
-    AfterWaiting,
+    /// Another apply may have changed remote objects since the plan read them.
+    AfterAnother,
     Refused(Box<Verdict>),
 }
 
@@ -26,13 +26,16 @@ pub(super) async fn take(
     saved: &SavedPlan,
     deadline: Option<Deadline>,
 ) -> Result<EstateTurn, RunError> {
-    let (turns, mut result) = (transaction.turns(), EstateTurn::AtOnce);
+    let (turns, mut has_waited) = (transaction.turns(), false);
+    if !turns.includes_estate() {
+        return Ok(EstateTurn::AtOnce);
+    }
     while let Some(taken) = turns.try_take_estate().await? {
         let reason = taken.to_string();
         if deadline.is_none() {
             context.environment.hooks.iter().for_each(|it| it.waiting_for_turn(None, &reason));
             if turns.wait(&taken, &context.stop).await && context.now() < saved.expires {
-                result = EstateTurn::AfterWaiting;
+                has_waited = true;
                 continue;
             }
         }
@@ -40,5 +43,10 @@ pub(super) async fn take(
         let verdict = Verdict::reject(Stage::Records, RejectCode::Busy, reason);
         return Ok(EstateTurn::Refused(Box::new(verdict.remedy(Remedy::AwaitOtherRun))));
     }
-    Ok(result)
+    // Planning takes no turn, so another apply may have ended during it. This transaction has
+    // itself raised the serial once.
+    let header = context.estate.read_header().await?;
+    let is_alone =
+        header.is_some_and(|it| it.serial == saved.serial + 1 && it.under_way.len() == 1);
+    Ok(if is_alone && !has_waited { EstateTurn::AtOnce } else { EstateTurn::AfterAnother })
 }

@@ -223,7 +223,7 @@ pub async fn apply(
         Begun::Undecided(mut transaction) => {
             match Box::pin(estate_turn::take(context, &transaction, &saved, deadline)).await {
                 Ok(EstateTurn::AtOnce) => {}
-                Ok(EstateTurn::AfterWaiting) => reread = true,
+                Ok(EstateTurn::AfterAnother) => reread = true,
                 Ok(EstateTurn::Refused(verdict)) => {
                     transaction.put_off().await?;
                     verdicts.push(*verdict);

@@ -104,6 +104,11 @@ impl Turns {
         self.slots().entry(key.clone()).or_default().clone()
     }
 
+    /// Whether the estate's whole applies take turns.
+    pub fn includes_estate(&self) -> bool {
+        self.stored.estate.takes_turns
+    }
+
     /// Whether an earlier attempt of this transaction has the turn.
     pub fn is_of_own_plan(&self, taken: &TakenTurn) -> bool {
         taken.holder.plan == self.stored.own.plan
@@ -130,7 +135,7 @@ impl Turns {
     ) -> Result<Result<HeldTurns, TakenTurn>, EstateError> {
         let mut held = HeldTurns::default();
         let mut turns = parents.clone();
-        turns.extend(self.stored.estate.takes_turns.then_some(Turn::Estate));
+        turns.extend(self.includes_estate().then_some(Turn::Estate));
         for turn in turns {
             let refusal = match Box::pin(self.take_one(turn)).await {
                 Ok(Ok(key)) => {

@@ -20,6 +20,8 @@ pub(super) const INTERFACE: &str = "aws_network_interface";
 pub(super) const ATTACHMENT: &str = "aws_network_interface_sg_attachment";
 /// An attachment that Plumbline does not know.
 pub(super) const UNLISTED: &str = "aws_unlisted_attachment";
+/// The interface, as a type that Plumbline does not know.
+pub(super) const UNLISTED_PARENT: &str = "aws_unlisted_interface";
 pub(super) const THING: &str = "aws_thing";
 
 #[derive(Default)]
@@ -143,7 +145,8 @@ impl Provider for Process {
     }
 
     async fn schema(&self) -> Answer<Arc<ProviderSchema>> {
-        let types = [INTERFACE, ATTACHMENT, UNLISTED, THING].map(|ty| (Arc::from(ty), schema()));
+        let types = [INTERFACE, ATTACHMENT, UNLISTED, UNLISTED_PARENT, THING]
+            .map(|ty| (Arc::from(ty), schema()));
         Ok(Response::ok(Arc::new(ProviderSchema { resources: types.into(), ..Default::default() })))
     }
 
@@ -165,7 +168,7 @@ impl Provider for Process {
 
     async fn read_resource(&self, request: ReadResourceRequest) -> Answer<ReadResourceResponse> {
         let (mut state, private) = (request.current, request.private);
-        if &*request.ty == INTERFACE {
+        if matches!(&*request.ty, INTERFACE | UNLISTED_PARENT) {
             state = with(&state, "security_groups", Value::string(self.cloud.groups().as_str()));
         }
         Ok(Response::ok(ReadResourceResponse { state, private, deferred: None, identity: None }))

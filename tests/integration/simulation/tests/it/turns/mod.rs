@@ -4,7 +4,7 @@ mod cloud;
 mod scene;
 mod table;
 
-use cloud::{ATTACHMENT, INTERFACE, THING, UNLISTED};
+use cloud::{ATTACHMENT, INTERFACE, THING, UNLISTED, UNLISTED_PARENT};
 use engine_model::applied::Ending;
 use engine_model::environment::stop::Stop;
 use engine_transaction::transaction::{Transaction, is_only_busy};
@@ -246,5 +246,19 @@ fn an_interrupted_wait_for_the_estate_gives_no_verdict_and_leaves_the_plan_usabl
         attach.context.stop = Stop::new();
         attach.succeed().await;
         assert_eq!(scene.cloud.groups(), "base new");
+    });
+}
+
+#[test]
+fn with_the_setting_an_update_keeps_the_effect_of_an_apply_that_ended_during_planning() {
+    with_detach(true, async |scene, detach| {
+        let parent = block(UNLISTED_PARENT, "first", "");
+        scene.plan("eve", &[ENI, &attached("old"), &parent]).await.succeed().await;
+        let mut update = adding(scene, &[&parent.replace("= \"first\"", "= \"next\"")]).await;
+        update.is_saved = false;
+        detach.succeed().await;
+        update.succeed().await;
+        assert_eq!(scene.between("old", "next"), 20);
+        assert_eq!(scene.cloud.groups(), "base");
     });
 }
