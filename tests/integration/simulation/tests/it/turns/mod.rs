@@ -4,8 +4,9 @@ mod cloud;
 mod scene;
 mod table;
 
-use cloud::{ATTACHMENT, INTERFACE, THING, UNLISTED};
+use cloud::{ATTACHMENT, INTERFACE, THING, UNLISTED, UNLISTED_PARENT};
 use engine_model::applied::Ending;
+use engine_model::environment::stop::Stop;
 use engine_transaction::transaction::{Transaction, is_only_busy};
 use scene::{Apply, Scene};
 use std::sync::atomic::Ordering;
@@ -230,5 +231,34 @@ fn with_the_setting_a_run_is_busy_even_while_the_other_is_paused() {
         first.succeed().await;
         second.succeed().await;
         assert_eq!([scene.between("slow", "last"), scene.between("last", "thing")], [150, 1]);
+    });
+}
+
+#[test]
+fn an_interrupted_wait_for_the_estate_gives_no_verdict_and_leaves_the_plan_usable() {
+    with_detach(true, async |scene, detach| {
+        let mut attach = adding(scene, &[&attached("new")]).await;
+        let interrupt = scene.after(5, async { attach.context.stop.request() });
+        let (_, outcome, _) =
+            tokio::join!(detach.succeed(), scene.after(2, attach.invoke()), interrupt);
+        assert!(outcome.verdicts.is_empty(), "{:?}", outcome.verdicts);
+        assert!(outcome.applied.is_none() && outcome.diagnostics.has_errors());
+        attach.context.stop = Stop::new();
+        attach.succeed().await;
+        assert_eq!(scene.cloud.groups(), "base new");
+    });
+}
+
+#[test]
+fn with_the_setting_an_update_keeps_the_effect_of_an_apply_that_ended_during_planning() {
+    with_detach(true, async |scene, detach| {
+        let parent = block(UNLISTED_PARENT, "first", "");
+        scene.plan("eve", &[ENI, &attached("old"), &parent]).await.succeed().await;
+        let mut update = adding(scene, &[&parent.replace("= \"first\"", "= \"next\"")]).await;
+        update.is_saved = false;
+        detach.succeed().await;
+        update.succeed().await;
+        assert_eq!(scene.between("old", "next"), 20);
+        assert_eq!(scene.cloud.groups(), "base");
     });
 }
