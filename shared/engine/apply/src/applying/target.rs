@@ -202,7 +202,7 @@ impl Target {
         let ignore = &self.block()?.lifecycle.ignore_changes;
         let ignored = seen.map(|it| ignored_paths(ignore, schema, &it.value)).unwrap_or_default();
         let fresh = match seen {
-            Some(seen) => self.fresh_object(seen, &ignored).await,
+            Some(seen) => self.fresh_object(seen, &ignored).await.ok()?,
             None => None,
         };
         let mut rebase = fresh.and_then(|it| Rebase::new(schema, change, config, &ignored, it));

@@ -1,6 +1,6 @@
 //! The objects that updates start from: as validation read them, or read again in a resumed apply.
 
-use crate::applying::target::Target;
+use crate::applying::target::{Reported, Target};
 use engine_evaluate::change_rules::{Untouched, changes_at};
 use engine_evaluate::objects::read::read_unobserved;
 use engine_model::durations::has_remote_effects;
@@ -47,23 +47,42 @@ impl Target {
     /// for example by replacing a key that this apply has deleted.
     ///
     /// An update that takes a turn always reads its object, with or without a validation: another
-    /// apply may have edited it until the turn began.
-    pub(super) async fn fresh_object(&self, seen: &Object, ignored: &[Path]) -> Option<&Object> {
+    /// apply may have edited it until the turn began. If one has run, a failed read is an error.
+    pub(super) async fn fresh_object(
+        &self,
+        seen: &Object,
+        ignored: &[Path],
+    ) -> Result<Option<&Object>, Reported> {
         if let Some(reading) = self.reading.get() {
-            return Some(reading);
+            return Ok(Some(reading));
         }
         let update = self.walk.validated.0.get(&self.address);
-        let is_outdated = update.is_some() && self.walk.summary() != Summary::default()
-            || !self.walk.turns.parents_of(&self.address).is_empty();
-        let mut reading = None;
+        let mut reading = update.and_then(|it| it.reading.clone());
+        let has_turn = !self.walk.turns.parents_of(&self.address).is_empty();
+        let is_outdated = has_turn || update.is_some() && self.walk.summary() != Summary::default();
+        let context = &self.walk.context;
         if is_outdated && (!ignored.is_empty() || may_have_unset_values(&self.schema.block)) {
-            let context = &self.walk.context;
             let read = read_unobserved(context, &*self.provider, &self.schema, &self.address, seen);
-            reading = read.await.ok().and_then(|(now, _)| now);
+            match read.await {
+                Ok((now, _)) => reading = now.or(reading),
+                Err(failure) => {
+                    if has_turn && !self.is_only_apply_since_planning().await {
+                        self.report_failure(failure);
+                        return Err(Reported);
+                    }
+                }
+            }
         }
-        let reading = reading.or_else(|| update?.reading.clone())?;
-        self.walk.context.environment.hook(|hook| hook.object_known(&reading.value));
-        Some(self.reading.get_or_init(|| reading))
+        Ok(reading.map(|reading| {
+            context.environment.hook(|hook| hook.object_known(&reading.value));
+            self.reading.get_or_init(|| reading)
+        }))
+    }
+
+    async fn is_only_apply_since_planning(&self) -> bool {
+        // This transaction has itself raised the serial once.
+        let own = self.walk.plan.previous.serial + 1;
+        self.walk.recorder.records_now().await.is_ok_and(|now| now.alone && now.state.serial == own)
     }
 
     /// Logs the outside changes that recording the object after an update would copy. `found` is a read that was just made. Returns

@@ -33,6 +33,7 @@ pub(super) struct State {
     pub(super) seconds: BTreeMap<&'static str, u64>,
     /// The object whose calls lose their connection at once, and still take effect.
     pub(super) unanswered: Option<&'static str>,
+    pub(super) fails_reads: bool,
     /// When the last call for each object began, in seconds.
     pub(super) began: BTreeMap<String, u64>,
 }
@@ -167,6 +168,10 @@ impl Provider for Process {
     }
 
     async fn read_resource(&self, request: ReadResourceRequest) -> Answer<ReadResourceResponse> {
+        if self.cloud.state().fails_reads {
+            let (provider, detail) = (self.address.clone(), "connection reset".to_owned());
+            return Err(ProviderError::Transport { provider, call: "ReadResource", detail });
+        }
         let (mut state, private) = (request.current, request.private);
         if matches!(&*request.ty, INTERFACE | UNLISTED_PARENT) {
             state = with(&state, "security_groups", Value::string(self.cloud.groups().as_str()));

@@ -92,6 +92,23 @@ fn an_update_of_the_parent_starts_from_the_other_applys_result() {
 }
 
 #[test]
+fn an_unreadable_parent_is_updated_only_if_no_other_apply_has_run() {
+    for (has_other, groups) in [(true, "base"), (false, "base old")] {
+        with_detach(false, async |scene, detach| {
+            let renamed = block(INTERFACE, "main", "");
+            let mut update = scene.plan("bob", &[&renamed, &attached("old")]).await;
+            update.is_saved = false;
+            if has_other {
+                detach.succeed().await;
+            }
+            scene.cloud.state().fails_reads = true;
+            assert_eq!(update.invoke().await.diagnostics.has_errors(), has_other);
+            assert_eq!(scene.cloud.groups(), groups);
+        });
+    }
+}
+
+#[test]
 fn a_slow_create_delays_no_other_apply() {
     with_detach(false, async |scene, _| {
         scene.takes("slow", 600);
