@@ -4,7 +4,7 @@ use super::FunctionContext;
 use super::arguments::{elements, equal, integer, number, quoted_unless_marked, text};
 use super::call::{Function, Parameter, ParameterType};
 use super::failure::Failure;
-use super::limits::{check_digits, conversion_failure};
+use super::limits::{check_digits, conversion_failure, too_many_digits};
 use unicode_segmentation::UnicodeSegmentation;
 use values::convert::{convert, unify};
 use values::{Kind, Number, Type, Value};
@@ -354,6 +354,10 @@ fn sum(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure
         let next = number(std::slice::from_ref(&converted), 0)
             .map_err(|_| refuse("argument must be list, set, or tuple of number values".into()))?;
         let sum = total.as_ref().map_or_else(|| Some(next.clone()), |t| t.add(next));
+        let was_finite = !next.is_infinite() && !total.as_ref().is_some_and(Number::is_infinite);
+        if was_finite && sum.as_ref().is_some_and(Number::is_infinite) {
+            return Err(too_many_digits());
+        }
         total =
             Some(sum.ok_or_else(|| Failure::other("can't compute sum of opposing infinities"))?);
     }

@@ -124,7 +124,11 @@ fn parseint(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Fai
             ),
         )
     })?;
-    Ok(Value::number(Number::from_integer(parsed)).with_marks(text.marks() | base_value.marks()))
+    let number = Number::from_integer(parsed);
+    if number.is_infinite() {
+        return Err(too_many_digits().at(0));
+    }
+    Ok(Value::number(number).with_marks(text.marks() | base_value.marks()))
 }
 
 fn parse_integer(text: &str, base: u32) -> Option<IBig> {

@@ -80,7 +80,7 @@ impl Parts {
 }
 
 impl Number {
-    /// The maximum number of decimal digits before or after the point. Longer numbers do not parse.
+    /// A number with up to this many digits before and after the point is always in range.
     pub const MOST_DIGITS: usize = 19_000;
 
     /// Zero, at the precision of integers.

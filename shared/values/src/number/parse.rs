@@ -12,8 +12,8 @@ struct TooLong;
 
 impl Number {
     /// Parses a decimal (`1`, `-1.5e3`, `.5`, `5.`) with 512 bits of precision. Returns `None` if
-    /// the text is not a number, or has more than [`Number::MOST_DIGITS`] digits before or after
-    /// the point.
+    /// the text is not a number, or is outside the range of arithmetic, which ends somewhat beyond
+    /// [`Number::MOST_DIGITS`] digits. Every computed number can therefore be read back.
     ///
     /// As in Terraform, `inf` and a binary exponent (`1p3` is 8) are also accepted.
     pub fn parse(text: &str) -> Option<Number> {
@@ -68,7 +68,7 @@ impl Number {
         }
         let reach = (significant.len() as i64).checked_add(power_ten)?;
         let places = reach.unsigned_abs().max(power_ten.unsigned_abs());
-        if places > Number::MOST_DIGITS as u64 || power_two.unsigned_abs() > LIMIT.unsigned_abs() {
+        if places.max(power_two.unsigned_abs()) > LIMIT.unsigned_abs() {
             // Terraform's exponents have 32 bits.
             return i32::try_from(power_ten.checked_add(power_two)?)
                 .is_ok()
@@ -86,7 +86,8 @@ impl Number {
                 parts.divide(&power_of_five(power_ten.unsigned_abs(), guarded), LITERAL_PRECISION)
             }
         };
-        Some(Ok(Number::exact(parts, LITERAL_PRECISION)))
+        let number = Number::exact(parts, LITERAL_PRECISION);
+        Some(if number.is_infinite() || number.is_zero() { Err(TooLong) } else { Ok(number) })
     }
 }
 

@@ -363,19 +363,16 @@ impl<'p> Parser<'p> {
                 return Ok(code);
             }
             'x' => {
-                let digits = match self.eat("{") {
-                    true => {
-                        let Some((digits, _)) = self.rest().split_once('}') else {
-                            return error(ESCAPE, self.whole.get(start..).unwrap_or_default());
-                        };
-                        self.at += digits.len() + 1;
-                        digits
-                    }
-                    false => {
-                        let digits = self.rest().get(..2).unwrap_or_default();
-                        self.at += digits.len();
-                        digits
-                    }
+                let digits = if self.eat("{") {
+                    let Some((digits, _)) = self.rest().split_once('}') else {
+                        return error(ESCAPE, self.whole.get(start..).unwrap_or_default());
+                    };
+                    self.at += digits.len() + 1;
+                    digits
+                } else {
+                    let digits = self.rest().get(..2).unwrap_or_default();
+                    self.at += digits.len();
+                    digits
                 };
                 let hex = !digits.is_empty() && digits.chars().all(|c| c.is_ascii_hexdigit());
                 let code = u32::from_str_radix(digits, 16).ok().filter(|_| hex);
@@ -429,15 +426,8 @@ impl<'p> Parser<'p> {
                 continue;
             }
             let low = self.class_char(start)?;
-            let is_range = self.rest().starts_with('-')
-                && self.rest().chars().nth(1).is_some_and(|c| c != ']');
-            let high = match is_range {
-                true => {
-                    self.at += 1;
-                    self.class_char(start)?
-                }
-                false => low,
-            };
+            let may_be_range = self.rest().chars().nth(1).is_some_and(|c| c != ']');
+            let high = if may_be_range && self.eat("-") { self.class_char(start)? } else { low };
             if high < low {
                 return error(CLASS_RANGE, self.since(item));
             }

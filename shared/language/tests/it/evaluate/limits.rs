@@ -147,6 +147,15 @@ fn numbers_have_as_many_digits_as_can_be_written() {
 }
 
 #[test]
+fn every_computed_number_can_be_read_back() {
+    for text in ["1e18000 * 1e1700", "1e-18990 / 3", "1e-18000 / 3e1700"] {
+        let (number, ty) = (Constants::new().evaluate(text).0, values::Type::Number);
+        let json = values::json::to_json(&number, &ty).unwrap();
+        assert!(values::json::from_json(json.as_bytes(), &ty).unwrap() == number, "{text}");
+    }
+}
+
+#[test]
 fn patterns_of_files_end() {
     let pattern = |part: &str| format!("replace(format(\"%200000s\", \"\"), \" \", \"{part}\")");
     assert!(refused(&format!("fileset(\".\", {})", pattern("{"))).contains("32 nesting levels"));

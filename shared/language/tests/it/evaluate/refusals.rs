@@ -81,6 +81,9 @@ fn try_catches_no_number_with_too_many_digits() {
     for expression in [
         "1e99999",
         "1e18000 * 1e18000",
+        "1e20000",
+        "sum([2e19728, 2e19728])",
+        r#"parseint(format("1%018000d", 0), 16)"#,
         "1e-18000 / 1e18000",
         r#""1e99999" > 0"#,
         r#"abs("1e99999")"#,
