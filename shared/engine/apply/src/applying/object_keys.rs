@@ -4,6 +4,7 @@
 use super::destination::{PLANNED_PLACES, planned_destination};
 use super::lookup::aws;
 use engine_evaluate::evaluation::EvalContext;
+use engine_evaluate::objects::codec::mark_by_schema;
 use engine_model::durations::has_remote_effects;
 use engine_model::locking::write;
 use engine_model::plan::Plan;
@@ -77,7 +78,7 @@ fn key_of(context: &EvalContext, change: &ResourceInstanceChange, object: &Value
 }
 
 /// The attributes that form an object's key. If the type has no known key, objects count as the
-/// same if they agree in a name and in all other arguments that are strings.
+/// same if they agree in a name and in all other string arguments except secrets.
 fn key_paths<'a>(ty: &str, schema: &'a TypedSchema, object: &Value) -> Option<Vec<&'a str>> {
     let is_set = |path: &str| {
         value_at(object, path).is_some_and(|value| value.is_wholly_known() && !value.is_null())
@@ -104,8 +105,12 @@ fn key_paths<'a>(ty: &str, schema: &'a TypedSchema, object: &Value) -> Option<Ve
     let arguments = schema.block.attributes.iter().filter(|(name, it)| {
         (it.required || it.optional) && it.implied_type() == Type::String && &***name != "id"
     });
-    let arguments = Vec::from_iter(arguments.map(|(name, _)| &**name));
+    let mut arguments = Vec::from_iter(arguments.map(|(name, _)| &**name));
     let name = NAMES.into_iter().find(|name| arguments.contains(name))?;
+    // The digest outlives the object and a purge of its history, and would confirm a guess.
+    let marked = mark_by_schema(schema, object);
+    let is_public = |it: &str| marked.attribute(it).is_none_or(|value| value.marks().is_empty());
+    arguments.retain(|it| *it == name || is_public(it));
     is_set(name).then_some(arguments)
 }
 

@@ -176,3 +176,14 @@ async fn definitions_of_an_earlier_release_stay_comparable() {
         assert_eq!(estate.state().await.outputs["o"].value.as_str(), Some(value));
     }
 }
+
+#[tokio::test]
+async fn a_stored_key_does_not_depend_on_a_secret() {
+    let estate = MemoryEstate::new(Dice::new(0));
+    let mut keys = Vec::new();
+    for secret in ["a = sensitive(\"one\")", "a = sensitive(\"other\")"] {
+        let plan = estate.plan(&files(&block("resource PLAIN x", &["name = \"x\"", secret]))).await;
+        keys.extend(plan.assumptions().unwrap().footprints.into_values().filter_map(|it| it.key));
+    }
+    assert_eq!(keys[0], keys[1]);
+}
