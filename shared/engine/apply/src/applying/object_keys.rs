@@ -19,6 +19,10 @@ use values::{Type, Value};
 /// The arguments that usually name an object, in a type whose key is unknown. The first counts.
 const NAMES: [&str; 3] = ["name", "filename", "path"];
 
+/// The arguments that usually hold an object's contents, which a second create overwrites.
+const CONTENTS: [&str; 7] =
+    ["comment", "content", "content_base64", "data_json", "description", "policy", "source"];
+
 /// The values of a key, by JSON pointer.
 type Key = BTreeMap<String, Json>;
 
@@ -78,7 +82,7 @@ fn key_of(context: &EvalContext, change: &ResourceInstanceChange, object: &Value
 }
 
 /// The attributes that form an object's key. If the type has no known key, objects count as the
-/// same if they agree in a name and in all other string arguments except secrets.
+/// same if they agree in a name and in all other string arguments except secrets and contents.
 fn key_paths<'a>(ty: &str, schema: &'a TypedSchema, object: &Value) -> Option<Vec<&'a str>> {
     let is_set = |path: &str| {
         value_at(object, path).is_some_and(|value| value.is_wholly_known() && !value.is_null())
@@ -110,7 +114,7 @@ fn key_paths<'a>(ty: &str, schema: &'a TypedSchema, object: &Value) -> Option<Ve
     // The digest outlives the object and a purge of its history, and would confirm a guess.
     let marked = mark_by_schema(schema, object);
     let is_public = |it: &str| marked.attribute(it).is_none_or(|value| value.marks().is_empty());
-    arguments.retain(|it| *it == name || is_public(it));
+    arguments.retain(|it| *it == name || is_public(it) && !CONTENTS.contains(it));
     is_set(name).then_some(arguments)
 }
 

@@ -50,7 +50,7 @@ fn schema(arguments: &[&str], computed: &[&str]) -> TypedSchema {
 
 static SCHEMA: LazyLock<Arc<ProviderSchema>> = LazyLock::new(|| {
     let resource = |kind: Kind, own: &str| {
-        (Arc::from(kind.ty()), schema(&["tag", "a", "b", "generation", own], &["id"]))
+        (Arc::from(kind.ty()), schema(&["tag", "a", "b", "generation", "content", own], &["id"]))
     };
     Arc::new(ProviderSchema {
         provider: schema(&["region"], &[]),

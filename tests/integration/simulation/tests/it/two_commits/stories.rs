@@ -187,3 +187,13 @@ async fn a_stored_key_does_not_depend_on_a_secret() {
     }
     assert_eq!(keys[0], keys[1]);
 }
+
+#[tokio::test]
+async fn different_contents_do_not_make_different_objects() {
+    let one = block("resource PLAIN one", &["name = \"x\"", "content = 1"]);
+    for content in ["content = 2", "content = PLAIN.new.id"] {
+        let other = block("resource PLAIN other", &["name = \"x\"", content])
+            + &block("resource PLAIN new", &[]);
+        assert_eq!(orders("", &one, &other).await, [false; 2], "{content}");
+    }
+}
