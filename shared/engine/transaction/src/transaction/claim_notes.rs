@@ -4,7 +4,7 @@ use super::members::Member;
 use engine_model::hashing::HashMap;
 use engine_model::plan::changes::Action;
 use engine_model::record_format::body::fields::{
-    ALIASES, FOOTPRINT, Footprint, UPDATING, Updating,
+    ALIASES, EarlierUses, FOOTPRINT, Footprint, UPDATING, Updating,
 };
 use engine_model::record_format::body::{ClaimedAction, InstanceBody, RecordKind};
 use engine_model::saved_plan::SavedPlan;
@@ -65,9 +65,14 @@ impl ClaimNotes {
                 | ClaimedAction::CreateThenDelete
                 | ClaimedAction::DeleteThenCreate
         );
+        let recorded = old.recorded_uses(&body.revision).clone();
+        let uses = if sets_arguments { new.uses } else { recorded.clone() };
+        let earlier = (uses != recorded)
+            .then(|| EarlierUses { revision: body.revision.clone(), uses: recorded });
         Footprint {
             key: new.key.or(old.key),
-            uses: if sets_arguments { new.uses } else { old.uses },
+            uses,
+            earlier,
             renamed_from: old.renamed_from,
             vacates: new.vacates,
         }

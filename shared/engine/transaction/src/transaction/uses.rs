@@ -58,12 +58,15 @@ pub(super) fn users_of_deleted<'r>(
         .iter()
         .filter(|it| !deleted.is_empty() && !plan.write_set.contains_key(it.0));
     let overlaps = others.filter_map(|(address, facts)| {
-        let used = *facts.footprint().uses.iter().find_map(|used| deleted.get(used))?;
+        let footprint = facts.footprint();
+        let [recorded, claimed] = [footprint.recorded_uses(&facts.revision.0), &footprint.uses]
+            .map(|uses| uses.iter().find_map(|used| deleted.get(used).copied()));
+        let used = recorded.or(claimed)?;
         let reason = format!("has the ID of {used}, which the plan deletes");
         Some(Overlap {
             address,
             reason,
-            is_recorded: reading.is_newer(address, &plan.plan.previous),
+            is_recorded: recorded.is_some() && reading.is_newer(address, &plan.plan.previous),
         })
     });
     overlaps.collect()

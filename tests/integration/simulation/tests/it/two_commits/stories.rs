@@ -197,3 +197,22 @@ async fn different_contents_do_not_make_different_objects() {
         assert_eq!(orders("", &one, &other).await, [false; 2], "{content}");
     }
 }
+
+#[tokio::test]
+async fn a_refused_update_neither_hides_a_use_nor_adds_one() {
+    let key = |generation: u32| format!("resource PLAIN key {{ generation = {generation} }}\n");
+    let with = |a: &str, b: &str, input: u32| {
+        let user = block("resource PLAIN user", &[&format!("a = {a:?}"), &format!("b = {b}")]);
+        files(&format!("{}{user}resource PLAIN input {{ a = {input} }}", key(1)))
+    };
+    for (recorded, refused, applies) in [("object-0001", "x", false), ("x", "object-0001", true)] {
+        let estate = MemoryEstate::new(Dice::new(0));
+        assert_eq!(estate.apply(&estate.plan(&files(&key(1))).await).await, []);
+        let replacement = estate.plan(&files(&key(2))).await;
+        assert_eq!(estate.apply(&estate.plan(&with(recorded, "1", 1)).await).await, []);
+        let update = estate.plan(&with(refused, "PLAIN.input.a", 1)).await;
+        assert_eq!(estate.apply(&estate.plan(&with(recorded, "1", 2)).await).await, []);
+        assert!(!estate.apply(&update).await.is_empty());
+        assert_eq!(estate.apply(&replacement).await.is_empty(), applies, "{recorded}");
+    }
+}

@@ -14,10 +14,28 @@ pub struct Footprint {
     /// The instances whose IDs are in the object's arguments, other than its dependencies.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub uses: BTreeSet<AddressPrefix>,
+    /// The uses of the object that was claimed, if they differ. The change may be refused or fail.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub earlier: Option<EarlierUses>,
     /// The former names of the blocks around a new instance, from `moved` blocks.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub renamed_from: BTreeSet<AddressPrefix>,
     /// The block or module instance whose removal or rename takes the object from this address.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub vacates: Option<AddressPrefix>,
+}
+
+/// The uses that hold for as long as the record has this revision.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EarlierUses {
+    pub revision: String,
+    pub uses: BTreeSet<AddressPrefix>,
+}
+
+impl Footprint {
+    /// The uses of the recorded object, given the record's current revision.
+    pub fn recorded_uses(&self, revision: &str) -> &BTreeSet<AddressPrefix> {
+        let earlier = self.earlier.as_ref().filter(|it| it.revision == revision);
+        earlier.map_or(&self.uses, |it| &it.uses)
+    }
 }

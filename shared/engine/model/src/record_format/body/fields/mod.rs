@@ -17,7 +17,7 @@ pub use call::{CreateIntent, IntendedValues};
 pub use doubt::{Candidate, DoubtDetails};
 pub use drift::{ObjectDrift, ValueDrift};
 pub use field::{Declaration, Field, Need};
-pub use footprint::Footprint;
+pub use footprint::{EarlierUses, Footprint};
 pub use history::{Digest, HistorySummary};
 pub use output_definition::{OutputUses, RecordedDefinition};
 pub use result::StoredResult;
