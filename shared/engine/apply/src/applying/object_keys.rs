@@ -4,6 +4,7 @@
 use super::destination::{PLANNED_PLACES, planned_destination};
 use super::lookup::aws;
 use engine_evaluate::evaluation::EvalContext;
+use engine_evaluate::objects::codec::mark_by_schema;
 use engine_model::durations::has_remote_effects;
 use engine_model::locking::write;
 use engine_model::plan::Plan;
@@ -17,6 +18,10 @@ use values::{Type, Value};
 
 /// The arguments that usually name an object, in a type whose key is unknown. The first counts.
 const NAMES: [&str; 3] = ["name", "filename", "path"];
+
+/// The arguments that usually hold an object's contents, which a second create overwrites.
+const CONTENTS: [&str; 7] =
+    ["comment", "content", "content_base64", "data_json", "description", "policy", "source"];
 
 /// The values of a key, by JSON pointer.
 type Key = BTreeMap<String, Json>;
@@ -77,7 +82,7 @@ fn key_of(context: &EvalContext, change: &ResourceInstanceChange, object: &Value
 }
 
 /// The attributes that form an object's key. If the type has no known key, objects count as the
-/// same if they agree in a name and in all other arguments that are strings.
+/// same if they agree in a name and in all other string arguments except secrets and contents.
 fn key_paths<'a>(ty: &str, schema: &'a TypedSchema, object: &Value) -> Option<Vec<&'a str>> {
     let is_set = |path: &str| {
         value_at(object, path).is_some_and(|value| value.is_wholly_known() && !value.is_null())
@@ -104,8 +109,12 @@ fn key_paths<'a>(ty: &str, schema: &'a TypedSchema, object: &Value) -> Option<Ve
     let arguments = schema.block.attributes.iter().filter(|(name, it)| {
         (it.required || it.optional) && it.implied_type() == Type::String && &***name != "id"
     });
-    let arguments = Vec::from_iter(arguments.map(|(name, _)| &**name));
+    let mut arguments = Vec::from_iter(arguments.map(|(name, _)| &**name));
     let name = NAMES.into_iter().find(|name| arguments.contains(name))?;
+    // The digest outlives the object and a purge of its history, and would confirm a guess.
+    let marked = mark_by_schema(schema, object);
+    let is_public = |it: &str| marked.attribute(it).is_none_or(|value| value.marks().is_empty());
+    arguments.retain(|it| *it == name || is_public(it) && !CONTENTS.contains(it));
     is_set(name).then_some(arguments)
 }
 
