@@ -204,12 +204,13 @@ impl WrittenFiles<'_> {
         let (block, named) = (address.config(), &usage.named);
         let users = usage.users.of(&block);
         let waiting = Vec::from_iter(users.iter().filter(|user| user.awaited.contains(&block)));
+        let read = self.plan.reads.instances.get(address);
+        let is_only_awaited = read.is_none() && !waiting.is_empty();
         // A program that runs again for providers may rewrite a file that holds a token.
-        if waiting.is_empty() && !self.inputs.programs.contains(&block.to_string()) {
+        if !is_only_awaited && !self.inputs.programs.contains(&block.to_string()) {
             return None;
         }
         let planned = self.plan.refreshed.get(address)?;
-        let read = self.plan.reads.instances.get(address);
         let has_hidden_user = usage.has_hidden_user(&block);
         // By path: whether it is secret, and whether the plan is seen to use it.
         let mut paths = BTreeMap::<String, (bool, bool)>::new();

@@ -85,6 +85,46 @@ fn a_program_that_only_providers_use_may_rewrite_its_file() {
 }
 
 #[test]
+fn a_program_may_rewrite_a_token_although_a_change_waits_for_its_module() {
+    let root = r#"
+module "cluster" {
+  source = "./cluster"
+}
+provider "test" {
+  alias = "second"
+  world = "second"
+  token = sensitive(file(module.cluster.file))
+}
+resource "test_thing" "user" {
+  provider   = test.second
+  name       = "user"
+  depends_on = [module.cluster]
+}
+"#;
+    let cluster = r#"
+terraform {
+  required_providers {
+    test = { source = "plumbline/test" }
+  }
+}
+data "external" "login" {
+  provider = test
+  command  = "printf x >> token; printf token"
+}
+output "file" {
+  value = data.external.login.result
+}
+"#;
+    let estate = Estate::new("");
+    estate.write("cluster.tf", root);
+    estate.write("cluster/main.tf", cluster);
+    succeed(&estate, &["get"]);
+    succeed(&estate, &["plan", "-out=plan.bin"]);
+    succeed(&estate, APPLY);
+    assert_ne!(content(&estate, "token"), "x");
+}
+
+#[test]
 fn an_absolute_path_that_no_change_reads_is_looked_for_in_the_checkout_that_applies() {
     let function = thing("function", "name = \"function\"\n  depends_on = [data.external.build]");
     let first = planned("/bin/cat source > app.zip; printf \"$(pwd -P)/app.zip\"", &function);
