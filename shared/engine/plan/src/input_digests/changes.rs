@@ -8,6 +8,7 @@ use engine_model::plan::actions::ActionInvocation;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::saved_plan::ChangeKey;
 use engine_model::saved_plan::input_digest::{InputDigest, Parts};
+use engine_model::saved_plan::inputs::written::{ProvisionerArguments, Waiters};
 use language::decode::interpreted;
 use language::evaluate::residual::{Digest, Secrets};
 use language::module::{Provisioner, ProvisionerWhen};
@@ -62,6 +63,31 @@ pub(crate) fn of_outputs(context: &EvalContext, plan: &Plan) -> Parts {
         (name.to_string(), tracer.digester.digest(&output).into())
     });
     digests.collect()
+}
+
+/// Evaluates the provisioners of the creates that depend on a data source which writes files.
+pub(super) fn provisioner_arguments(
+    context: &EvalContext,
+    plan: &Plan,
+    waiters: &Waiters,
+) -> ProvisionerArguments {
+    let tracer = Tracer::new(context, Secrets::Included);
+    let mut found = ProvisionerArguments::new();
+    let creates = plan.effective_changes().filter(|change| {
+        change.action.creates() && change.dependencies.iter().any(|on| waiters.contains_key(on))
+    });
+    for change in creates {
+        let address = &change.address;
+        let Some(block) = context.configuration.resource(&address.config()) else { continue };
+        let data = &data(context.working.expansion(&address.containing()), &address.key);
+        let place = Place::new(&address.module, data, for_each(&block.repetition));
+        let place = Place { this: Some(&change.after), ..place };
+        for one in block.provisioners.iter().filter(|it| it.when == ProvisionerWhen::Create) {
+            let reduced = tracer.reduce(place, |it| it.body(&one.config, &|_| true));
+            found.entry(address.config()).or_default().extend(reduced.map(|it| it.value));
+        }
+    }
+    found
 }
 
 fn of_block(tracer: &Tracer<'_>, plan: &Plan, change: &ResourceInstanceChange) -> Option<Parts> {

@@ -28,13 +28,15 @@ pub(crate) fn record(context: &EvalContext, plan: &Plan) {
     }
     inputs.files = read(&recording.files).clone();
     inputs.programs = programs::read_once(context, plan);
+    let waiters = &awaited::waiters(&context.configuration);
     let written = WrittenFiles {
         configuration: &context.configuration,
         plan,
         files: &*context.environment.files,
         working_directory: &context.environment.working_directory,
         inputs: &inputs,
-        waiters: &awaited::waiters(&context.configuration),
+        waiters,
+        provisioners: &changes::provisioner_arguments(context, plan, waiters),
     };
     (inputs.written, inputs.named) = written.find();
     inputs.leased = leased(plan);

@@ -13,6 +13,9 @@ use values::address::ConfigResource;
 /// For every data source that may write files: the blocks that wait for it with `depends_on`.
 pub type Waiters = BTreeMap<ConfigResource, BTreeSet<ConfigResource>>;
 
+/// For every block: the arguments of the provisioners that its creates run, as far as known.
+pub type ProvisionerArguments = BTreeMap<ConfigResource, Vec<Value>>;
+
 /// A block with changes that leave an object, or a data source that such changes read.
 #[derive(Default)]
 pub(super) struct User {
@@ -20,6 +23,8 @@ pub(super) struct User {
     words: BTreeSet<PathBuf>,
     /// Whether it has provisioners or arguments that the plan does not show.
     pub(super) has_hidden_inputs: bool,
+    /// Whether an argument of a provisioner is unknown, so that `words` may lack a path.
+    pub(super) has_unknown_command: bool,
     /// The data sources that its changes wait for with `depends_on`.
     pub(super) awaited: BTreeSet<ConfigResource>,
 }
@@ -90,6 +95,17 @@ impl FileUsers {
             }
         }
         found
+    }
+
+    /// Adds the paths that provisioners get from variables, locals and other expressions.
+    pub(super) fn with_provisioners(mut self, provisioners: &ProvisionerArguments) -> FileUsers {
+        for (block, user) in &mut self.users {
+            for arguments in provisioners.get(block).into_iter().flatten() {
+                user.add_value(arguments);
+                user.has_unknown_command |= !arguments.is_wholly_known();
+            }
+        }
+        self
     }
 
     /// The users of a data source.

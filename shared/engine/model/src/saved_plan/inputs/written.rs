@@ -1,6 +1,6 @@
 //! The files that data sources write: archives, and the files that a program's result names.
 
-pub use super::file_users::Waiters;
+pub use super::file_users::{ProvisionerArguments, Waiters};
 pub use super::named_files::is_temporary;
 
 use super::PlanInputs;
@@ -133,6 +133,7 @@ pub struct WrittenFiles<'a> {
     /// The plan's other inputs.
     pub inputs: &'a PlanInputs,
     pub waiters: &'a Waiters,
+    pub provisioners: &'a ProvisionerArguments,
 }
 
 /// The signs that a plan's changes use a file.
@@ -160,7 +161,8 @@ impl WrittenFiles<'_> {
         let named = NamedFiles::new(self.files, self.working_directory);
         let usage = Usage {
             named: named.used_by(self.plan, &self.inputs.files),
-            users: FileUsers::find(self.configuration, self.plan, self.inputs, self.waiters),
+            users: FileUsers::find(self.configuration, self.plan, self.inputs, self.waiters)
+                .with_provisioners(self.provisioners),
             needed: self.needed_blocks(),
             has_actions: !self.plan.changes.actions.all.is_empty(),
         };
@@ -237,6 +239,11 @@ impl WrittenFiles<'_> {
         let may_use_any = waiting
             .iter()
             .any(|user| !paths.keys().any(|path| user.mentions(path) && named.is_file(path)));
+        // Weaker signs count only if changes read the result and name none of its files.
+        let is_unclear = read.is_some_and(LookedAt::is_compared)
+            && !paths.iter().any(|(path, (_, is_used))| *is_used && named.is_file(path));
+        let may_use_any =
+            may_use_any || is_unclear && users.iter().any(|user| user.has_unknown_command);
         let is_needed = usage.has_actions || usage.needed.contains(&block);
         let files = paths.iter().filter_map(|(path, (is_secret, is_used))| {
             self.file(path, *is_secret, is_needed && (*is_used || may_use_any))

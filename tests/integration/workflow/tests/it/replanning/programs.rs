@@ -223,6 +223,24 @@ fn depends_on_and_a_path_in_a_command_count_as_uses() {
 }
 
 #[test]
+fn a_command_may_get_the_path_from_a_local() {
+    for (command, applies) in
+        [(": ${local.file}", false), (": ${self.id} ${local.file}", false), (":", true)]
+    {
+        let provisioner = format!("provisioner \"local-exec\" {{ command = {command:?} }}");
+        let arguments = format!("name = sha1(data.external.build.command)\n{provisioner}");
+        let users = thing("function", &arguments) + "locals { file = \"app.zip\" }\n";
+        let estate = planned(BUILD, &users);
+        estate.write("app.zip", "other");
+        if applies {
+            succeed(&estate, APPLY);
+        } else {
+            run(&estate, APPLY).assert_failed(&["app.zip has other content"]);
+        }
+    }
+}
+
+#[test]
 fn an_archive_of_what_a_program_builds_needs_the_program_only_if_it_cannot_be_built_without() {
     let archive = r#"
 data "archive_file" "code" {
