@@ -79,6 +79,13 @@ impl<'a> NamedFiles<'a> {
         self.used.contains_key(&normal(Path::new(path)))
     }
 
+    /// Whether a planned value names a directory above this path, such as an image's build context.
+    pub(super) fn is_in_used_directory(&self, path: &str) -> bool {
+        let path = normal(Path::new(path));
+        let mut directories = path.ancestors().skip(1);
+        directories.any(|it| it != Path::new("/") && self.used.contains_key(it))
+    }
+
     /// The path as it is in every checkout. `None` if it is absolute, and neither in the root
     /// module nor in a temporary directory.
     pub(super) fn in_any_checkout(&self, path: &str) -> Option<String> {

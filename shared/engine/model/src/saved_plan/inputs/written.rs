@@ -189,6 +189,7 @@ impl WrittenFiles<'_> {
                 read.covers(&place)
                     || !read.is_compared()
                     || usage.named.is_used(path)
+                    || usage.named.is_in_used_directory(path)
                     || usage.has_hidden_user(&block)
             }
             None => usage.named.is_used(path) && !self.inputs.files.has_content(path),
@@ -246,7 +247,8 @@ impl WrittenFiles<'_> {
             may_use_any || is_unclear && users.iter().any(|user| user.has_unknown_command);
         let is_needed = usage.has_actions || usage.needed.contains(&block);
         let files = paths.iter().filter_map(|(path, (is_secret, is_used))| {
-            self.file(path, *is_secret, is_needed && (*is_used || may_use_any))
+            let may_use = may_use_any || is_unclear && named.is_in_used_directory(path);
+            self.file(path, *is_secret, is_needed && (*is_used || may_use))
         });
         Some(files.collect())
     }

@@ -123,6 +123,13 @@ fn an_archive_of_which_only_the_hash_is_read_matters_only_to_a_provisioner() {
 }
 
 #[test]
+fn a_change_that_reads_the_hash_and_names_the_directory_uses_the_archive() {
+    let estate = archived("name = data.archive_file.code.result\n  kind = path.module");
+    estate.write("code.zip", "other");
+    run(&estate, &["apply", "plan.bin"]).assert_failed(&["code.zip has other content"]);
+}
+
+#[test]
 fn a_missing_archive_is_built_again_and_used_only_if_it_is_the_planned_one() {
     let estate = archived(BY_PATH);
     delete_archive(&estate);

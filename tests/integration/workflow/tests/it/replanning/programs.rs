@@ -167,6 +167,7 @@ fn a_named_file_is_checked_and_built_again_however_the_result_names_it() {
         ),
         ("printf dist", "name = \"${data.external.build.result}/app.zip\""),
         ("echo wrote dist/app.zip", literal),
+        ("printf dist/app.zip", "name = \"dist\"\n  kind = sha1(data.external.build.command)"),
         (
             "printf dist/app.zip",
             "name = sha1(data.external.build.command)\n  depends_on = [data.external.build]",
