@@ -85,6 +85,46 @@ fn a_program_that_only_providers_use_may_rewrite_its_file() {
 }
 
 #[test]
+fn a_program_may_rewrite_a_token_although_a_change_waits_for_its_module() {
+    let root = r#"
+module "cluster" {
+  source = "./cluster"
+}
+provider "test" {
+  alias = "second"
+  world = "second"
+  token = sensitive(file(module.cluster.file))
+}
+resource "test_thing" "user" {
+  provider   = test.second
+  name       = "user"
+  depends_on = [module.cluster]
+}
+"#;
+    let cluster = r#"
+terraform {
+  required_providers {
+    test = { source = "plumbline/test" }
+  }
+}
+data "external" "login" {
+  provider = test
+  command  = "printf x >> token; printf token"
+}
+output "file" {
+  value = data.external.login.result
+}
+"#;
+    let estate = Estate::new("");
+    estate.write("cluster.tf", root);
+    estate.write("cluster/main.tf", cluster);
+    succeed(&estate, &["get"]);
+    succeed(&estate, &["plan", "-out=plan.bin"]);
+    succeed(&estate, APPLY);
+    assert_ne!(content(&estate, "token"), "x");
+}
+
+#[test]
 fn an_absolute_path_that_no_change_reads_is_looked_for_in_the_checkout_that_applies() {
     let function = thing("function", "name = \"function\"\n  depends_on = [data.external.build]");
     let first = planned("/bin/cat source > app.zip; printf \"$(pwd -P)/app.zip\"", &function);
@@ -127,6 +167,7 @@ fn a_named_file_is_checked_and_built_again_however_the_result_names_it() {
         ),
         ("printf dist", "name = \"${data.external.build.result}/app.zip\""),
         ("echo wrote dist/app.zip", literal),
+        ("printf dist/app.zip", "name = \"dist\"\n  kind = sha1(data.external.build.command)"),
         (
             "printf dist/app.zip",
             "name = sha1(data.external.build.command)\n  depends_on = [data.external.build]",
@@ -179,6 +220,24 @@ fn depends_on_and_a_path_in_a_command_count_as_uses() {
         let estate = planned(PUSH, &users);
         estate.write("build.log", "other");
         run(&estate, APPLY).assert_failed(&["build.log has other content"]);
+    }
+}
+
+#[test]
+fn a_command_may_get_the_path_from_a_local() {
+    for (command, applies) in
+        [(": ${local.file}", false), (": ${self.id} ${local.file}", false), (":", true)]
+    {
+        let provisioner = format!("provisioner \"local-exec\" {{ command = {command:?} }}");
+        let arguments = format!("name = sha1(data.external.build.command)\n{provisioner}");
+        let users = thing("function", &arguments) + "locals { file = \"app.zip\" }\n";
+        let estate = planned(BUILD, &users);
+        estate.write("app.zip", "other");
+        if applies {
+            succeed(&estate, APPLY);
+        } else {
+            run(&estate, APPLY).assert_failed(&["app.zip has other content"]);
+        }
     }
 }
 
