@@ -39,6 +39,16 @@ pub fn process_parents() -> Vec<(i32, i32)> {
     native::process_parents()
 }
 
+/// The ID of this process's group, or 0 if it has none in this PID namespace.
+pub fn own_process_group() -> i32 {
+    native::own_process_group()
+}
+
+/// The processes of a group that started with `variable`, which is `NAME=VALUE` without spaces.
+pub fn group_members_with(group: i32, variable: &str) -> Vec<i32> {
+    native::group_members_with(group, variable)
+}
+
 /// Whether this process ignores SIGHUP, as it does under `nohup`.
 pub fn ignores_hangup() -> bool {
     native::ignores_hangup()

@@ -60,6 +60,29 @@ pub(crate) fn process_parents() -> Vec<(i32, i32)> {
     fs::read_dir("/proc").into_iter().flatten().flatten().filter_map(with_parent).collect()
 }
 
+pub(crate) fn own_process_group() -> i32 {
+    group_of(Path::new("/proc/self")).unwrap_or(0)
+}
+
+pub(crate) fn group_members_with(group: i32, variable: &str) -> Vec<i32> {
+    let member = |entry: fs::DirEntry| -> Option<i32> {
+        let id = entry.file_name().to_str()?.parse().ok()?;
+        if group_of(&entry.path())? != group {
+            return None;
+        }
+        let environment = fs::read(entry.path().join("environ")).ok()?;
+        environment.split(|byte| *byte == 0).any(|it| it == variable.as_bytes()).then_some(id)
+    };
+    fs::read_dir("/proc").into_iter().flatten().flatten().filter_map(member).collect()
+}
+
+fn group_of(process: &Path) -> Option<i32> {
+    let stat = fs::read(process.join("stat")).ok()?;
+    let stat = String::from_utf8_lossy(&stat);
+    // The state, the parent and the group follow the name, which is in parentheses.
+    stat.rsplit_once(')')?.1.split_whitespace().nth(2)?.parse().ok()
+}
+
 pub(crate) fn ignores_hangup() -> bool {
     let mask = status_field(Path::new("/proc/self"), "SigIgn:");
     // SIGHUP is signal 1, and has the lowest bit.

@@ -31,6 +31,21 @@ pub(crate) fn process_parents() -> Vec<(i32, i32)> {
     table.lines().filter_map(with_parent).collect()
 }
 
+pub(crate) fn own_process_group() -> i32 {
+    rustix::process::getpgrp().as_raw_nonzero().get()
+}
+
+pub(crate) fn group_members_with(group: i32, variable: &str) -> Vec<i32> {
+    let group = group.to_string();
+    let table = output_of("/bin/ps", &["-AEww", "-o", "pid=", "-o", "pgid=", "-o", "command="]);
+    let member = |line: &str| -> Option<i32> {
+        let mut words = line.split_whitespace();
+        let id = words.next()?.parse().ok()?;
+        (words.next()? == group && words.any(|word| word == variable)).then_some(id)
+    };
+    table.unwrap_or_default().lines().filter_map(member).collect()
+}
+
 /// Safe Rust cannot read a signal's disposition, but a child inherits an ignored signal.
 pub(crate) fn ignores_hangup() -> bool {
     output_of("/bin/sh", &["-c", "kill -HUP $$; echo survived"]).is_some()

@@ -9,6 +9,10 @@ use std::process::Command;
 /// The controlling terminal of the process that opens this path.
 pub const TERMINAL: &str = "/dev/tty";
 
+/// A variable with the ID of a child in our group. Its descendants inherit it, so they can be found
+/// after their parents have exited.
+pub(crate) const FAMILY_VARIABLE: &str = "PLUMB_PROCESS_FAMILY";
+
 /// The kind of program that starts a child.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Parent {
@@ -50,7 +54,9 @@ impl Placement {
     pub fn family(self, child: Pid) -> Family {
         match self {
             Placement::OwnGroup => Family::Group(child),
-            Placement::Terminal => Family::Tree(child),
+            Placement::Terminal => {
+                Family::Tree { root: child, group: operating_system::own_process_group() }
+            }
         }
     }
 }
@@ -60,8 +66,14 @@ impl Placement {
 pub enum Family {
     /// The process group that the child leads.
     Group(Pid),
-    /// The child and its descendants, except background processes whose parent has exited.
-    Tree(Pid),
+    /// The child and its descendants. One whose parent has exited counts only if it is still in
+    /// the group, and has the variable that the gate sets.
+    Tree {
+        /// The child.
+        root: Pid,
+        /// The process group that it shares with other processes.
+        group: i32,
+    },
 }
 
 impl Family {
@@ -72,8 +84,8 @@ impl Family {
             Family::Group(leader) => {
                 let _ = kill_process_group(leader, Signal::KILL);
             }
-            Family::Tree(root) => {
-                for process in suspend_tree(root) {
+            Family::Tree { root, group } => {
+                for process in suspend_tree(root, group) {
                     let _ = kill_process(process, Signal::KILL);
                 }
             }
@@ -82,16 +94,20 @@ impl Family {
 }
 
 /// Suspends a process and its descendants, so that none starts another, and returns them.
-fn suspend_tree(root: Pid) -> HashSet<Pid> {
+fn suspend_tree(root: Pid, group: i32) -> HashSet<Pid> {
     let suspend = |process| kill_process(process, Signal::STOP).is_ok();
     let mut tree = HashSet::from([root]);
-    let mut may_have_grown = suspend(root);
+    suspend(root);
+    let variable = format!("{FAMILY_VARIABLE}={}", root.as_raw_nonzero());
+    let mut may_have_grown = true;
     while std::mem::take(&mut may_have_grown) {
         let mut children: HashMap<i32, Vec<Pid>> = HashMap::new();
         for (process, parent) in operating_system::process_parents() {
             children.entry(parent).or_default().extend(Pid::from_raw(process));
         }
+        let marked = operating_system::group_members_with(group, &variable);
         let mut pending = vec![root];
+        pending.extend(marked.into_iter().filter_map(Pid::from_raw));
         while let Some(process) = pending.pop() {
             may_have_grown |= tree.insert(process) && suspend(process);
             pending.extend(children.remove(&process.as_raw_nonzero().get()).unwrap_or_default());

@@ -4,7 +4,7 @@
 //! On a terminal, the child shares our process group, and must survive Ctrl-C and a hang-up until
 //! we stop it. Safe Rust cannot ignore a signal, so a shell does that and then becomes the gate.
 
-use crate::children::{Placement, TERMINAL};
+use crate::children::{FAMILY_VARIABLE, Placement, TERMINAL};
 use std::ffi::{OsStr, OsString};
 use std::fs::File;
 use std::io::{self, Read};
@@ -72,6 +72,7 @@ pub(super) fn run(args: &[OsString], mut release: impl Read) -> io::Result<()> {
             command = Command::new(program);
             command.args(args).stdin(input.map_or_else(|_| Stdio::null(), Stdio::from));
             unwrap_environment(&mut command);
+            command.env(FAMILY_VARIABLE, std::process::id().to_string());
         }
         _ => return Err(io::Error::new(io::ErrorKind::InvalidInput, "unknown watchdog arguments")),
     }

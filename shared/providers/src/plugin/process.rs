@@ -42,11 +42,12 @@ impl Process {
             path: plugin.program.display().to_string(),
             detail: e.to_string(),
         };
+        let placement = parent.placement();
         let mut command = watchdog.gate(Gated {
             program: &plugin.program,
             args: &plugin.args,
             environment: environment.collect(),
-            placement: parent.placement(),
+            placement,
             // An AWS `credential_process` inherits the provider's input, and may read a code there.
             reads_terminal: std::io::stdin().is_terminal(),
         });
@@ -59,10 +60,7 @@ impl Process {
             child.id().and_then(|id| i32::try_from(id).ok()).and_then(Pid::from_raw).ok_or_else(
                 || StartFailure::Own { detail: "the plugin has no process id".into() },
             )?;
-        let family = match parent {
-            Parent::Service => Family::Group(id),
-            Parent::Cli => Family::Tree(id),
-        };
+        let family = placement.family(id);
         watchdog.register(family).map_err(|e| StartFailure::Own {
             detail: format!("the plugin watchdog could not be started: {e}"),
         })?;

@@ -56,14 +56,14 @@ fn watch(input: impl Read) {
 fn encode(sign: char, family: Family) -> String {
     match family {
         Family::Group(leader) => format!("{sign}{}\n", leader.as_raw_nonzero()),
-        Family::Tree(root) => format!("{sign}tree {}\n", root.as_raw_nonzero()),
+        Family::Tree { root, group } => format!("{sign}{} in {group}\n", root.as_raw_nonzero()),
     }
 }
 
 fn decode(text: &str) -> Option<Family> {
     let id = |text: &str| text.parse().ok().and_then(Pid::from_raw);
-    match text.strip_prefix("tree ") {
-        Some(root) => id(root).map(Family::Tree),
+    match text.split_once(" in ") {
+        Some((root, group)) => Some(Family::Tree { root: id(root)?, group: group.parse().ok()? }),
         None => id(text).map(Family::Group),
     }
 }

@@ -28,6 +28,7 @@ provider "test" { world = "world" }
 """
 ASK = "stty -echo </dev/tty; printf 'Code%s ' : >/dev/tty; read code </dev/tty; stty echo </dev/tty; echo $code >code"
 ENDLESS = "slow_ms = 600000"
+ORPHAN = "(sleep 600 & echo $! >>helpers)"
 
 
 def eventually(condition: Callable[[], object]) -> None:
@@ -90,6 +91,12 @@ class Scene:
 
     def await_end_of_processes(self) -> None:
         eventually(lambda: not any(runs(int(process)) for process in self.read("processes").split()))
+
+    def await_end_of_last_helper(self) -> None:
+        *of_plan, of_apply = map(int, self.read("helpers").split())
+        eventually(lambda: not runs(of_apply))
+        for helper in filter(runs, of_plan):
+            os.kill(helper, signal.SIGTERM)
 
     def assert_recorded(self, status: str) -> None:
         state, _ = self.start_without_terminal([PLUMB, "state", "pull"]).communicate()
@@ -173,7 +180,7 @@ def a_second_ctrl_c_cancels_a_create(scene: Scene) -> None:
 
 
 def a_second_ctrl_c_ends_a_prompt_and_restores_the_echo(scene: Scene) -> None:
-    scene.configure(provisioner(f"sleep 600 & echo $! >>processes; {ASK}"))
+    scene.configure(provisioner(f"sleep 600 & echo $! >>processes; (sleep 600 & echo $! >>processes); {ASK}"))
     terminal = scene.start(APPLY)
     terminal.pump(until="Code:")
     interrupt_twice(terminal)
@@ -227,16 +234,22 @@ def sigterm_to_the_terminals_group_leaves_the_create_in_doubt(scene: Scene) -> N
 
 
 def a_killed_apply_leaves_no_provider_or_helper(scene: Scene) -> None:
-    scene.configure(ENDLESS, helper="sleep 600 & echo $! >>helpers")
+    scene.configure(ENDLESS, helper=ORPHAN)
     terminal = scene.start(APPLY)
     scene.await_create()
     terminal.process.kill()
     terminal.finish()
     scene.await_end_of_processes()
-    *of_plan, of_apply = map(int, scene.read("helpers").split())
-    eventually(lambda: not runs(of_apply))
-    for helper in filter(runs, of_plan):
-        os.kill(helper, signal.SIGTERM)
+    scene.await_end_of_last_helper()
+
+
+def a_killed_apply_without_a_terminal_leaves_no_helper(scene: Scene) -> None:
+    scene.configure(ENDLESS, helper=ORPHAN)
+    apply = scene.start_without_terminal(APPLY)
+    scene.await_create()
+    apply.kill()
+    apply.communicate(timeout=120)
+    scene.await_end_of_last_helper()
 
 
 def the_log_has_a_level_for_the_core_and_one_for_providers(scene: Scene) -> None:
@@ -270,6 +283,7 @@ CHECKS = [
     sigterm_to_a_group_without_a_terminal_spares_the_provider,
     sigterm_to_the_terminals_group_leaves_the_create_in_doubt,
     a_killed_apply_leaves_no_provider_or_helper,
+    a_killed_apply_without_a_terminal_leaves_no_helper,
     the_log_has_a_level_for_the_core_and_one_for_providers,
 ]
 
