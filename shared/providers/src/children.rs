@@ -77,8 +77,8 @@ pub enum Family {
 }
 
 impl Family {
-    /// Kills the processes that still run. Do not kill a tree whose root has been reaped, because
-    /// its ID may have been reused.
+    /// Kills the processes that still run. Call this before the child is reaped, or right after,
+    /// because its ID may be reused later.
     pub fn kill(self) {
         match self {
             Family::Group(leader) => {

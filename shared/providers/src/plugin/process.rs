@@ -10,6 +10,7 @@ use std::io::IsTerminal;
 use std::path::Path;
 use std::process::{ExitStatus, Stdio};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::io::{AsyncWriteExt, BufReader};
 use tokio::process::{ChildStdout, Command};
@@ -20,6 +21,8 @@ use values::address::ProviderAddress;
 pub(super) struct Process {
     id: Pid,
     family: Family,
+    /// Whether its descendants are killed when it exits.
+    ends_family: Arc<AtomicBool>,
     exit: watch::Receiver<Option<ExitStatus>>,
     stderr: Tail,
     stderr_end: watch::Receiver<bool>,
@@ -77,9 +80,11 @@ impl Process {
         });
         let (sender, exit) = watch::channel(None);
         let watchdog = watchdog.clone();
+        let ends_family = Arc::new(AtomicBool::new(parent == Parent::Service));
+        let must_end_family = ends_family.clone();
         tokio::spawn(async move {
             let status = child.wait().await.unwrap_or_default();
-            if parent == Parent::Service {
+            if must_end_family.load(Ordering::SeqCst) {
                 family.kill();
             }
             watchdog.unregister(family);
@@ -88,7 +93,10 @@ impl Process {
         // The gate runs the plugin once it reads this byte. If it has already exited, its exit
         // status explains more than this error.
         let _ = stdin.write_all(b"\n").await;
-        Ok((Process { id, family, exit, stderr: tail, stderr_end }, BufReader::new(stdout)))
+        Ok((
+            Process { id, family, ends_family, exit, stderr: tail, stderr_end },
+            BufReader::new(stdout),
+        ))
     }
 
     /// The process ID.
@@ -113,6 +121,10 @@ impl Process {
         if self.exit_status().is_none() {
             self.family.kill();
         }
+    }
+    /// Makes the plugin's descendants end when it exits.
+    pub(super) fn end_family_on_exit(&self) {
+        self.ends_family.store(true, Ordering::SeqCst);
     }
     /// Kills only the plugin. Its descendants are treated as if it had exited by itself.
     pub(super) fn force_exit(&self) {

@@ -603,6 +603,10 @@ impl Provider for PluginProvider {
     }
 
     async fn stop(&self) -> Result<(), ProviderError> {
+        if let Some(process) = &self.client.process {
+            // A provider cancels a script by killing it, which leaves its children at work.
+            process.end_family_on_exit();
+        }
         let call = &methods::STOP;
         let answer: wire::stop_provider::Response =
             self.client.call(call, wire::stop_provider::Request {}).await?;

@@ -191,13 +191,14 @@ def a_second_ctrl_c_ends_a_prompt_and_restores_the_echo(scene: Scene) -> None:
 
 
 def a_hangup_cancels_and_records_a_create(scene: Scene) -> None:
-    scene.configure(ENDLESS)
+    scene.configure(ENDLESS, helper=ORPHAN)
     terminal = scene.start(APPLY)
     scene.await_create()
     os.close(terminal.master)
     # A shell passes the signal on to its jobs.
     os.killpg(terminal.process.pid, signal.SIGHUP)
     assert terminal.process.wait(120) == 1
+    scene.await_end_of_last_helper()
     scene.assert_recorded("tainted")
 
 
