@@ -14,6 +14,7 @@ mod git;
 mod http;
 mod objects;
 mod packages;
+mod paths;
 mod reach;
 mod registry;
 mod walk;
@@ -51,6 +52,13 @@ pub struct ModuleInstaller<'a> {
     pub packages: &'a PackageSources<'a>,
     /// Whether to fetch installed modules again, in the newest allowed versions.
     pub upgrade: bool,
+}
+
+/// The further inputs of an installation in an unpacked source archive.
+#[doc(hidden)]
+pub struct InstallContext {
+    pub cache: Arc<PackageCache>,
+    pub links: bundle::CopiedLinks,
 }
 
 /// Receives progress events from an installation.
@@ -107,7 +115,7 @@ impl ModuleInstaller<'_> {
         walk::Walk::new(self, sources, inputs, manifest, observer).run(root).await
     }
 
-    /// Like [`ModuleInstaller::install_with`], but requests nothing that is in `cache`.
+    /// Like [`ModuleInstaller::install_with`], but requests nothing that is in the context's cache.
     #[doc(hidden)]
     pub async fn install_cached(
         &self,
@@ -116,8 +124,8 @@ impl ModuleInstaller<'_> {
         inputs: &LoadInputs<'_>,
         manifest: ModuleManifest,
         observer: &mut dyn ModuleInstallObserver,
-        cache: Arc<PackageCache>,
+        context: InstallContext,
     ) -> ModuleInstallation {
-        walk::Walk::new(self, sources, inputs, manifest, observer).with_cache(cache).run(root).await
+        walk::Walk::new(self, sources, inputs, manifest, observer).with(context).run(root).await
     }
 }

@@ -1,10 +1,12 @@
 //! Walks the tree of module calls and installs each module.
 
 use super::address::masked;
+use super::bundle::CopiedLinks;
 use super::cache::PackageCache;
 use super::error::PackageError;
+use super::paths::{clean_join, follow_links};
 use super::registry::{Choice, RegistryError};
-use super::{ModuleInstallObserver, ModuleInstallation, ModuleInstaller, folder};
+use super::{InstallContext, ModuleInstallObserver, ModuleInstallation, ModuleInstaller, folder};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::files::FileKind;
 use language::module::{
@@ -15,7 +17,7 @@ use language::source::Sources;
 use language::version::Version;
 use std::collections::HashMap;
 use std::fs;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use values::address::ModulePath;
 
@@ -70,6 +72,7 @@ pub(super) struct Walk<'a> {
     /// Folders that packages were fetched into.
     fetched: HashMap<Arc<str>, PathBuf>,
     cache: Arc<PackageCache>,
+    links: CopiedLinks,
 }
 
 impl<'a> Walk<'a> {
@@ -93,11 +96,12 @@ impl<'a> Walk<'a> {
             permanent_failures: 0,
             fetched: HashMap::new(),
             cache: Arc::default(),
+            links: CopiedLinks::default(),
         }
     }
 
-    pub(super) fn with_cache(self, cache: Arc<PackageCache>) -> Walk<'a> {
-        Walk { cache, ..self }
+    pub(super) fn with(self, InstallContext { cache, links }: InstallContext) -> Walk<'a> {
+        Walk { cache, links, ..self }
     }
 
     pub(super) async fn run(mut self, root: Arc<Module>) -> ModuleInstallation {
@@ -268,7 +272,7 @@ impl<'a> Walk<'a> {
         let here = self.manifest.get(&caller.path);
         let here = here.map_or(Path::new("."), |record| &record.directory);
         let joined = clean_join(here, relative);
-        let directory = folder::follow_links(self.installer.root, &joined);
+        let directory = follow_links(self.installer.root, &self.links.follow(&joined));
         if let Err(cause) = &directory {
             let detail = format!("The path {} cannot be resolved: {cause}.", joined.display());
             self.diagnostics.push(Diagnostic::error("Unreadable module directory", detail));
@@ -572,21 +576,4 @@ fn escaped_error(path: &ModulePath, package: &ModuleSource) -> Diagnostic {
             "The given source directory for {path} would be outside of its containing package \"{address}\". Local source addresses starting with \"../\" must stay within the same package that the calling module belongs to.{more}"
         ),
     )
-}
-
-/// Joins a path to a folder, resolving `.` and `..` without following links.
-fn clean_join(folder: &Path, relative: &str) -> PathBuf {
-    let mut joined = PathBuf::new();
-    for component in folder.join(relative).components() {
-        match component {
-            Component::CurDir => {}
-            Component::ParentDir
-                if matches!(joined.components().next_back(), Some(Component::Normal(_))) =>
-            {
-                joined.pop();
-            }
-            other => joined.push(other),
-        }
-    }
-    joined
 }

@@ -73,10 +73,20 @@ pub(super) struct Entries {
 impl Entries {
     /// Replaces the links with copies of their targets.
     pub(super) fn resolve(self, bounds: Bounds) -> Result<BundleFiles, BundleError> {
+        let link_texts = self.link_texts();
         let Entries { mut files, links, markers } = self;
         let left_out = follow(&mut files, &links, bounds)?;
         no_file_is_a_folder(&files)?;
-        Ok(BundleFiles { files, left_out, markers })
+        Ok(BundleFiles { files, left_out, link_texts, markers })
+    }
+
+    /// The texts of the symbolic links that stay within the archive.
+    pub(super) fn link_texts(&self) -> BTreeMap<String, String> {
+        let texts = self.links.iter().filter_map(|(path, link)| match link {
+            Link::Relative(text) => link.target(path).map(|_| (path.clone(), text.clone())),
+            Link::Entry(_) | Link::Nowhere => None,
+        });
+        texts.collect()
     }
 }
 

@@ -149,8 +149,9 @@ impl CommitFiles {
     /// # Errors
     /// If the result is too large, or a path is both a file and a directory.
     pub fn finish(mut self) -> Result<BundleFiles, BundleError> {
+        let link_texts = self.entries.link_texts();
         self.entries.mark_links_into_submodules();
-        self.entries.resolve(self.bounds)
+        Ok(BundleFiles { link_texts, ..self.entries.resolve(self.bounds)? })
     }
 }
 

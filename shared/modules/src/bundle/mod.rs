@@ -7,6 +7,7 @@
 mod archive;
 mod bounds;
 mod commit;
+mod copied_links;
 mod folder;
 mod gaps;
 mod github;
@@ -22,6 +23,8 @@ pub use bounds::Bounds;
 pub use bounds::OUTLINE_BOUNDS;
 pub(crate) use commit::uses_export_ignore;
 pub use commit::{CommitFiles, Gap, TreeEntry, TreeMode, is_configuration};
+#[doc(hidden)]
+pub use copied_links::CopiedLinks;
 pub use folder::folder_files;
 pub use gaps::GapKind;
 pub use github::{GitHubBlob, GitHubTree};
@@ -38,6 +41,7 @@ use std::io;
 pub struct BundleFiles {
     files: BTreeMap<String, BundleFile>,
     left_out: Vec<String>,
+    link_texts: BTreeMap<String, String>,
     /// The paths of the commit that a partial checkout does not have.
     markers: BTreeMap<String, FileKind>,
 }

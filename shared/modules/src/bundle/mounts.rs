@@ -97,6 +97,11 @@ impl BundleFiles {
             let placeholder = nested.unwrap_or_else(|| GapKind::BrokenLink.placeholder());
             self.files.insert(mount.path.clone(), placeholder);
         }
+        if mount.part.is_empty() {
+            for (link, text) in &submodule.link_texts {
+                self.link_texts.insert(format!("{}/{link}", mount.path), text.clone());
+            }
+        }
         let separator = if mount.part.is_empty() { "/" } else { "" };
         for (path, file) in found {
             let path = format!("{}{separator}{}", mount.path, &path[mount.part.len()..]);

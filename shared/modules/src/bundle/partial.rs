@@ -32,7 +32,8 @@ impl BundleFiles {
     #[doc(hidden)]
     pub fn only(&self, paths: &BTreeSet<&str>) -> BundleFiles {
         let kept: BTreeSet<&str> = paths.iter().copied().flat_map(directories).collect();
-        let mut part = BundleFiles::default();
+        let mut part =
+            BundleFiles { link_texts: self.link_texts.clone(), ..BundleFiles::default() };
         for (path, file) in &self.files {
             let (path, kind) = match directories(path).find(|it| !kept.contains(it)) {
                 Some(directory) => (directory, FileKind::Directory),

@@ -10,6 +10,7 @@ mod download;
 pub mod dry_run;
 mod gaps;
 mod late_delivery;
+mod linked_modules;
 mod merging;
 pub mod module_installation;
 mod named_paths;
@@ -201,6 +202,7 @@ async fn make_bundle(
     }
     let used = used_paths::of_configuration(&bundle, &source.configuration);
     diagnostics.extend(refusals(step, &bundle, &source, &used, &gaps, oversized.as_ref()).await?);
+    diagnostics.extend(linked_modules::check(&files, &bundle.settings, &source));
     diagnostics.extend(
         requested_variables::screen_requested(step, &source.configuration.root.module).await?,
     );

@@ -5,8 +5,10 @@ use handlers::redaction::Redactor;
 use language::module::{LoadInputs, Module, ModuleManifest};
 use language::source::Sources;
 use language::version::Version;
+use modules::bundle::CopiedLinks;
 use modules::{
-    ModuleInstallObserver, ModuleInstallation, ModuleInstaller, PackageCache, PackageSources,
+    InstallContext, ModuleInstallObserver, ModuleInstallation, ModuleInstaller, PackageCache,
+    PackageSources,
 };
 use std::path::Path;
 use std::sync::Arc;
@@ -20,6 +22,8 @@ pub struct RootModule<'a> {
     pub directory: &'a Path,
     pub inputs: &'a LoadInputs<'a>,
     pub sources: &'a Sources,
+    /// The links to resolve in the sources of local modules, besides those on disk.
+    pub links: CopiedLinks,
 }
 
 /// Installs the modules that `manifest` does not list.
@@ -33,7 +37,8 @@ pub async fn install(
     cache: Arc<PackageCache>,
     redactor: &Redactor,
 ) -> Result<ModuleInstallation, StepError> {
-    let RootModule { module, directory, inputs, sources } = root;
+    let RootModule { module, directory, inputs, sources, links } = root;
+    let context = InstallContext { cache, links };
     let installer = ModuleInstaller {
         tests: &[],
         files: inputs.files,
@@ -43,7 +48,7 @@ pub async fn install(
         upgrade: false,
     };
     let installed = installer
-        .install_cached(Arc::new(module), sources, inputs, manifest, &mut Unobserved, cache)
+        .install_cached(Arc::new(module), sources, inputs, manifest, &mut Unobserved, context)
         .await;
     if installed.may_pass {
         let errors = installed.diagnostics.iter().filter(|diagnostic| diagnostic.is_error());

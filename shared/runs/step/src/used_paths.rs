@@ -28,6 +28,12 @@ pub fn of_configuration(bundle: &OpenBundle, configuration: &Configuration) -> U
             }
         }
     }
+    // A linked module was loaded from the link's target, which no block names.
+    for node in configuration.modules() {
+        if matches!(node.source, Some(ModuleSource::Local(_))) {
+            recorder.add(&node.module.directory);
+        }
+    }
     let files = bundle.settings.var_files.iter().chain(&bundle.settings.backend_files);
     files.for_each(|file| recorder.add(file));
     for path in [&*bundle.settings.directory, Path::new(project_settings::FILE)] {

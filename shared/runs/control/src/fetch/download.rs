@@ -10,6 +10,7 @@ use run_model::host_error::{HostError, HostErrorKind, RepositoryError};
 use run_model::used_paths::Links;
 use run_step::error::StepError;
 use run_step::step::Step;
+use std::collections::BTreeMap;
 use vcs::repository::Repository;
 
 /// The size limit of the host's archive, in bytes. It is held in memory.
@@ -33,12 +34,16 @@ pub(super) async fn commit_files(
     let download = Box::pin(complete_archive(step, repository, name, sha));
     // Earlier releases cache other formats under other names.
     let cached =
-        cache::get_or_download(step, &format!("{name} checkout"), &[sha], download).await?;
+        cache::get_or_download(step, &format!("{name} checkout with links"), &[sha], download)
+            .await?;
     let mut parts = cached.splitn(2, |byte| *byte == b'\n');
     let links = serde_json::from_slice(parts.next().unwrap_or_default());
-    let links = links.map_err(|error| BundleError::Damaged(error.into()))?;
+    let (links, texts): (Links, BTreeMap<String, String>) =
+        links.map_err(|error| BundleError::Damaged(error.into()))?;
     let archive = parts.next().unwrap_or_default();
-    Ok((BundleFiles::from_archive(archive, ArchiveLayout::Plain, OUTLINE_BOUNDS)?, links))
+    let mut files = BundleFiles::from_archive(archive, ArchiveLayout::Plain, OUTLINE_BOUNDS)?;
+    files.add_link_texts(texts);
+    Ok((files, links))
 }
 
 /// The host's own archive of a commit. It is needed if the commit was too large to cache whole, so that the cache has only stubs of
@@ -102,9 +107,9 @@ async fn complete(
         (None, None) => {}
     }
     let links = Links(files.links().map(|(link, target)| (link.into(), target.into())).collect());
-    // Paths that were strings always have a JSON form.
-    let links = serde_json::to_vec(&links).unwrap_or_default();
     let mut files = files.finish()?;
+    // Paths that were strings always have a JSON form.
+    let links = serde_json::to_vec(&(links, files.link_texts())).unwrap_or_default();
     files.mark_broken_links();
     Ok([&links[..], b"\n", &files.to_archive()?[..]].concat().into())
 }

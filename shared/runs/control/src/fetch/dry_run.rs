@@ -5,7 +5,7 @@
 use super::checkout::{Oversized, WholeCommit};
 use super::module_installation::{self, ModuleNetwork};
 use super::pinned_sources::{self, Pin, PinnedSources};
-use super::{download, provider_installation, refusals, selection};
+use super::{download, linked_modules, provider_installation, refusals, selection};
 use handlers::source::{self, Modules, Source};
 use language::diagnostics::Diagnostics;
 use language::files::Memory;
@@ -130,6 +130,7 @@ impl<'a> Unpacked<'a> {
         let used = used_paths::of_configuration(&bundle, &source.configuration);
         let oversized = self.oversized.as_ref();
         diagnostics.extend(refusals(step, &bundle, &source, &used, &self.gaps, oversized).await?);
+        diagnostics.extend(linked_modules::check(&self.files, &bundle.settings, &source));
         if loaded != Loaded::Nothing {
             let required = provider_installation::requirements(&bundle, &source.configuration);
             diagnostics.extend(required.err().into_iter().flatten());
@@ -171,8 +172,15 @@ impl<'a> Unpacked<'a> {
         };
         let (mut source, mut found) = read(Modules::All);
         let (configuration, cache) = (source.configuration.clone(), self.packages_for(estate));
-        let installing =
-            module_installation::install(step, network, bundle, &configuration, &inputs, cache);
+        let installing = module_installation::install(
+            step,
+            network,
+            bundle,
+            &self.files,
+            &configuration,
+            &inputs,
+            cache,
+        );
         let mut diagnostics = Diagnostics::new();
         match installing.await {
             Ok(None) => {}

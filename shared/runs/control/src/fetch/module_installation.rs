@@ -1,5 +1,6 @@
 //! Installs remote modules into a run's source archive.
 
+use super::linked_modules;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::{
     Configuration, LoadInputs, LoadOptions, ModuleManifest, ModuleSource, load_with, read_module_as,
@@ -109,7 +110,8 @@ pub(super) struct InstallDiagnostics {
     pub(crate) sources: Arc<Sources>,
 }
 
-/// Installs the remote modules of an estate in its unpacked `files`, and adds them to those. Does nothing if all modules are local.
+/// Installs the remote modules of an estate in its unpacked `files`, and adds them and the module
+/// manifest to those. Does nothing if all modules are local and none is behind a link.
 ///
 /// # Errors
 /// If local files cannot be read or written, or a download fails transiently.
@@ -124,7 +126,8 @@ pub(super) async fn add(
     let inputs = variables::load_inputs(&*disk, bundle, &step.environment.variables, settings);
     let (configuration, _) =
         load_with(&*disk, Path::new("."), sources.clone(), LoadOptions::default(), &inputs);
-    let installed = install(step, network, bundle, &configuration, &inputs, Arc::default()).await?;
+    let installed =
+        install(step, network, bundle, files, &configuration, &inputs, Arc::default()).await?;
     let Some((manifest, diagnostics)) = installed else {
         return Ok(InstallDiagnostics { diagnostics: Diagnostics::new(), sources });
     };
@@ -134,8 +137,8 @@ pub(super) async fn add(
     let folder = bundle.directory.strip_prefix(&bundle.root).unwrap_or(Path::new("")).join(FOLDER);
     let mut found = match bundle.root.join(&folder) {
         fetched if fetched.is_dir() => folder_files(&fetched, Bounds::default())?,
-        // Nothing was installed if the only calls are in invalid files. The caller reports those
-        // when it loads the archive.
+        // Nothing was installed if all calls are local or in invalid files. The caller reports
+        // such files when it loads the archive.
         _ => Vec::new(),
     };
     let manifest = manifest.to_json().into_bytes();
@@ -146,16 +149,18 @@ pub(super) async fn add(
 }
 
 /// Installs the remote modules of a configuration that was loaded without them. The diagnostics refer to its sources. `None` if
-/// there are no such modules, or the root module has errors, which loading reports.
+/// no module is remote or linked, or the root module has errors, which loading reports.
 pub(super) async fn install(
     step: &mut Step<'_>,
     network: &ModuleNetwork,
     bundle: &OpenBundle,
+    files: &BundleFiles,
     configuration: &Configuration,
     inputs: &LoadInputs<'_>,
     cache: Arc<PackageCache>,
 ) -> Result<Option<(ModuleManifest, Diagnostics)>, StepError> {
-    if !calls_elsewhere(configuration) {
+    let links = linked_modules::links_to_follow(files, &bundle.settings);
+    if !calls_elsewhere(configuration) && !linked_modules::has_any(configuration, &links) {
         return Ok(None);
     }
     let sources = &*configuration.sources;
@@ -164,7 +169,7 @@ pub(super) async fn install(
         return Ok(None);
     }
     let packages = package_sources(step, network).await?;
-    let root = RootModule { module, directory: &bundle.directory, inputs, sources };
+    let root = RootModule { module, directory: &bundle.directory, inputs, sources, links };
     let installing =
         remote_modules::install(root, &packages, ModuleManifest::default(), cache, &step.redactor);
     let installed = Box::pin(installing).await?;

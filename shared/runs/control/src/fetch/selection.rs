@@ -98,6 +98,14 @@ fn named(definitions: &BundleFiles, estate: &OpenBundle) -> BTreeSet<Part> {
             continue;
         }
         let (Part::Whole(path) | Part::OwnFiles(path)) = &part;
+        // A linked module is loaded from the link's target.
+        let target = definitions.real_path(path);
+        if target != *path {
+            waiting.push(match part {
+                Part::Whole(_) if !root.starts_with(&target) => Part::Whole(target),
+                Part::Whole(_) | Part::OwnFiles(_) => Part::OwnFiles(target),
+            });
+        }
         let is_direct = |file: &Path| file == path || file.parent() == Some(path);
         for (name, file) in part.files(definitions) {
             if !is_direct(Path::new(name)) || name.ends_with(".tfstate") || !read.insert(name) {

@@ -29,6 +29,11 @@ pub(super) fn merge(ancestor: &BundleFiles, sides: [&BundleFiles; 2]) -> Option<
         };
         merged.extend(file.map(|file| (path.to_owned(), file)));
     }
+    for link in sides.iter().flat_map(|it| it.link_texts().keys()) {
+        let old = ancestor.link_texts().get(link);
+        let text = changed_side(old, sides.map(|it| it.link_texts().get(link)))?;
+        merged.add_link_texts(text.map(|text| (link.clone(), text.clone())));
+    }
     Some(merged)
 }
 

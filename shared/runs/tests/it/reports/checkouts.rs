@@ -384,3 +384,49 @@ async fn a_link_out_of_a_submodule_is_not_taken_for_a_missing_file() {
     let text = rig.planned().await.unwrap_err();
     assert!(text.contains("needs \"vendor/site.yaml\""), "{text}");
 }
+
+#[tokio::test]
+async fn a_linked_module_is_loaded_from_the_target_of_its_link() {
+    let app = r#"
+        module "label" { source = "../label" }
+        output "users" { value = file("${path.module}/../users.txt") }
+    "#;
+    for settings in ["", PARTIAL] {
+        let rig = rig_with_repository(GITHUB, settings, "").await;
+        let files = [
+            ("plumb.toml", PROJECT),
+            ("network/main.tf", r#"module "app" { source = "./app" }"#),
+            ("network/label/main.tf", ""),
+            ("lib/app/main.tf", app),
+            ("lib/label/main.tf", ""),
+            ("lib/users.txt", "ada"),
+        ];
+        rig.archive('a', &files);
+        rig.tree_of('a', &[("network/app", "120000", "11")]);
+        rig.link("11", "../lib/app");
+        let files = rig.fetched().await.unwrap();
+        let manifest = &files.get("network/.terraform/modules/modules.json").unwrap().content;
+        let manifest = String::from_utf8_lossy(manifest);
+        assert!(manifest.contains("../lib/app") && manifest.contains("../lib/label"), "{manifest}");
+        assert!(files.get("lib/users.txt").is_some(), "{settings}");
+    }
+}
+
+#[tokio::test]
+async fn a_linked_root_module_is_refused_only_if_a_path_leads_elsewhere_from_the_link() {
+    for (target, path, is_refused) in [
+        ("stacks/web", "../users.txt", true),
+        ("stacks/web", "main.tf", false),
+        ("web", "../stacks/users.txt", false),
+    ] {
+        let rig = rig(GITHUB).await;
+        let name = format!("{target}/main.tf");
+        let main = format!("locals {{ found = fileexists({path:?}) }}\n");
+        rig.archive('a', &[("plumb.toml", PROJECT), (&name, &main), ("stacks/users.txt", "")]);
+        rig.tree_of('a', &[("network", "120000", "11")]);
+        rig.link("11", target);
+        let refusal = rig.fetched().await.err();
+        assert_eq!(refusal.is_some(), is_refused, "{path}: {refusal:?}");
+        assert!(refusal.is_none_or(|text| text.contains("The estate uses ./stacks/users.txt")));
+    }
+}
