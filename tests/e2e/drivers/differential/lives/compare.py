@@ -41,7 +41,7 @@ def compare(life: Life, expected: list[Observation], plumb: Folder) -> Differenc
             for aspect, their_facts, our_facts in aspects(*known.masked()):
                 if their_facts != our_facts:
                     only = their_facts - our_facts, our_facts - their_facts
-                    return Difference(index, aspect, *only, known.explanation(aspect))
+                    return Difference(index, aspect, *only, known.explanation(aspect, only[1]))
             if index not in refused:
                 before = now
     return None
@@ -53,7 +53,8 @@ def aspects(theirs: Observation, ours: Observation) -> Iterator[tuple[str, set[s
     def of(aspect: Callable[[Observation], Iterator[str]]) -> tuple[str, set[str], set[str]]:
         return aspect.__name__.replace("_", " "), set(aspect(theirs)), set(aspect(ours))
 
-    if theirs.plan_code != ours.plan_code and not listed.is_refused_needlessly(theirs):
+    is_accepted = ours.plan_code == 0 and listed.is_refused_needlessly(theirs)
+    if theirs.plan_code != ours.plan_code and not is_accepted:
         yield of(facts.plan_result)
     if listed.is_refused(theirs):
         return
@@ -62,7 +63,7 @@ def aspects(theirs: Observation, ours: Observation) -> Iterator[tuple[str, set[s
         yield from map(of, [facts.planned_values, facts.planned_outputs, facts.drift])
     if theirs.apply_code != ours.apply_code:
         yield of(facts.apply_result)
-    yield of(facts.calls)
+    yield from map(of, [facts.calls, facts.replacement_order])
     tolerated = order.violations(theirs.graph, theirs.events)
     yield "order", set(), order.violations(theirs.graph, ours.events) - tolerated
-    yield from map(of, [facts.recorded_objects, facts.recorded_outputs])
+    yield from map(of, [facts.recorded_objects, facts.sensitive_paths, facts.recorded_outputs])

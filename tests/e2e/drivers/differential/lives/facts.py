@@ -70,10 +70,27 @@ def calls(seen: Observation) -> Iterator[str]:
     return (fact(call, count) for call, count in started.items() if not call.endswith(" read"))
 
 
+def replacement_order(seen: Observation) -> Iterator[str]:
+    """A direct apply announces both kinds of replacement alike, so the calls must show the kind."""
+    changes = Counter(it["resource"]["addr"] for it in seen.changes)
+    for it in seen.changes:
+        address = it["resource"]["addr"]
+        # Events do not distinguish the deletion of an object that was deposed earlier.
+        if it["action"] == "replace" and changes[address] == 1:
+            started = [event[2] for event in seen.events if event[:2] == ["apply_start", address]]
+            yield fact(address, started)
+
+
 def recorded_objects(seen: Observation) -> Iterator[str]:
     for address, it in seen.objects():
         values = {key: value for key, value in it["attributes"].items() if value is not None}
         yield fact(address, "(deposed)" * ("deposed" in it), it.get("status", ""), values)
+
+
+def sensitive_paths(seen: Observation) -> Iterator[str]:
+    for address, it in seen.objects():
+        if "deposed" not in it:
+            yield from (fact(address, path) for path in it.get("sensitive_attributes", []))
 
 
 def recorded_outputs(seen: Observation) -> Iterator[str]:

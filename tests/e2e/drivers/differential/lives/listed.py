@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from . import facts
 from .model import Step
-from .observe import Observation
+from .observe import Observation, instance_address
 
 
 class Pair(NamedTuple):
@@ -62,10 +62,9 @@ class Listed:
             for change in seen.changes:
                 if change["action"] == "read" or "-destroy" in self.step.flags:
                     change.pop("previous_resource", None)
-            # A targeted or failed apply may keep other records of data sources.
-            if self.targets or seen.apply_code:
-                resources = seen.state.get("resources", [])
-                seen.state["resources"] = [it for it in resources if it["mode"] == "managed"]
+        # A targeted or failed apply may keep records of data sources that Terraform drops.
+        if self.targets or pair.ours.apply_code:
+            drop_extra_data(pair)
         return pair
 
     def may_differ(self, output: str) -> bool:
@@ -82,7 +81,7 @@ class Listed:
             or ("-refresh-only" in self.step.flags and "null" in theirs)
         )
 
-    def explanation(self, aspect: str) -> str | None:
+    def explanation(self, aspect: str, only_plumb: set[str]) -> str | None:
         """Names a listed difference after which the two sides have different objects."""
         theirs, ours = self.now
         if aspect == "planned actions" and self.targets:
@@ -90,15 +89,9 @@ class Listed:
             extra = their_plan - our_plan
             if our_plan < their_plan and all(map(self.is_beside_target, extra)):
                 return "-target leaves other instances of a module alone"
-        if aspect in ("apply result", "calls") and self.targets:
-            planned = {change["resource"]["addr"] for change in theirs.changes}
-            skipped = planned - {address for _, address, _ in theirs.events}
-            differing = set(facts.calls(theirs)) ^ set(facts.calls(ours))
-            if differing and {call.split()[0] for call in differing} <= skipped:
-                return "-target applies every change that it shows"
-        # After a failure, the order decides which calls are still made.
-        is_ordering = aspect == "order" or (aspect == "calls" and theirs.apply_code)
-        if is_ordering and created_first(self.before.theirs) < created_first(self.before.ours):
+        if aspect in ("apply result", "calls") and self.applies_skipped_changes():
+            return "-target applies every change that it shows"
+        if self.follows_inherited_order(aspect, only_plumb):
             return "all instances inherit create_before_destroy"
         if aspect == "calls" and set(facts.calls(ours)) < set(facts.calls(theirs)):
             errors = [event for event in ours.events if event[0] == "apply_errored"]
@@ -108,6 +101,42 @@ class Listed:
             if any(map(self.has_new_dependencies, undeleted)):
                 return "configured dependencies also order deletions"
         return None
+
+    def applies_skipped_changes(self) -> bool:
+        """Whether plumb only adds planned calls that Terraform skips, and any errors of those."""
+        theirs, ours = self.now
+        begun = {address for _, address, _ in theirs.events}
+        skipped = {
+            (change["resource"]["addr"], call)
+            for change in theirs.changes
+            if change["resource"]["addr"] not in begun
+            for call in change["action"].replace("replace", "create delete").split()
+        }
+        differing = set(facts.calls(theirs)) ^ set(facts.calls(ours))
+        calls = {tuple(call.split()[:2]) for call in differing}
+        failed = {tuple(call) for kind, *call in ours.events if kind == "apply_errored"}
+        has_same_result = theirs.apply_code == ours.apply_code
+        return bool(
+            self.targets
+            and calls
+            and calls <= skipped
+            and (has_same_result or (failed and failed <= skipped))
+        )
+
+    def follows_inherited_order(self, aspect: str, only_plumb: set[str]) -> bool:
+        """Whether the step deletes an object that only plumb records as created first."""
+        theirs = self.now.theirs
+        inherited = created_first(self.before.ours) - created_first(self.before.theirs)
+        deleted = [
+            change["resource"]["addr"]
+            for change in theirs.changes
+            if change["action"] in ("delete", "replace")
+            and change.get("previous_resource", change["resource"])["addr"] in inherited
+        ]
+        if aspect == "order":
+            return any(f"{it} (destroy" in violation for it in deleted for violation in only_plumb)
+        # After a failure, the order decides which calls are still made.
+        return bool(aspect == "calls" and theirs.apply_code and deleted)
 
     def is_beside_target(self, action: str) -> bool:
         """Whether this deletes a targeted resource in a removed, untargeted module instance."""
@@ -135,6 +164,15 @@ class Listed:
         empty = {node.address for node in self.step.root.all_nodes() if not node.keys}
         named = {name for _, it in objects for name in it.get("dependencies", [])}
         return any(not name.endswith(tuple(empty)) for name in named - resources)
+
+
+def drop_extra_data(pair: Pair) -> None:
+    """Drops the records of data sources that only plumb has."""
+    theirs = {address for address, _ in pair.theirs.objects()}
+    for resource in pair.ours.state.get("resources", []):
+        if resource["mode"] == "data":
+            kept = (it for it in resource["instances"] if instance_address(resource, it) in theirs)
+            resource["instances"] = list(kept)
 
 
 def without_keys(address: str) -> str:
