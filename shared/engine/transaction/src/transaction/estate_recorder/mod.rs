@@ -132,7 +132,7 @@ impl EstateRecorder {
             slots: Mutex::new(reading.records.iter().map(slot).collect()),
             outputs: Mutex::new(reading.state.outputs.clone()),
             header: Mutex::default(),
-            renames: Mutex::default(),
+            renames: Mutex::new(reading.renames()),
             journal: Mutex::default(),
             estate,
             written_by,
