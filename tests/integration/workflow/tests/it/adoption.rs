@@ -203,10 +203,24 @@ fn claims_of_the_last_release_fall_under_the_same_rule() {
 #[test]
 fn an_object_that_another_instance_records_is_not_adopted_too() {
     let killed = killed("", &[IDENTITY]);
+    killed.configure(&thing("").replace("\"a\"", "\"b\""));
+    let imported = killed.run_with(&["import", "test_thing.b", &id(&killed)], &[IDENTITY]);
+    assert!(imported.status.success(), "{}", imported.said());
+    killed.run_with(RESUME, &[IDENTITY]).assert_failed(&["test_thing.b already records it"]);
+    assert_eq!(killed.recorded(), ["test_thing.b".to_owned()].into());
+    assert_eq!(killed.names(), ["new"]);
+}
+
+#[test]
+fn an_interrupted_create_is_settled_before_another_instance_takes_its_key() {
+    let killed = killed("", &[IDENTITY]);
     // Simulate a create that never took effect. The block is renamed before the next apply.
     std::fs::remove_file(killed.world().file("test_thing", &id(&killed))).unwrap();
     killed.configure(&thing("").replace("\"a\"", "\"b\""));
-    assert!(killed.run_with(TAKE_OVER, &[IDENTITY]).status.success());
+    // A failed import does not prove that the object is missing, but an empty one does.
+    killed.copy().run_with(TAKE_OVER, &[IDENTITY]).assert_failed(&["test_thing.a", "dismiss"]);
+    let proves_absence = [IDENTITY, ("TEST_PROVIDER_IMPORTS_NOTHING", "1")];
+    assert!(killed.run_with(TAKE_OVER, &proves_absence).status.success());
     assert_eq!(killed.recorded(), ["test_thing.b".to_owned()].into());
     killed.run_with(TAKE_OVER, &[IDENTITY]);
     assert_eq!(killed.names(), ["new"]);
