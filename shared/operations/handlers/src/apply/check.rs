@@ -41,6 +41,7 @@ impl Check<'_> {
         let mut diagnostics = Diagnostics::new();
         let verdicts = transaction.claim_plan(saved, Some(&self.settler)).await?;
         if !verdicts.is_empty() {
+            require_uninterrupted(context)?;
             return Ok(Checked { reading: None, replanning: None, verdicts, diagnostics });
         }
         let (reading, records) = transaction.verify(saved, Some(&self.settler)).await?;
