@@ -9,7 +9,7 @@ use engine_evaluate::evaluation::EvalContext;
 use engine_evaluate::objects::codec::mark_by_schema;
 use engine_model::hashing::HashMap;
 use engine_model::object::Object;
-use engine_model::record_format::body::{Claim, Destination};
+use engine_model::record_format::body::{Claim, Coordinate, Destination};
 use engine_model::saved_plan::inputs::credentials::Credentials;
 use language::diagnostics::Diagnostic;
 use std::collections::BTreeMap;
@@ -113,6 +113,7 @@ impl Destinations {
 pub(super) fn planned_destination(
     context: &EvalContext,
     address: &ProviderConfigAddress,
+    account: Option<&Coordinate>,
 ) -> BTreeMap<String, String> {
     let (pool, provider) = (&context.pool, &address.provider);
     let Some((config, schemas)) = pool.configuration(address).zip(pool.schema(provider)) else {
@@ -121,15 +122,18 @@ pub(super) fn planned_destination(
     let config = mark_by_schema(&schemas.provider, &config);
     let mut parts = arguments(&config, Credentials::of(provider));
     if &*provider.ty == "aws" {
-        parts.retain(|name, _| ["endpoints", "profile", aws::REGION].contains(&name.as_str()));
-        let account =
-            ["assume_role", "assume_role_with_web_identity"].into_iter().find_map(|name| {
-                let role = text(config.attribute(name)?.as_slice()?.last()?, "role_arn")?;
-                role.split(':').nth(4).map(str::to_owned)
-            });
-        parts.extend(account.map(|account| ("account".to_owned(), account)));
+        parts.retain(|name, _| {
+            ["endpoints", aws::REGION].contains(&name.as_str())
+                || account.is_none() && selects_account(name)
+        });
+        parts.extend(account.map(|account| ("account".to_owned(), account.digest.clone())));
     }
     parts
+}
+
+/// Whether an argument of hashicorp/aws matters only for the account that it leads to.
+fn selects_account(name: &str) -> bool {
+    name == "profile" || name.starts_with("assume_role")
 }
 
 /// A place that the provider chose for the create, and would now choose differently.
@@ -173,7 +177,6 @@ async fn describe(settling: &Settling<'_>) -> Described {
     };
     destination.region = lookup.aws_region().await.map_err(failed)?;
     destination.account = lookup.account().await.map_err(failed)?;
-    let selects_account = |name: &str| name == "profile" || name.starts_with("assume_role");
     let has_account = destination.account.is_some();
     destination
         .arguments

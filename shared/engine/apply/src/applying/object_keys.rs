@@ -41,8 +41,9 @@ pub(crate) fn record_object_keys(context: &EvalContext, plan: &Plan) {
         }
         let (address, provider, ty) =
             (&change.address, &change.provider, &*change.address.resource.ty);
-        let destination =
-            destinations.entry(provider).or_insert_with(|| planned_destination(context, provider));
+        let destination = destinations.entry(provider).or_insert_with(|| {
+            planned_destination(context, provider, inputs.accounts.get(&provider.to_string()))
+        });
         let mut destination = destination.clone();
         if aws::is_global(ty) || key.get("/region").is_some_and(Json::is_string) {
             destination.remove(aws::REGION);
