@@ -28,8 +28,11 @@ impl WatchedFiles<'_> {
     }
 
     fn watch<T>(&self, result: io::Result<T>) -> io::Result<T> {
-        // The operating system's errors have only a code, and a missing file is never a refusal.
-        let error = result.as_ref().err().filter(|error| error.kind() != io::ErrorKind::NotFound);
+        // The operating system's errors have only a code. A file that is missing, or has changed
+        // since the plan, is not a refusal either: Terraform reports those errors too.
+        let error = result.as_ref().err().filter(|error| {
+            !matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::InvalidData)
+        });
         if let Some(cause) = error.and_then(io::Error::get_ref) {
             self.refusal.get_or_init(|| match cause.downcast_ref::<LeftOut>() {
                 Some(left_out) => RefusedAccess::LeftOut(left_out.clone()),

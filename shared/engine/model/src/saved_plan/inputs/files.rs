@@ -150,9 +150,11 @@ impl FileSystem for GuardedFiles<'_> {
             && !self.exempt.contains(&path);
         match self.planned.contents.get(&path) {
             Some(planned) if is_guarded && *planned != of_bytes(&content) => {
-                Err(io::Error::other(format!(
+                let problem = format!(
                     "the file has changed since the plan was made; run `{PLUMB} plan` again to use its new content"
-                )))
+                );
+                // Terraform fails here too, so the error has a kind that `try` catches.
+                Err(io::Error::new(io::ErrorKind::InvalidData, problem))
             }
             _ => Ok(content),
         }

@@ -119,6 +119,26 @@ resource "test_thing" "policy" {
 }
 
 #[test]
+fn try_catches_the_error_of_a_file_that_the_apply_has_rewritten() {
+    let estate = planned(
+        r#"
+resource "test_thing" "writer" {
+  name = "writer"
+  provisioner "local-exec" {
+    command = "echo rewritten > used.txt"
+  }
+}
+resource "test_thing" "reader" {
+  name = "reader"
+  kind = test_thing.writer.id == "" ? "" : try(file("used.txt"), "fallback")
+}
+"#,
+    );
+    estate.succeed(&["apply", "plan.bin"]);
+    assert_eq!(estate.names(), ["bucket", "reader", "settings", "writer"]);
+}
+
+#[test]
 fn a_provisioner_reads_a_file_that_the_apply_has_rewritten() {
     let estate = planned(
         r#"
