@@ -72,5 +72,6 @@ fn urldecode(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Fa
 
 fn string(bytes: Vec<u8>) -> Result<Value, Failure> {
     let text = String::from_utf8(bytes);
-    text.map(Value::string).map_err(|_| Failure::other("the result is not valid UTF-8"))
+    // OpenTofu returns the invalid bytes as a string.
+    text.map(Value::string).map_err(|_| Failure::limit("the result is not valid UTF-8"))
 }

@@ -1,6 +1,7 @@
 //! An error that Terraform would not raise never becomes a value.
 
 use super::Constants;
+use language::Dialect;
 use language::diagnostics::Diagnostics;
 use language::evaluate::Evaluation;
 use language::files::{ConfinedDisk, Disk};
@@ -15,6 +16,7 @@ use values::Value;
 struct Confined {
     constants: Constants,
     files: ConfinedDisk,
+    dialect: Dialect,
 }
 
 impl Scope for Confined {
@@ -30,15 +32,23 @@ impl Scope for Confined {
         FunctionContext { files: &self.files, ..self.constants.function_context() }
     }
 
+    fn dialect(&self) -> Dialect {
+        self.dialect
+    }
+
     fn sources(&self) -> &Sources {
         self.constants.sources()
     }
 }
 
 fn evaluate(text: &str) -> Result<Value, String> {
+    evaluate_in(Dialect::Terraform, text)
+}
+
+fn evaluate_in(dialect: Dialect, text: &str) -> Result<Value, String> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let files = ConfinedDisk::new(Disk::new(root), &[root]);
-    let scope = Confined { constants: Constants::new(), files };
+    let scope = Confined { constants: Constants::new(), files, dialect };
     let mut evaluation = Evaluation::new(&scope);
     let value = evaluation.expression(&scope.constants.parse(text));
     let errors = scope.constants.errors(&evaluation.diagnostics);
@@ -108,6 +118,12 @@ fn try_catches_nothing_that_is_unavailable() {
     assert_uncaught(r#"file("~/a")"#, "set HOME");
     assert_uncaught(r#"textencodebase64("a", "IBM437")"#, "does not support");
     assert_uncaught("provider::a::b()", "cannot be called here");
+}
+
+#[test]
+fn try_catches_no_invalid_text_that_opentofu_returns() {
+    let result = evaluate_in(Dialect::OpenTofu, r#"try(urldecode("caf%E9"), "")"#);
+    assert!(result.unwrap_err().contains("not valid UTF-8"));
 }
 
 const REFUSED: &str = r#"fileexists("../a")"#;
