@@ -38,14 +38,60 @@ pub(super) struct Program {
     pub(super) forks: usize,
     pub(super) classes: Vec<ClassUnicode>,
     pub(super) groups: Vec<Option<String>>,
+    /// The text that every match starts with.
+    prefix: String,
+    /// Whether a match can start only at the start of the text.
+    is_anchored: bool,
 }
 
 impl Program {
     pub(super) fn new(Tree { root, classes, groups }: Tree) -> Result<Program, PatternError> {
-        let mut program =
-            Program { steps: vec![Step::Accept], start: 0, forks: 0, classes, groups };
+        let mut program = Program {
+            steps: vec![Step::Accept],
+            start: 0,
+            forks: 0,
+            classes,
+            groups,
+            prefix: String::new(),
+            is_anchored: false,
+        };
         program.start = program.compile(&root, 0)?;
+        program.find_prefix();
         Ok(program)
+    }
+
+    /// Follows the steps that every match takes, up to the first choice.
+    fn find_prefix(&mut self) {
+        let mut step = self.start;
+        loop {
+            step = match self.steps[step] {
+                Step::Class { class, next } => match self.classes[class].ranges() {
+                    [only] if only.start() == only.end() => {
+                        self.prefix.push(only.start());
+                        next
+                    }
+                    _ => return,
+                },
+                Step::Anchor { anchor, next } => {
+                    self.is_anchored |= matches!(anchor, Anchor::TextStart);
+                    next
+                }
+                Step::Save { next, .. } => next,
+                Step::Accept | Step::Fork { .. } => return,
+            };
+        }
+    }
+
+    /// The first position at or after the byte `from` where a match may start.
+    pub(super) fn next_start(&self, text: &str, from: usize) -> Option<usize> {
+        let from = (from..=text.len()).find(|at| text.is_char_boundary(*at))?;
+        if self.is_anchored {
+            (from == 0).then_some(0)
+        } else if self.prefix.is_empty() {
+            Some(from)
+        } else {
+            text[from..].find(self.prefix.as_str()).map(|at| from + at)
+        }
     }
 
     /// The approximate size in memory.

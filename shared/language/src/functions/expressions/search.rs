@@ -65,16 +65,17 @@ impl<'a> Search<'a> {
         self.slots.fill(None);
         self.stack.clear();
         self.tried.clear();
-        while self.start <= self.text.len() {
-            if self.text.is_char_boundary(self.start)
-                && let Some(end) = self.attempt()?
-            {
-                return Ok(Some(self.start..end));
+        let mut from = self.start;
+        while let Some(start) = self.program.next_start(self.text, from) {
+            let passed = (start / BLOCK - self.start / BLOCK) * self.program.forks;
+            if passed > 0 {
+                self.tried.drain(..passed.min(self.tried.len()));
             }
-            self.start += 1;
-            if self.start.is_multiple_of(BLOCK) {
-                self.tried.drain(..self.program.forks.min(self.tried.len()));
+            self.start = start;
+            if let Some(end) = self.attempt()? {
+                return Ok(Some(start..end));
             }
+            from = start + 1;
         }
         Ok(None)
     }

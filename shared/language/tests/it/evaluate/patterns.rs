@@ -25,6 +25,17 @@ fn matches_are_found_at_every_offset_of_a_long_text() {
 }
 
 #[test]
+fn skipping_to_a_prefix_loses_no_match() {
+    assert_holds(
+        r#"alltrue([for n in range(5, 200) : regex("é *b", format("é%${n}s", "é  b")) == "é  b"])"#,
+    );
+    assert_holds(r#"replace("aaab", "/aa[bc]/", "-") == "a-""#);
+    assert_holds(r#"replace("aab", "/^a/", "-") == "-ab""#);
+    assert_holds(r#"replace("aab", "/^a|b/", "-") == "-a-""#);
+    assert_holds(r#"replace("a\na", "/(?m)^a/", "-") == "-\n-""#);
+}
+
+#[test]
 fn patterns_keep_matching_when_they_overflow_the_cache() {
     let large = "x{0,1000}".repeat(100);
     assert_holds(&format!(
