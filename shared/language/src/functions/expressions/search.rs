@@ -13,8 +13,17 @@ const BLOCK: usize = u64::BITS as usize;
 
 /// An entry of the backtracking stack.
 enum Retreat {
-    Resume { step: usize, at: usize },
-    Restore { slot: usize, saved: Option<usize> },
+    /// Tries a step at a position, and then at each of the `earlier` characters before it. A loop
+    /// such as `.*` therefore needs only one entry.
+    Resume {
+        step: u32,
+        at: usize,
+        earlier: u32,
+    },
+    Restore {
+        slot: usize,
+        saved: Option<usize>,
+    },
 }
 
 pub(super) struct Search<'a> {
@@ -85,7 +94,13 @@ impl<'a> Search<'a> {
         let mut end = self.follow(self.program.start, self.start)?;
         while end.is_none() {
             match self.stack.pop() {
-                Some(Retreat::Resume { step, at }) => end = self.follow(step, at)?,
+                Some(Retreat::Resume { step, at, earlier }) => {
+                    if let Some(earlier) = earlier.checked_sub(1) {
+                        let at = self.text[..at].char_indices().next_back().map_or(0, |(at, _)| at);
+                        self.stack.push(Retreat::Resume { step, at, earlier });
+                    }
+                    end = self.follow(step as usize, at)?;
+                }
                 Some(Retreat::Restore { slot, saved }) => self.slots[slot] = saved,
                 None => break,
             }
@@ -116,10 +131,25 @@ impl<'a> Search<'a> {
                     if !self.mark_tried(number, at)? {
                         return Ok(None);
                     }
-                    self.stack.push(Retreat::Resume { step: second, at });
+                    self.postpone(second as u32, at);
                     first
                 }
             };
+        }
+    }
+
+    /// Notes the step to try at a position if the current way fails.
+    fn postpone(&mut self, step: u32, at: usize) {
+        if let Some(Retreat::Resume { step: last_step, at: last_at, earlier }) =
+            self.stack.last_mut()
+            && *last_step == step
+            && *earlier < u32::MAX
+            && self.text[*last_at..].chars().next().is_some_and(|c| *last_at + c.len_utf8() == at)
+        {
+            *last_at = at;
+            *earlier += 1;
+        } else {
+            self.stack.push(Retreat::Resume { step, at, earlier: 0 });
         }
     }
 

@@ -42,3 +42,16 @@ fn patterns_keep_matching_when_they_overflow_the_cache() {
         r#"alltrue([for n in concat(range(6), [5, 0]) : regex("${{n}}{large}", "543210") == tostring(n)])"#
     ));
 }
+
+#[test]
+fn a_repeated_class_matches_a_very_long_text() {
+    assert_holds(r#"endswith(regex("(?s)hello.*", format("hello%23000000s", "!")), "!")"#);
+}
+
+#[test]
+fn a_repetition_backtracks_only_to_positions_that_it_reached() {
+    assert_holds(r#"regex("(.*)é(.*)", "aé€é😀b") == ["aé€", "😀b"]"#);
+    assert_holds(r#"regex(".*a", "a€é") == "a""#);
+    assert_holds(r#"!can(regex("^a.*a", "a€é"))"#);
+    assert_holds(r#"!can(regex("^(?:ab)*b", "abab"))"#);
+}
