@@ -43,19 +43,15 @@ pub(super) fn files(
     base: &Path,
     pattern: &str,
 ) -> Result<Vec<PathBuf>, GlobError> {
-    let mut start = base.to_path_buf();
-    let mut prefix = PathBuf::new();
+    let literal = literal_ancestor(files, base)?;
+    let wildcards = base.strip_prefix(literal).unwrap_or(base).to_string_lossy();
+    let mut start = literal.to_path_buf();
     let mut segments: Vec<Segment> = Vec::new();
-    for name in pattern.split('/') {
+    for name in wildcards.split('/').chain(pattern.split('/')) {
         match name {
             "" | "." => {}
             ".." if segments.pop().is_some() => {}
-            ".." => {
-                start = parent(&start);
-                // A match may lead back into the directory that `..` left, so results are made relative to `base`
-                // afterwards.
-                prefix.push("..");
-            }
+            ".." => start = parent(&start),
             "**" => segments.push(Segment::Directories),
             name => segments.push(Segment::parse(name)?),
         }
@@ -63,17 +59,25 @@ pub(super) fn files(
     segments.dedup_by(|a, b| matches!((a, b), (Segment::Directories, Segment::Directories)));
     let mut walk = Walk { files, found: Vec::new(), searched: BTreeSet::new() };
     walk.descend(&start, &PathBuf::new(), &segments, 0)?;
-    let mut found: Vec<PathBuf> = walk
-        .found
-        .into_iter()
-        .map(|path| match prefix.as_os_str().is_empty() {
-            true => path,
-            false => relative(&start.join(path), base),
-        })
-        .collect();
+    let mut found = walk.found;
+    if start != base {
+        found = found.iter().map(|path| relative(&start.join(path), base)).collect();
+    }
     found.sort();
     found.dedup();
     Ok(found)
+}
+
+/// The leading part of `base` that is not a pattern: it has no wildcards, or names a directory.
+fn literal_ancestor<'p>(files: &dyn FileSystem, base: &'p Path) -> Result<&'p Path, OutsideRoots> {
+    for path in base.ancestors() {
+        if !path.to_string_lossy().contains(['*', '?', '[', '{', '\\'])
+            || readable(files.kind(path))? == Some(FileKind::Directory)
+        {
+            return Ok(path);
+        }
+    }
+    Ok(base)
 }
 
 fn parent(path: &Path) -> PathBuf {
@@ -105,6 +109,8 @@ enum Segment {
     /// A name without wildcards.
     Literal(String),
     Pattern(Vec<Item>),
+    /// The items before a syntax error. The segment matches nothing.
+    Malformed(Vec<Item>),
 }
 
 enum Item {
@@ -124,7 +130,13 @@ impl Segment {
     fn parse(name: &str) -> Result<Segment, GlobError> {
         let chars: Vec<char> = name.chars().collect();
         let mut at = 0;
-        let items = parse_items(&chars, &mut at, 0)?;
+        let mut items = Vec::new();
+        while at < chars.len() {
+            match parse_item(&chars, &mut at, 0) {
+                Err(GlobError::Syntax) => return Ok(Segment::Malformed(items)),
+                item => items.push(item?),
+            }
+        }
         let literal = items.iter().map(|i| match i {
             Item::Char(c) => Some(*c),
             _ => None,
@@ -136,41 +148,44 @@ impl Segment {
     }
 }
 
-/// `depth` is the number of enclosing braces.
-fn parse_items(chars: &[char], at: &mut usize, depth: usize) -> Result<Vec<Item>, GlobError> {
+/// Parses one alternative in braces.
+fn parse_choice(chars: &[char], at: &mut usize, depth: usize) -> Result<Vec<Item>, GlobError> {
     let mut items = Vec::new();
-    while let Some(&c) = chars.get(*at) {
-        if depth > 0 && matches!(c, ',' | '}') {
-            break;
-        }
-        *at += 1;
-        items.push(match c {
-            '*' => Item::Star,
-            '?' => Item::Any,
-            '\\' => {
-                let escaped = *chars.get(*at).ok_or(GlobError::Syntax)?;
-                *at += 1;
-                Item::Char(escaped)
-            }
-            '[' => parse_class(chars, at)?,
-            '{' if depth == MAX_BRACE_DEPTH => return Err(GlobError::DeepBraces),
-            '{' => {
-                let mut choices = vec![parse_items(chars, at, depth + 1)?];
-                loop {
-                    let separator = chars.get(*at).copied();
-                    *at += 1;
-                    match separator {
-                        Some(',') => choices.push(parse_items(chars, at, depth + 1)?),
-                        Some(_) => break,
-                        None => return Err(GlobError::Syntax),
-                    }
-                }
-                Item::Choice(choices)
-            }
-            c => Item::Char(c),
-        });
+    while chars.get(*at).is_some_and(|c| !matches!(c, ',' | '}')) {
+        items.push(parse_item(chars, at, depth)?);
     }
     Ok(items)
+}
+
+/// `depth` is the number of enclosing braces.
+fn parse_item(chars: &[char], at: &mut usize, depth: usize) -> Result<Item, GlobError> {
+    let c = *chars.get(*at).ok_or(GlobError::Syntax)?;
+    *at += 1;
+    Ok(match c {
+        '*' => Item::Star,
+        '?' => Item::Any,
+        '\\' => {
+            let escaped = *chars.get(*at).ok_or(GlobError::Syntax)?;
+            *at += 1;
+            Item::Char(escaped)
+        }
+        '[' => parse_class(chars, at)?,
+        '{' if depth == MAX_BRACE_DEPTH => return Err(GlobError::DeepBraces),
+        '{' => {
+            let mut choices = vec![parse_choice(chars, at, depth + 1)?];
+            loop {
+                let separator = chars.get(*at).copied();
+                *at += 1;
+                match separator {
+                    Some(',') => choices.push(parse_choice(chars, at, depth + 1)?),
+                    Some(_) => break,
+                    None => return Err(GlobError::Syntax),
+                }
+            }
+            Item::Choice(choices)
+        }
+        c => Item::Char(c),
+    })
 }
 
 fn parse_class(chars: &[char], at: &mut usize) -> Result<Item, GlobError> {
@@ -240,6 +255,14 @@ fn matches(items: &[Item], name: &str) -> bool {
     match_lengths(items, &name, vec![0]).contains(&name.len())
 }
 
+/// Whether Terraform reports a syntax error that follows `items`. It does so only if the name
+/// continues after them, and never after a `*`.
+fn reaches_error(items: &[Item], name: &str) -> bool {
+    let name: Vec<char> = name.chars().collect();
+    !items.iter().any(|item| matches!(item, Item::Star))
+        && match_lengths(items, &name, vec![0]).iter().any(|end| *end < name.len())
+}
+
 struct Walk<'a> {
     files: &'a dyn FileSystem,
     found: Vec<PathBuf>,
@@ -297,6 +320,11 @@ impl Walk<'_> {
                 }
             }
             return Ok(());
+        }
+        if let Segment::Malformed(items) = first
+            && entries.iter().any(|entry| reaches_error(items, &entry.name.to_string_lossy()))
+        {
+            return Err(GlobError::Syntax);
         }
         let Segment::Pattern(items) = first else { return Ok(()) };
         for entry in &entries {

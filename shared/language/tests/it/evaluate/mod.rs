@@ -2,6 +2,7 @@
 
 mod bodies;
 mod expressions;
+mod filesets;
 mod json_bodies;
 mod limits;
 mod patterns;
