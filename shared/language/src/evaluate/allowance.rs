@@ -5,7 +5,7 @@ use super::Evaluator;
 use crate::diagnostics::Diagnostic;
 use crate::source::Span;
 use crate::syntax::ast::MAX_NESTING;
-use values::{Extent, Value};
+use values::{Extent, Number, Value};
 
 /// The approximate limit on all intermediate values of one evaluation, in bytes.
 const MAX_BYTES: usize = 512 << 20;
@@ -68,8 +68,11 @@ impl Evaluator<'_> {
         let bytes = values.iter().map(|value| value.extent().bytes).fold(0, u32::saturating_add);
         let most = Extent::MOST_WRITTEN;
         if bytes > most {
-            let detail =
-                format!("These values take more than {most} bytes when serialized, {REPEATED}");
+            let detail = format!(
+                "These values take more than {most} bytes when serialized, {REPEATED} A number \
+                 with over {} digits also exceeds the limit: in YAML, quote a hash such as 1e23456.",
+                Number::MOST_DIGITS
+            );
             self.refuse_once(detail, place);
         }
         bytes <= most

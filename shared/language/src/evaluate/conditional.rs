@@ -5,6 +5,7 @@ use values::{Bound, Kind, Refinement, Type, Value};
 
 use super::{Evaluator, Locals};
 use crate::diagnostics::Diagnostic;
+use crate::functions::failure::FailureKind;
 use crate::source::Span;
 use crate::syntax::ast::{Conditional, Expression, TemplateIf};
 
@@ -114,7 +115,8 @@ impl Evaluator<'_> {
         let value = match result_type {
             Type::Dynamic => value,
             ty => convert(&value, &ty).unwrap_or_else(|error| {
-                self.fail(
+                self.fail_as(
+                    FailureKind::of(&error),
                     Diagnostic::error(
                         "Inconsistent conditional result types",
                         format!("The {which} result value has the wrong type: {error}."),

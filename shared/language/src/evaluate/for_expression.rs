@@ -9,6 +9,7 @@ use values::{Kind, Marks, Type, Value};
 
 use super::{Binding, Evaluator, Frame, Locals, Origin, Tracked};
 use crate::diagnostics::Diagnostic;
+use crate::functions::failure::FailureKind;
 use crate::reads::{OpenRead, ReadStep};
 use crate::source::Span;
 use crate::syntax::ast::{Expression, ForObject, ForTuple};
@@ -212,7 +213,7 @@ impl Evaluator<'_> {
             Err(error) => {
                 if report {
                     let detail = format!("The key expression produced an invalid result: {error}.");
-                    self.fail(refused(detail), &node.key, locals);
+                    self.fail_as(FailureKind::of(&error), refused(detail), &node.key, locals);
                 }
                 None
             }

@@ -8,6 +8,7 @@ use values::{Kind, Marks, Type, Value};
 
 use super::{Evaluator, Locals, Tracked};
 use crate::diagnostics::Diagnostic;
+use crate::functions::failure::FailureKind;
 use crate::reads::AttributeReads;
 use crate::syntax::ast::{ExpressionKind, ObjectItem, ObjectKey};
 
@@ -129,7 +130,8 @@ impl Evaluator<'_> {
                         format!("Cannot use this expression as an object key: {error}."),
                     ),
                 };
-                self.fail(Diagnostic::error(summary, detail).at(about.span), about, locals);
+                let refusal = Diagnostic::error(summary, detail).at(about.span);
+                self.fail_as(FailureKind::of(&error), refusal, about, locals);
                 None
             }
         }

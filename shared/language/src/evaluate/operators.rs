@@ -1,7 +1,7 @@
 //! Unary and binary operators.
 
 use values::convert::convert;
-use values::{OperationError, Type, Value};
+use values::{Number, OperationError, Type, Value};
 
 use super::{Evaluator, Locals};
 use crate::diagnostics::Diagnostic;
@@ -37,6 +37,10 @@ impl Evaluator<'_> {
         }
         if self.has_failed_since(start) {
             return Value::unknown(result);
+        }
+        let is_oversized = |value: &Value| value.as_number().is_some_and(Number::is_oversized);
+        if result == Type::Number && (is_oversized(&left) || is_oversized(&right)) {
+            return self.refuse_number(expression, locals);
         }
         match operate(node.operator, &left, &right) {
             Ok(value) if leaves_range(node.operator, [&left, &right], &value) => {

@@ -53,6 +53,10 @@ impl Evaluator<'_> {
                         text.push_str(piece);
                     }
                 }
+                Err(error) if error.is_limit() => {
+                    self.refuse_number(expression, locals);
+                    known = false;
+                }
                 Err(error) => {
                     let detail =
                         format!("Cannot include the given value in a string template: {error}.");

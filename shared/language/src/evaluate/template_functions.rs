@@ -107,8 +107,9 @@ impl Evaluator<'_> {
         let parsed = parsed
             .map_err(|failure| failure.reworded(|it| format!("invalid template: {it}")).at(0))?;
         let rendered = self.render(&parsed, &vars.unmark_deep())?;
-        let result = convert(&rendered, &Type::String)
-            .map_err(|error| Failure::other(format!("invalid template result: {error}")))?;
+        let result = convert(&rendered, &Type::String).map_err(|error| {
+            Failure::from(error).reworded(|it| format!("invalid template result: {it}"))
+        })?;
         Ok(result.with_marks(value.marks() | vars.deep_marks()))
     }
 

@@ -1,6 +1,7 @@
 //! Typed access to function arguments that have already been checked against the parameters.
 
 use super::failure::Failure;
+use super::limits::check_range;
 use values::quote::quoted;
 use values::{Marks, Number, Value};
 
@@ -12,6 +13,7 @@ pub(super) fn text(arguments: &[Value], index: usize) -> &str {
 
 pub(super) fn number(arguments: &[Value], index: usize) -> Result<&Number, Failure> {
     let found = arguments.get(index).and_then(Value::as_number);
+    found.map_or(Ok(()), check_range)?;
     found.ok_or_else(|| Failure::argument(index, "a number is required"))
 }
 

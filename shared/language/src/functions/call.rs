@@ -393,7 +393,7 @@ impl ParameterType {
         if self == ParameterType::Any {
             return Ok(argument.clone());
         }
-        convert(argument, &self.ty()).map_err(|e| Failure::argument(index, e.to_string()))
+        convert(argument, &self.ty()).map_err(|e| Failure::from(e).at(index))
     }
 }
 

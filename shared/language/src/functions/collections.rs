@@ -4,7 +4,7 @@ use super::FunctionContext;
 use super::arguments::{elements, equal, integer, number, quoted_unless_marked, text};
 use super::call::{Function, Parameter, ParameterType};
 use super::failure::Failure;
-use super::limits::{check_digits, conversion_failure, too_many_digits};
+use super::limits::{check_digits, check_range, conversion_failure, too_many_digits};
 use unicode_segmentation::UnicodeSegmentation;
 use values::convert::{convert, unify};
 use values::{Kind, Number, Type, Value};
@@ -143,7 +143,7 @@ fn anytrue(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Fai
 
 fn coalesce(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     for (i, value) in a.iter().enumerate() {
-        let value = convert(value, ty).map_err(|e| Failure::argument(i, e.to_string()))?;
+        let value = convert(value, ty).map_err(|e| Failure::from(e).at(i))?;
         if !value.is_known() {
             return Ok(Value::unknown(ty.clone()));
         }
@@ -302,7 +302,7 @@ fn lookup(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Fail
     }
     match a.get(2) {
         Some(default) => {
-            let default = convert(default, ty).map_err(|e| Failure::other(e.to_string()))?;
+            let default = convert(default, ty)?;
             Ok(default.with_marks(marks))
         }
         None => Err(Failure::other(format!(
@@ -350,6 +350,7 @@ fn sum(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure
     let mut total: Option<Number> = None;
     for element in elements {
         check_digits(element.as_str().unwrap_or_default())?;
+        element.as_number().map_or(Ok(()), check_range)?;
         let converted = convert(element, &Type::Number).unwrap_or_else(|_| element.clone());
         let next = number(std::slice::from_ref(&converted), 0)
             .map_err(|_| refuse("argument must be list, set, or tuple of number values".into()))?;

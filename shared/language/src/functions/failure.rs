@@ -1,5 +1,7 @@
 //! The errors of function calls.
 
+use values::convert::ConversionError;
+
 /// Why a call failed. The message uses Terraform's wording and has no full stop, because the caller
 /// puts it into a diagnostic.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -24,6 +26,12 @@ pub(crate) enum FailureKind {
     Invalid,
     /// Terraform may return a value, so catching the error could plan something else than it does.
     Limit,
+}
+
+impl FailureKind {
+    pub(crate) fn of(error: &ConversionError) -> FailureKind {
+        if error.is_limit() { FailureKind::Limit } else { FailureKind::Invalid }
+    }
 }
 
 /// A failed call. It does not implement `Display`, so that wrapping its message cannot lose its
@@ -57,6 +65,12 @@ impl Failure {
     /// An error of the same kind about the whole call, with a message made from this one's.
     pub(crate) fn reworded(self, message: impl FnOnce(String) -> String) -> Failure {
         Failure { kind: self.kind, argument: None, message: message(self.message) }
+    }
+}
+
+impl From<ConversionError> for Failure {
+    fn from(error: ConversionError) -> Failure {
+        Failure { kind: FailureKind::of(&error), argument: None, message: error.message }
     }
 }
 

@@ -1,6 +1,7 @@
 //! The size limits that functions share. Terraform has none of them.
 
 use super::failure::Failure;
+use values::convert::convert;
 use values::{Number, Type, Value};
 
 /// The longest string that a function may return, in bytes. A longer one is almost certainly a
@@ -38,8 +39,18 @@ pub(super) fn check_digits(text: &str) -> Result<(), Failure> {
     if Number::is_too_long(text) { Err(too_many_digits()) } else { Ok(()) }
 }
 
+/// Fails if a number has too many digits to compute with.
+pub(super) fn check_range(number: &Number) -> Result<(), Failure> {
+    if number.is_oversized() { Err(too_many_digits()) } else { Ok(()) }
+}
+
 /// The error of a failed conversion: `invalid`, unless it needed a number with too many digits.
 pub(crate) fn conversion_failure(value: &Value, ty: &Type, invalid: Failure) -> Failure {
+    if let Err(error) = convert(value, ty)
+        && error.is_limit()
+    {
+        return Failure { argument: invalid.argument, ..error.into() };
+    }
     let mut open = vec![(value, ty)];
     while let Some((value, ty)) = open.pop() {
         let (items, members) = (value.as_slice().unwrap_or_default(), value.as_map());

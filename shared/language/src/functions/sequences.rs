@@ -181,7 +181,7 @@ fn concat(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Fail
     for (i, value) in a.iter().enumerate() {
         let converted = match ty {
             Type::List(_) if value.ty() != *ty => {
-                &convert(value, ty).map_err(|e| Failure::argument(i, e.to_string()))?
+                &convert(value, ty).map_err(|e| Failure::from(e).at(i))?
             }
             _ => value,
         };
@@ -280,8 +280,7 @@ fn matchkeys(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, F
         return Err(Failure::other("length of keys and values should be equal"));
     }
     let common = unify(&[keys.ty(), wanted.ty()]).unwrap_or(Type::Dynamic);
-    let to_common =
-        |value: &Value| convert(value, &common).map_err(|e| Failure::other(e.to_string()));
+    let to_common = |value: &Value| convert(value, &common).map_err(Failure::from);
     let (keys, wanted) = (to_common(keys)?, to_common(wanted)?);
     let (keys, wanted) =
         (keys.as_slice().unwrap_or_default(), wanted.as_slice().unwrap_or_default());

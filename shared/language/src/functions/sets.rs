@@ -74,7 +74,7 @@ fn common_type(a: &[Value]) -> Result<Type, Failure> {
 }
 
 fn converted(a: &[Value], ty: &Type) -> Result<Vec<Value>, Failure> {
-    let each = |(i, value)| convert(value, ty).map_err(|e| Failure::argument(i, e.to_string()));
+    let each = |(i, value)| convert(value, ty).map_err(|e| Failure::from(e).at(i));
     a.iter().enumerate().map(each).collect()
 }
 
@@ -146,7 +146,7 @@ fn setproduct(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, 
     let Type::Tuple(types) = &combination else { return Ok(of(Vec::new()).with_marks(marks)) };
     let mut sources = Vec::with_capacity(a.len());
     for (i, (value, ty)) in a.iter().zip(types.iter()).enumerate() {
-        let each = |v| convert(v, ty).map_err(|e| Failure::argument(i, e.to_string()));
+        let each = |v| convert(v, ty).map_err(|e| Failure::from(e).at(i));
         let items = value.as_slice().unwrap_or_default();
         sources.push(items.iter().map(each).collect::<Result<Vec<Value>, Failure>>()?);
     }

@@ -58,6 +58,9 @@ fn known(value: &Value, want: &Type, path: &mut Steps) -> Result<Value> {
     let mismatch =
         |path: &Steps| Err(ConversionError::new(path, mismatch_message(&value.ty(), want)));
     match (value.kind(), want) {
+        (Kind::Number(n), Type::String) if n.is_oversized() => {
+            Err(ConversionError::new(path, ConversionError::limit_message()))
+        }
         (Kind::Number(n), Type::String) => Ok(Value::string(n.to_string())),
         (Kind::Bool(b), Type::String) => Ok(Value::string(if *b { "true" } else { "false" })),
         (Kind::String(s), Type::Number) => match Number::parse(s) {

@@ -10,7 +10,7 @@ pub use apply::settle_elements;
 pub use mismatch::mismatch_message;
 pub use unify::{Unified, unify, unify_safe, unify_with};
 
-use crate::{Path, Type, Value};
+use crate::{Number, Path, Type, Value};
 
 /// A value cannot be converted to a type.
 #[derive(Debug, Clone, thiserror::Error, PartialEq)]
@@ -23,6 +23,18 @@ pub struct ConversionError {
 }
 
 impl ConversionError {
+    fn limit_message() -> String {
+        format!(
+            "the number exceeds the limit of {} digits; if it is meant as text, put it in quotes",
+            Number::MOST_DIGITS
+        )
+    }
+    /// Whether a number was too long for a string, which is no error in Terraform. The message
+    /// carries this fact, because the released struct cannot gain a field.
+    #[doc(hidden)]
+    pub fn is_limit(&self) -> bool {
+        self.message.ends_with(&ConversionError::limit_message())
+    }
     /// Returns the message prefixed with the path, as Terraform shows it:
     /// `.a["k"]: a number is required`.
     pub fn with_path(&self) -> String {

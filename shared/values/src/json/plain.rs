@@ -69,7 +69,7 @@ pub fn implied_type(text: &[u8]) -> Result<Type> {
 }
 
 pub(super) fn read_number(digits: &str) -> Result<Value> {
-    match Number::parse(digits) {
+    match Number::parse_stored(digits) {
         Some(n) => Ok(Value::number(n)),
         None => error("a number is required"),
     }

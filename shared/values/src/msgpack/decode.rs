@@ -161,7 +161,7 @@ impl<'a> Reader<'a> {
             }
             _ => {
                 let text = self.string(MESSAGE)?;
-                return Number::parse(text).map_or_else(|| error(MESSAGE), Ok);
+                return Number::parse_stored(text).map_or_else(|| error(MESSAGE), Ok);
             }
         };
         Number::from_f64(float).map_or_else(|| error(MESSAGE), Ok)

@@ -1,4 +1,4 @@
-use super::{Number, Parts, Repr};
+use super::{LIMIT, Number, Parts, Repr};
 use dashu_int::ops::{BitTest, DivRem};
 use dashu_int::{IBig, Sign, UBig};
 
@@ -63,6 +63,12 @@ impl Number {
     }
 
     fn add_at(&self, other: &Number, precision: u32) -> Option<Number> {
+        if self.is_oversized() || other.is_oversized() {
+            // Aligning the mantissas could take hundreds of megabytes.
+            return self
+                .with_precision(precision)
+                .add_at(&other.with_precision(precision), precision);
+        }
         if let (
             Repr::Small { mantissa: a, exponent: ea, .. },
             Repr::Small { mantissa: b, exponent: eb, .. },
@@ -155,7 +161,7 @@ impl Number {
         ) = (&self.repr, &other.repr)
             && precision >= 64
             && let (Some(product), Some(exponent)) = (a.checked_mul(*b), ea.checked_add(*eb))
-            && exponent.unsigned_abs() < 1 << 20
+            && i64::from(exponent).abs() < LIMIT - i64::from(i64::BITS)
         {
             return Some(Number::small(product, exponent, precision));
         }

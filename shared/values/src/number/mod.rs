@@ -1,6 +1,7 @@
 //! Arbitrary-precision numbers that behave like Terraform's.
 
 mod arithmetic;
+mod oversized;
 mod parse;
 mod print;
 
@@ -98,16 +99,21 @@ impl Number {
 
     /// Builds a number without rounding. The mantissa must already fit the precision.
     fn exact(parts: Parts, precision: u32) -> Number {
+        Number::within(LIMIT, parts, precision)
+    }
+
+    /// Like [`Number::exact`], with `limit` in place of [`LIMIT`].
+    fn within(limit: i64, parts: Parts, precision: u32) -> Number {
         let Parts { negative, mantissa, exponent } = parts;
         let Some(zeros) = mantissa.trailing_zeros() else {
             return Number::zero(negative, precision);
         };
         let top = exponent + mantissa.bit_len() as i64;
-        if top > LIMIT {
+        if top > limit {
             return Number { repr: Repr::Infinite { negative, precision } };
         }
         let exponent = exponent + zeros as i64;
-        if top < -LIMIT || exponent < i64::from(i32::MIN) {
+        if top < -limit || exponent < i64::from(i32::MIN) {
             return Number::zero(negative, precision);
         }
         let exponent = exponent as i32;
@@ -259,8 +265,12 @@ impl Number {
         }
     }
 
-    /// Estimates the number of decimal places between the first digit and the point.
+    /// Estimates the number of decimal places between the first digit and the point. An oversized
+    /// number exceeds every limit on the size of a written value.
     pub(crate) fn places(&self) -> usize {
+        if self.is_oversized() {
+            return usize::MAX;
+        }
         let top = match &self.repr {
             Repr::Zero { .. } | Repr::Infinite { .. } => 0,
             Repr::Small { exponent, .. } => i64::from(*exponent),
@@ -269,9 +279,9 @@ impl Number {
         top.unsigned_abs() as usize / 3
     }
 
-    /// Converts to a big integer, if the number is an integer.
+    /// Converts to a big integer, if the number is an integer in the range of arithmetic.
     pub fn to_integer(&self) -> Option<IBig> {
-        if !self.is_integer() {
+        if !self.is_integer() || self.is_oversized() {
             return None;
         }
         Some(self.truncated_integer())

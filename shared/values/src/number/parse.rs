@@ -7,8 +7,8 @@ const LITERAL_PRECISION: u32 = 512;
 /// Extra bits of precision for the power of five in a decimal exponent (10^n = 2^n * 5^n).
 const GUARD_BITS: u32 = 64;
 
-/// A valid number has too many digits.
-struct TooLong;
+/// A valid number has too many digits. This is its value, unless the text itself is too long.
+struct TooLong(Option<Number>);
 
 impl Number {
     /// Parses a decimal (`1`, `-1.5e3`, `.5`, `5.`) with 512 bits of precision. Returns `None` if
@@ -20,10 +20,22 @@ impl Number {
         Number::read(text)?.ok()
     }
 
+    /// Like [`Number::parse`], with Terraform's range. The result may be
+    /// [oversized](Number::is_oversized). Beyond that range it is infinite or zero, as in Terraform.
+    #[doc(hidden)]
+    pub fn parse_wide(text: &str) -> Option<Number> {
+        Number::read(text)?.map_or_else(|TooLong(wide)| wide, Some)
+    }
+
+    /// Parses every number that `Display` writes.
+    pub(crate) fn parse_stored(text: &str) -> Option<Number> {
+        Number::read(text)?.map_or_else(|TooLong(wide)| wide.filter(Number::is_oversized), Some)
+    }
+
     /// Whether [`Number::parse`] rejects a number that Terraform accepts, for its many digits.
     #[doc(hidden)]
     pub fn is_too_long(text: &str) -> bool {
-        matches!(Number::read(text), Some(Err(TooLong)))
+        matches!(Number::read(text), Some(Err(_)))
     }
 
     fn read(text: &str) -> Option<Result<Number, TooLong>> {
@@ -66,28 +78,31 @@ impl Number {
         if significant.is_empty() {
             return Some(Ok(Number::zero(negative, LITERAL_PRECISION)));
         }
-        let reach = (significant.len() as i64).checked_add(power_ten)?;
-        let places = reach.unsigned_abs().max(power_ten.unsigned_abs());
-        if places.max(power_two.unsigned_abs()) > LIMIT.unsigned_abs() {
-            // Terraform's exponents have 32 bits.
-            return i32::try_from(power_ten.checked_add(power_two)?)
-                .is_ok()
-                .then_some(Err(TooLong));
+        // Terraform's exponents have 32 bits.
+        i32::try_from(power_ten.checked_add(power_two)?).ok()?;
+        if significant.len() as i64 > 2 * LIMIT {
+            return Some(Err(TooLong(None)));
         }
         let mantissa = UBig::from_str_radix(significant, 10).ok()?;
-        let parts = Parts { negative, mantissa, exponent: power_two + power_ten };
-        let guarded = LITERAL_PRECISION + GUARD_BITS;
-        let parts = match power_ten {
-            0 => parts.round(LITERAL_PRECISION, false),
-            1.. => parts
-                .multiply(&power_of_five(power_ten.unsigned_abs(), guarded))
-                .round(LITERAL_PRECISION, false),
-            ..0 => {
-                parts.divide(&power_of_five(power_ten.unsigned_abs(), guarded), LITERAL_PRECISION)
-            }
-        };
-        let number = Number::exact(parts, LITERAL_PRECISION);
-        Some(if number.is_infinite() || number.is_zero() { Err(TooLong) } else { Ok(number) })
+        let parts = Parts { negative, mantissa, exponent: power_two };
+        i32::try_from(parts.top() + power_ten).ok()?;
+        let parts = parts.scaled(power_ten, LITERAL_PRECISION);
+        let is_in_range = parts.top().abs() <= LIMIT;
+        let number = Number::within(i32::MAX.into(), parts, LITERAL_PRECISION);
+        Some(if is_in_range { Ok(number) } else { Err(TooLong(Some(number))) })
+    }
+}
+
+impl Parts {
+    /// Multiplies by a power of ten, and rounds to a precision.
+    pub(super) fn scaled(mut self, power_ten: i64, precision: u32) -> Parts {
+        self.exponent += power_ten;
+        let fives = || power_of_five(power_ten.unsigned_abs(), precision + GUARD_BITS);
+        match power_ten {
+            0 => self.round(precision, false),
+            1.. => self.multiply(&fives()).round(precision, false),
+            ..0 => self.divide(&fives(), precision),
+        }
     }
 }
 

@@ -158,6 +158,11 @@ impl Number {
         if let Repr::Infinite { negative, .. } = self.repr {
             return if negative { "-Inf".into() } else { "+Inf".into() };
         }
+        if self.is_oversized()
+            && let Some(parts) = self.parts()
+        {
+            return self.abbreviated(parts);
+        }
         let negative = match &self.repr {
             Repr::Zero { negative, .. } => *negative,
             _ => self.is_negative(),
@@ -220,8 +225,8 @@ impl Decimal {
     }
 }
 
-/// Writes the shortest decimal that parses back to the same number, never with an exponent.
-/// Infinities are `+Inf` and `-Inf`.
+/// Writes the shortest decimal that parses back to the same number. Only a number beyond the
+/// range of arithmetic has an exponent. Infinities are `+Inf` and `-Inf`.
 impl fmt::Display for Number {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Repr::Small { mantissa, exponent: 0, precision: 64.. } = self.repr {

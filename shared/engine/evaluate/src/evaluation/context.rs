@@ -171,7 +171,12 @@ impl EvalContext {
         let (summary, what) = if extent.depth > DEEPEST_STORED {
             ("Value nested too deeply", format!("is nested more than {DEEPEST_STORED} levels deep"))
         } else if extent.bytes > Extent::MOST_WRITTEN {
-            ("Result too large", format!("takes more than {} bytes", Extent::MOST_WRITTEN))
+            let (bytes, digits) = (Extent::MOST_WRITTEN, values::Number::MOST_DIGITS);
+            let what = format!(
+                "takes more than {bytes} bytes or has a number with over {digits} digits (in YAML, \
+                 quote a hash such as 1e23456)"
+            );
+            ("Result too large", what)
         } else if self.operation != Operation::Validate && value.holds_infinity() {
             ("Infinite number", "contains an infinite number".to_owned())
         } else {

@@ -100,13 +100,73 @@ fn try_catches_no_number_with_too_many_digits() {
         r#"sum(["1e99999"])"#,
         r#"tonumber("1e99999")"#,
         r#"jsondecode("1e99999")"#,
-        r#"yamldecode("a: 1e99999")"#,
+        r#"yamldecode("1e99999: a")"#,
         r#"format("%g", "1e99999")"#,
         r#"lookup(tomap({a = 1}), "a", "1e99999")"#,
         r#"convert({a = ["1e99999"]}, map(list(number)))"#,
         r#"parseint(format("1%020000d", 0), 10)"#,
     ] {
         assert_uncaught(expression, "19000 digits");
+    }
+}
+
+const HASHES: [&str; 4] = ["12e45678", "1e456789012", "-9876543210e99999", "3e-45678901"];
+
+#[test]
+fn a_hash_that_yaml_reads_as_a_number_leaves_its_document_usable() {
+    for hash in HASHES {
+        let document = format!(r#"yamldecode("commit: {hash}\nname: a")"#);
+        for condition in [
+            r#"it.name == "a""#,
+            r#"lookup(merge(it, {}), "name") == "a""#,
+            r#"!can(lookup(it, "missing"))"#,
+            "length(toset([it, it])) == 1",
+            "it.commit != 0 && it.commit < 1 / 0",
+        ] {
+            let result = evaluate(&format!("[for it in [{document}] : {condition}][0]"));
+            assert_eq!(result, Ok(true.into()), "{hash}: {condition}");
+        }
+        let value = evaluate(&document).unwrap();
+        let json = values::json::to_json(&value, &value.ty()).unwrap();
+        assert_eq!(values::json::from_json(json.as_bytes(), &value.ty()).unwrap(), value);
+    }
+    assert_eq!(evaluate(r#"yamldecode("1e999999999") == 1 / 0"#), Ok(true.into()));
+}
+
+#[test]
+fn try_catches_no_use_of_the_digits_of_such_a_hash() {
+    for usage in [
+        "tostring(n)",
+        "upper(n)",
+        "n + 1",
+        "n - n",
+        "sum([n])",
+        "range(n)",
+        "jsonencode([n])",
+        "yamlencode([n])",
+        "{(n) = 1}",
+        "{for k in [n] : k => 1}",
+        r#""a${n}""#,
+        r#""%{for k in [n]}${k}%{endfor}""#,
+        r#"true ? n : """#,
+        r#"format("%d", n)"#,
+        r#"formatlist("%v", [n])"#,
+        r#"join("", [n])"#,
+        r#"coalesce(n, "")"#,
+        r#"tolist([n, ""])"#,
+        r#"tomap({a = [n], b = [""]})"#,
+        r#"setunion([n], [""])"#,
+        r#"setproduct([n, ""], [1])"#,
+        r#"concat(tolist([n]), tolist([""]))"#,
+        r#"matchkeys([1], [n], [""])"#,
+        r#"lookup(tomap({a = ""}), "b", n)"#,
+        "convert([n], set(string))",
+        r#"cidrhost("::/0", n)"#,
+    ] {
+        for hash in HASHES {
+            let expression = format!(r#"[for n in [yamldecode("{hash}")] : {usage}]"#);
+            assert_uncaught(&expression, "19000 digits");
+        }
     }
 }
 

@@ -41,7 +41,7 @@ pub(super) fn resolve(scalar: &Scalar, name: Option<&str>) -> Result<Value, Fail
 }
 
 pub(super) fn to_string(scalar: &Value) -> Result<Value, Failure> {
-    convert(scalar, &Type::String).map_err(|error| Failure::other(error.message))
+    convert(scalar, &Type::String).map_err(Failure::from)
 }
 
 /// Returns `None` if the text is not valid for the tag.
@@ -132,7 +132,7 @@ fn looks_like_number(text: &str) -> bool {
 }
 
 fn number(text: &str) -> Result<Option<Number>, Failure> {
-    let number = Number::parse(text).or_else(|| prefixed_integer(text));
+    let number = Number::parse_wide(text).or_else(|| prefixed_integer(text));
     if number.is_none() {
         let advice = |problem| format!("{problem}; if it is meant as text, put it in quotes");
         check_digits(text).map_err(|failure| failure.reworded(advice))?;
