@@ -42,6 +42,7 @@ pub(super) fn in_text(text: &str, module: &Path, root: &Path) -> Vec<NamedPath> 
 }
 
 fn in_string(text: &str, line: &str, base: &Path) -> Option<NamedPath> {
+    let is_searched = || line.contains(&format!("fileset(\"{text}\""));
     let prefixes = ["${path.module}/", "${path.root}/", "${path.cwd}/"];
     let prefixed = prefixes.iter().find_map(|prefix| text.strip_prefix(prefix));
     let text = prefixed.unwrap_or(text);
@@ -53,6 +54,10 @@ fn in_string(text: &str, line: &str, base: &Path) -> Option<NamedPath> {
     let path = normalize(&base.join(fixed));
     if pattern.is_empty() {
         return Some(NamedPath::Exact(path));
+    }
+    // `fileset` searches below each directory that its first argument matches.
+    if !pattern.contains('$') && is_searched() {
+        return Some(NamedPath::Pattern { directory: path, pattern: format!("{pattern}/**") });
     }
     // A pattern without a directory, such as `*.json`, is relative to the first argument of `fileset`. Keep it only if that argument is
     // the module's directory. Any other literal directory is found separately, as a string of its own.

@@ -109,6 +109,7 @@ async fn a_submodule_or_an_lfs_file_stops_only_the_estates_that_use_it() {
         (local(r#"fileset(path.module, "site/*.mp4")"#), Some("network/site/intro.mp4")),
         (local(r#"fileset("${path.module}/site", "*")"#), Some("network/site/intro.mp4")),
         (local(r#"filemd5("site/intro.mp4")"#), Some("network/site/intro.mp4")),
+        (local(r#"fileset("${path.module}/th*", "*.json")"#), Some("network/theme")),
         (local(r#"fileset("../vendor/policies", "*.json")"#), Some("vendor")),
         ("module \"m\" {\n  source = \"../vendor/vpc\"\n}\n".to_owned(), Some("vendor")),
     ] {
