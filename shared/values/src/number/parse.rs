@@ -21,7 +21,7 @@ impl Number {
     }
 
     /// Like [`Number::parse`], with Terraform's range. The result may be
-    /// [oversized](Number::is_oversized). Beyond that range it is infinite or zero, as in Terraform.
+    /// [oversized](Number::is_oversized). Beyond that range it is infinite or zero.
     #[doc(hidden)]
     pub fn parse_wide(text: &str) -> Option<Number> {
         Number::read(text)?.map_or_else(|TooLong(wide)| wide, Some)
