@@ -41,7 +41,10 @@ impl Random for Seeded {
 }
 
 /// Time stands still, so that nothing can tell the two plans apart by it.
-struct StoppedClock;
+#[derive(Default)]
+struct StoppedClock {
+    pauses: AtomicUsize,
+}
 
 impl Clock for StoppedClock {
     fn now(&self) -> jiff::Timestamp {
@@ -54,6 +57,7 @@ impl Clock for StoppedClock {
 
     /// The short pauses of a transaction that waits for another one end at once. Heartbeats never come.
     fn sleep(&self, duration: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+        assert!(self.pauses.fetch_add(1, Ordering::Relaxed) < 10_000, "an apply waits for ever");
         match duration < Duration::from_secs(1) {
             true => Box::pin(tokio::task::yield_now()),
             false => Box::pin(std::future::pending()),
@@ -67,8 +71,8 @@ struct Interleaving {
     random: Arc<Seeded>,
     /// Every delay is shorter than this.
     delay: AtomicUsize,
-    /// The successful writes, in order.
-    writes: Mutex<Vec<(Key, Bytes, Version)>>,
+    /// The successful writes, in order. A delete has no body.
+    writes: Mutex<Vec<(Key, Option<Bytes>, Version)>>,
 }
 
 impl Interleaving {
@@ -94,7 +98,7 @@ impl RecordStore for Interleaving {
         expected: &Version,
     ) -> Result<Version, StoreError> {
         let version = self.turn().await.put_if_version(key, body.clone(), expected).await?;
-        self.writes.lock().unwrap().push((key.clone(), body, expected.clone()));
+        self.writes.lock().unwrap().push((key.clone(), Some(body), expected.clone()));
         Ok(version)
     }
 
@@ -103,7 +107,9 @@ impl RecordStore for Interleaving {
     }
 
     async fn delete(&self, key: &Key, expected: &Version) -> Result<(), StoreError> {
-        self.turn().await.delete(key, expected).await
+        self.turn().await.delete(key, expected).await?;
+        self.writes.lock().unwrap().push((key.clone(), None, expected.clone()));
+        Ok(())
     }
 
     async fn list(&self, prefix: &str) -> Result<Vec<Entry>, StoreError> {
@@ -145,7 +151,11 @@ impl MemoryEstate {
         let copy = MemoryEstate::new(dice);
         let writes = self.store.writes.lock().unwrap().clone();
         for (key, body, expected) in writes {
-            copy.store.records.put_if_version(&key, body, &expected).await.unwrap();
+            let records = &copy.store.records;
+            match body {
+                Some(body) => drop(records.put_if_version(&key, body, &expected).await.unwrap()),
+                None => records.delete(&key, &expected).await.unwrap(),
+            }
         }
         *copy.cloud.lock().unwrap() = self.cloud();
         copy
@@ -178,7 +188,7 @@ impl MemoryEstate {
     }
 
     fn context(&self, files: Memory) -> OperationContext {
-        let (clock, random) = (Arc::new(StoppedClock), self.store.random.clone());
+        let (clock, random) = (Arc::new(StoppedClock::default()), self.store.random.clone());
         let name = EstateName::new("default").unwrap();
         let estate =
             Estate::open(self.store.clone(), "", name, clock.clone(), random.clone()).unwrap();
