@@ -151,38 +151,25 @@ fn anchors(old: &[Element], new: &[Element]) -> Vec<(usize, usize)> {
 }
 
 fn by_table<T: PartialEq>(before: &[T], after: &[T]) -> VecDeque<usize> {
-    let width = before.len();
-    let mut longest = vec![0u32; width * after.len()];
-    let mut equal = vec![false; longest.len()];
-    for (y, new) in after.iter().enumerate() {
-        for (x, old) in before.iter().enumerate() {
-            let cell = width * y + x;
-            let left = if x > 0 { longest[cell - 1] } else { 0 };
-            let up = if y > 0 { longest[cell - width] } else { 0 };
-            equal[cell] = old == new;
-            longest[cell] = match equal[cell] {
-                true if x > 0 && y > 0 => longest[cell - width - 1] + 1,
-                true => 1,
-                false => left.max(up),
-            };
+    // `lengths[i][j]` is the length of the result for `before[..i]` and `after[..j]`.
+    let mut lengths = vec![vec![0u32; after.len() + 1]; before.len() + 1];
+    for (i, old) in before.iter().enumerate() {
+        for (j, new) in after.iter().enumerate() {
+            let with_both = lengths[i][j] + u32::from(old == new);
+            lengths[i + 1][j + 1] = with_both.max(lengths[i][j + 1]).max(lengths[i + 1][j]);
         }
     }
-    let mut found = VecDeque::new();
-    let (mut x, mut y) = (width, after.len());
-    while x > 0 && y > 0 {
-        let cell = width * (y - 1) + (x - 1);
-        if equal[cell] {
-            found.push_front(x - 1);
-            x -= 1;
-            y -= 1;
-            continue;
-        }
-        let left = if x > 1 { longest[cell - 1] } else { 0 };
-        let up = if y > 1 { longest[cell - width] } else { 0 };
-        match left > up {
-            true => x -= 1,
-            false => y -= 1,
+    let (mut old, mut new, mut common) = (before, after, VecDeque::new());
+    while let ([old_rest @ .., old_last], [new_rest @ .., new_last]) = (old, new) {
+        if old_last == new_last {
+            common.push_front(old_rest.len());
+            (old, new) = (old_rest, new_rest);
+        } else if lengths[old.len()][new_rest.len()] == lengths[old.len()][new.len()] {
+            // Of several longest results, this gives the one that Terraform shows.
+            new = new_rest;
+        } else {
+            old = old_rest;
         }
     }
-    found
+    common
 }
