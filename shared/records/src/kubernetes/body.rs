@@ -111,13 +111,14 @@ mod tests {
     }
 
     #[test]
-    fn what_unpacks_without_end_is_refused() {
-        let packed = Packed::new(&vec![0; 257 * 1024 * 1024]);
-        assert!(packed.content.len() < MAX_STORED_SIZE);
-        assert_eq!(
-            unpack(packed.name, packed.content),
-            Err("its body decompresses to more than 256 MiB")
-        );
+    fn a_body_above_the_limit_is_neither_unpacked_nor_stored() {
+        let body = vec![0; 257 * 1024 * 1024];
+        let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
+        encoder.write_all(&body).unwrap();
+        let bomb = encoder.finish().unwrap();
+        assert!(bomb.len() < MAX_STORED_SIZE);
+        assert_eq!(unpack(COMPRESSED, bomb), Err("its body decompresses to more than 256 MiB"));
+        assert!(Packed::new(&body).content.len() > MAX_PARTS * MAX_STORED_SIZE);
     }
 
     #[test]

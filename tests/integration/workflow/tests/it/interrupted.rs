@@ -164,7 +164,8 @@ fn a_cancelled_update_keeps_the_earlier_object_and_is_read_again() {
     let estate = Estate::new(&thing("size = 1"));
     estate.succeed(&["apply", "-auto-approve"]);
     estate.configure(&thing("size = 2\n slow_ms = 600000"));
-    let mut child = estate.start(&["apply", "-auto-approve"]);
+    let mut apply = estate.command(&["apply", "-auto-approve"]);
+    let mut child = apply.env("PLUMB__TRANSACTIONS__MARGIN", "30s").spawn().unwrap();
     eventually("the update has arrived", || estate.thing("a")["size"] == 2);
     interrupt_twice(&mut child);
     Ran::of(child).assert_failed(&["Some changes may still take effect"]);
