@@ -1,7 +1,7 @@
 //! Judges the cloud and the records after two plans, from the commits and the shown changes.
 
 use super::cloud::{Cloud, ID_PREFIX, PARENT, text};
-use super::commit::{Attribute, DEPTHS, OUTPUTS, Source, Tag};
+use super::commit::{Attribute, Commit, DEPTHS, OUTPUTS, Source, Tag};
 use super::planned::{Planned, destroys};
 use engine_model::plan::changes::Action;
 use engine_model::state::State;
@@ -180,12 +180,12 @@ impl Outcome<'_> {
         if authors.iter().any(|plan| plan.redefines(output)) {
             authors.retain(|plan| plan.redefines(output));
         }
-        let has_value_of = |plan: &&Planned<'_>| {
+        let has_value_in = |plan: &Planned<'_>, commit: &Commit| {
             let (Some(terms), Some(found)) = (plan.commit.outputs.get(&output), found) else {
                 return found.is_none() && !plan.commit.outputs.contains_key(&output);
             };
             let sources = |extra: &[Tag]| {
-                Vec::from_iter(terms.iter().flat_map(|term| plan.commit.sources(*term, &[], extra)))
+                Vec::from_iter(terms.iter().flat_map(|term| commit.sources(*term, &[], extra)))
             };
             let mut allowed: Items =
                 sources(&self.after.tags()).iter().flat_map(|it| self.after.value(it)).collect();
@@ -201,6 +201,10 @@ impl Outcome<'_> {
                 }
             }
             required.is_subset(found) && found.is_subset(&allowed)
+        };
+        // An output may also have the result of a data source that the other plan has edited.
+        let has_value_of = |plan: &&Planned<'_>| {
+            self.applied.iter().any(|other| has_value_in(plan, &plan.with_data_sources_of(other)))
         };
         let holds = if authors.is_empty() {
             *found == self.before.outputs[output]

@@ -40,6 +40,18 @@ impl<'a> Planned<'a> {
         self.commit.definition(output) != self.base.definition(output)
     }
 
+    /// The commit, with the other's arguments for the data sources that it has not edited itself.
+    pub(super) fn with_data_sources_of(&self, other: &Planned<'_>) -> Commit {
+        let mut commit = self.commit.clone();
+        for (id, theirs) in &other.commit.blocks {
+            let own = commit.blocks.entry(*id).or_insert_with(|| theirs.clone());
+            if own.kind == Kind::Data && self.base.blocks.get(id) == Some(own) {
+                (own.a, own.b) = (theirs.a, theirs.b);
+            }
+        }
+        commit
+    }
+
     fn changes_of(&self, block: BlockId) -> impl Iterator<Item = &ResourceInstanceChange> {
         self.changes.iter().filter(move |(tag, _)| tag.block == block).map(|(_, change)| *change)
     }
