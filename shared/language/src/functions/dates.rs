@@ -414,6 +414,10 @@ fn quoted_length(text: &str) -> Option<usize> {
             return Some(at + 1);
         }
         at += 2;
+        // In Terraform, an escaped quote at the end of the format also closes the literal.
+        if at == text.len() {
+            return Some(at);
+        }
     }
 }
 

@@ -114,6 +114,10 @@ pub(super) fn unescape<'t>(
         let length = if rest.starts_with("$${") || rest.starts_with("%%{") {
             text.push_str(&rest[1..3]);
             3
+        } else if rest.starts_with("$$") || rest.starts_with("%%") {
+            // Signs pair up from the left, so the second cannot begin an escape.
+            text.push_str(&rest[..2]);
+            2
         } else if rest.starts_with('\\') {
             backslash(rest, start, &mut text, errors)
         } else {
