@@ -104,10 +104,9 @@ fn an_apply_is_resumed_only_in_its_account() {
 fn two_objects_of_one_name_conflict_only_in_the_same_account() {
     for account in [FIRST, SECOND] {
         let estate = planned(FIRST, "");
-        let configuration = std::fs::read_to_string(estate.path().join("main.tf")).unwrap();
         let other = "provider \"aws\" {\n alias = \"other\"\n world = \"other\"\n region = \"north\"\n}\n\
             resource \"test_thing\" \"other\" {\n provider = aws.other\n name = \"topic\"\n}\n";
-        estate.configure(&(configuration + other));
+        estate.write("other.tf", other);
         succeed(&estate, account, &["apply", "-auto-approve", "-target=test_thing.other"]);
         let ran = run(&estate, FIRST, APPLY);
         let is_stale = ran.flat().contains("has the object that the plan would add");
