@@ -191,7 +191,7 @@ fn a_takeover_waits_no_longer_than_its_deadline_lets_it() {
     estate.configure(&thing(3, 0));
     estate.succeed(&["plan", "-out=other.bin"]);
     let ran = estate.run_with(&["apply", "-deadline=5m", "other.bin"], &[(MARGIN, "10m")]);
-    ran.assert_failed(&["may still take effect until 20", "Nothing was changed here"]);
+    ran.assert_failed(&["may still take effect until 20", "This plan changed nothing"]);
     assert_eq!(estate.in_flight(), one());
 }
 

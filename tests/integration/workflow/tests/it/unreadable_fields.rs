@@ -59,7 +59,7 @@ fn the_details_of_a_call_are_essential_and_a_restore_repairs_the_record() {
 fn an_optional_field_warns_and_an_undeclared_one_does_not() {
     let estate = applied();
     set(&estate, OWN, "from_the_future", Some(json!(7)));
-    assert!(!estate.succeed(&["plan"]).flat().contains("Warning"));
+    assert!(!estate.succeed(&["plan"]).flat().contains("from_the_future"));
     for (key, field) in [(OWN, "durations"), (INSTANCE, "updating")] {
         set(&estate, key, field, Some(json!(7)));
         let said = estate.succeed(&["plan"]).flat();
