@@ -2,7 +2,7 @@
 
 use super::cloud::{Cloud, ID_PREFIX, PARENT, text};
 use super::commit::{Attribute, Commit, DEPTHS, OUTPUTS, Source, Tag};
-use super::planned::{Planned, destroys};
+use super::planned::{Planned, destroys, may_change_nothing};
 use engine_model::plan::changes::Action;
 use engine_model::state::State;
 use std::collections::{BTreeMap, BTreeSet};
@@ -131,7 +131,11 @@ impl Outcome<'_> {
         let (mut objects, mut records) =
             (self.before.cloud.objects.clone(), self.before.records.clone());
         let changes = self.applied.iter().flat_map(|plan| &plan.changes).map(|(_, change)| change);
-        let changes = Vec::from_iter(changes.filter(|change| change.action != Action::Read));
+        let mut changes = Vec::from_iter(changes.filter(|change| change.action != Action::Read));
+        // An update that turns out to change nothing leaves its object to the other plan.
+        changes.sort_by_key(|change| may_change_nothing(change));
+        let mut changed = BTreeSet::new();
+        changes.retain(|it| changed.insert(text(&it.before, "id")) || !may_change_nothing(it));
         for change in changes.iter().filter(|change| !change.before.is_null()) {
             let id = records.remove(change.previous_address.as_ref().unwrap_or(&change.address));
             require(id == text(&change.before, "id"), Fault::LostChange, &change.address)?;

@@ -22,6 +22,13 @@ fn is_in_place(change: &ResourceInstanceChange) -> bool {
     change.action == Action::Update && change.previous_address.is_none()
 }
 
+/// Whether an update shows no new value but unknown ones.
+pub(super) fn may_change_nothing(change: &ResourceInstanceChange) -> bool {
+    let is_kept =
+        |name| text(&change.after, name).is_none_or(|it| Some(it) == text(&change.before, name));
+    is_in_place(change) && Attribute::ALL.map(Attribute::name).into_iter().all(is_kept)
+}
+
 impl<'a> Planned<'a> {
     pub(super) fn new(base: &'a Commit, commit: &'a Commit, saved: &'a SavedPlan) -> Planned<'a> {
         let changes = saved.plan.effective_changes().map(|change| {
