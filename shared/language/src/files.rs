@@ -180,7 +180,10 @@ impl<P: AsRef<Path>, C: Into<Vec<u8>>> FromIterator<(P, C)> for Memory {
     }
 }
 
-fn normal(path: &Path) -> PathBuf {
+/// Resolves `.` and `..` without following links. A `..` that has no name before it stays, and the
+/// current directory becomes the empty path.
+#[doc(hidden)]
+pub fn normal(path: &Path) -> PathBuf {
     let mut out = PathBuf::new();
     for component in path.components() {
         match component {

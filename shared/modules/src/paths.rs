@@ -1,23 +1,12 @@
 //! Resolves the directories of local modules as Terraform does.
 
+use language::files::normal;
 use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
 
 /// Joins a path to a folder, resolving `.` and `..` without following links.
 pub(super) fn clean_join(folder: &Path, relative: &str) -> PathBuf {
-    let mut joined = PathBuf::new();
-    for component in folder.join(relative).components() {
-        match component {
-            Component::CurDir => {}
-            Component::ParentDir
-                if matches!(joined.components().next_back(), Some(Component::Normal(_))) =>
-            {
-                joined.pop();
-            }
-            other => joined.push(other),
-        }
-    }
-    joined
+    normal(&folder.join(relative))
 }
 
 /// Resolves the links in a path relative to `root`. The result stays relative unless the path or a link is absolute.

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use values::address::ModulePath;
 
 use super::source_address::ModuleSource;
+use crate::files::normal;
 use crate::version::Version;
 
 /// The installed modules.
@@ -132,18 +133,5 @@ pub fn module_key(path: &ModulePath) -> String {
 
 /// Joins a relative path to a directory, and resolves `.` and `..` lexically.
 pub(super) fn join(directory: &Path, relative: &str) -> PathBuf {
-    use std::path::Component;
-    let mut joined = PathBuf::new();
-    for component in directory.join(relative.replace('\\', "/")).components() {
-        match component {
-            Component::CurDir => {}
-            Component::ParentDir
-                if matches!(joined.components().next_back(), Some(Component::Normal(_))) =>
-            {
-                joined.pop();
-            }
-            other => joined.push(other),
-        }
-    }
-    joined
+    normal(&directory.join(relative.replace('\\', "/")))
 }
