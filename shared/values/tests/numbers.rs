@@ -151,3 +151,11 @@ proptest! {
         prop_assert_eq!(a.cmp(&b), b.neg().cmp(&a.neg()));
     }
 }
+
+/// The number is half a gap below a multiple of 100. Terraform prints 60, though 70 is nearer.
+#[test]
+fn printing_rounds_down_if_a_shorter_decimal_is_just_out_of_reach() {
+    let number = Number::parse("1p517").unwrap().add(&Number::from(2496_i64)).unwrap();
+    assert!(number.format(NumberFormat::Fixed, Some(0)).ends_with("693568"));
+    assert!(number.to_string().ends_with("693560"));
+}

@@ -238,23 +238,27 @@ impl Number {
 }
 
 /// Computes 5^n by repeated squaring, rounding as Terraform does when it parses a decimal.
+///
+/// The last bit depends on the order of the roundings. The product starts with the largest power
+/// that fits a word, and takes the squares in rising order. These have an extra word of precision.
 pub(super) fn power_of_five(n: u64, precision: u32) -> Parts {
-    const EXACT: u64 = 27;
-    let five = |n: u64| UBig::from(5u8).pow(n as usize);
-    let parts = |mantissa: UBig| Parts { negative: false, mantissa, exponent: 0 };
-    if n <= EXACT {
-        return parts(five(n)).round(precision, false);
+    let exact =
+        |n: u64| Parts { negative: false, mantissa: UBig::from(5u8).pow(n as usize), exponent: 0 };
+    // A factor of five adds less than 7/3 bits, so these powers need no rounding.
+    if n <= u64::from(precision) * 3 / 7 {
+        return exact(n);
     }
-    let mut result = parts(five(EXACT)).round(precision, false);
-    let mut left = n - EXACT;
-    let wider = precision + 64;
-    let mut factor = parts(five(1));
-    while left > 0 {
-        if left & 1 == 1 {
-            result = result.multiply(&factor).round(precision, false);
+    let first = n.min(u64::MAX.ilog(5).into());
+    let rest = n - first;
+    let mut square = exact(1);
+    (0..u64::BITS - rest.leading_zeros()).fold(exact(first), |product, bit| {
+        if bit > 0 {
+            square = square.multiply(&square).round(precision + u64::BITS, false);
         }
-        factor = factor.multiply(&factor).round(wider, false);
-        left >>= 1;
-    }
-    result
+        if (rest >> bit) & 1 == 0 {
+            product
+        } else {
+            product.multiply(&square).round(precision, false)
+        }
+    })
 }

@@ -1,6 +1,8 @@
 use super::{Number, Parts, Repr};
 use dashu_int::UBig;
-use dashu_int::ops::BitTest;
+use dashu_int::ops::{BitTest, DivRem};
+use std::cmp::Ordering;
+use std::f64::consts::LOG10_2;
 use std::fmt;
 
 /// How [`Number::format`] writes digits.
@@ -35,7 +37,12 @@ impl Decimal {
                 (reduced * UBig::from(5u8).pow(places as usize), -places)
             }
         };
-        let digits = scaled.to_string().into_bytes();
+        Decimal::new(&scaled, ten)
+    }
+
+    /// The decimal of `integer * 10^ten`.
+    fn new(integer: &UBig, ten: i64) -> Decimal {
+        let digits = integer.to_string().into_bytes();
         let point = digits.len() as i64 + ten;
         let mut decimal = Decimal { digits, point };
         decimal.trim();
@@ -90,37 +97,40 @@ impl Decimal {
     }
 
     /// The shortest decimal that parses back to the same number at this precision.
+    ///
+    /// Numbers of this precision and magnitude are a `gap` apart, and a decimal must be within half
+    /// a gap. Let `step` be the largest power of ten that does not exceed the gap. At most one
+    /// multiple of ten steps is near enough. If none is, the nearest multiple of one step is.
     fn shortest(parts: &Parts, precision: u32) -> Decimal {
-        let mut decimal = Decimal::exact(&parts.mantissa, parts.exponent);
-        let bits = parts.mantissa.bit_len() as i64;
-        // An integer with fewer significant digits would be off by more than half of the last bit.
-        if parts.exponent >= 0 && bits + parts.exponent <= i64::from(precision) {
-            return decimal;
+        let two = parts.top() - i64::from(precision);
+        if two <= 0 && parts.exponent >= 0 {
+            return Decimal::exact(&parts.mantissa, parts.exponent);
         }
-        // Widen to one bit more than the precision, so that adding 1 adds half of the last bit.
-        let shift = i64::from(precision) + 1 - bits;
-        let mantissa = match shift {
-            s if s >= 0 => &parts.mantissa << s as usize,
-            s => &parts.mantissa >> s.unsigned_abs() as usize,
+        let ten = (two as f64 * LOG10_2).floor() as i64;
+        // Measure 2^two and 10^ten in a unit that makes both integers.
+        let fives = UBig::from(5u8).pow(ten.unsigned_abs() as usize);
+        let twos = UBig::ONE << two.abs_diff(ten) as usize;
+        let (gap, step) = if two < 0 { (fives, twos) } else { (twos, fives) };
+        let gaps = &parts.mantissa << (parts.exponent - two) as usize;
+        let (steps, rest) = (&gaps * &gap).div_rem(&step);
+
+        let last_digit = &steps % 10u8;
+        let below = ((&step * last_digit + &rest) << 1).cmp(&gap);
+        let above = ((&step * (10 - last_digit) - &rest) << 1).cmp(&gap);
+        // A decimal halfway between two numbers parses as the even one.
+        let is_near = |distance: Ordering| distance.is_lt() || distance.is_eq() && !gaps.bit(0);
+        let rounded = if is_near(below) {
+            steps - last_digit
+        } else if is_near(above) {
+            steps + (10 - last_digit)
+        } else if above.is_eq() {
+            // Terraform rounds down in this case, even if the next step is nearer.
+            steps
+        } else {
+            let half = (rest << 1).cmp(&step);
+            steps + u8::from(half.is_gt() || half.is_eq() && last_digit % 2 == 1)
         };
-        let exponent = parts.exponent - shift;
-        let lower = Decimal::exact(&(&mantissa - UBig::ONE), exponent);
-        let upper = Decimal::exact(&(&mantissa + UBig::ONE), exponent);
-        // The bounds themselves parse back to this number only if ties round to it.
-        let inclusive = !mantissa.bit(1);
-        for i in 0..decimal.digits.len() {
-            let (m, l, u) = (decimal.digits[i], lower.at(i), upper.at(i));
-            let down = l != m || inclusive && i + 1 == lower.digits.len();
-            let up = m != u && (inclusive || m + 1 < u || i + 1 < upper.digits.len());
-            match (down, up) {
-                (true, true) => decimal.round(i as i64 + 1),
-                (true, false) => decimal.round_down(i + 1),
-                (false, true) => decimal.round_up(i + 1),
-                (false, false) => continue,
-            }
-            break;
-        }
-        decimal
+        Decimal::new(&rounded, ten)
     }
 
     fn write_fixed(&self, out: &mut String, places: usize) {

@@ -2,9 +2,11 @@
 
 mod cache;
 mod classes;
+mod escapes;
 mod program;
 mod search;
 mod syntax;
+mod template;
 mod tree;
 
 use super::FunctionContext;
@@ -15,7 +17,9 @@ use super::limits::{check_count, check_length};
 use cache::compiled;
 use program::Program;
 use search::Search;
+use std::cell::LazyCell;
 use syntax::PatternError;
+use template::{Piece, pieces};
 use values::{Type, Value};
 
 pub(super) static FUNCTIONS: &[Function] = &[
@@ -121,57 +125,40 @@ pub(super) fn replace_all(pattern: &str, text: &str, template: &str) -> Result<S
     let mut search = Search::new(&program, text);
     let mut out = String::with_capacity(text.len());
     let mut copied = 0;
+    let template = LazyCell::new(|| pieces(template));
     while let Some(found) = search.next_match()? {
         out.push_str(&text[copied..found.start]);
-        expand(&program, &search, template, &mut out)?;
+        expand(&program, &search, &template, &mut out)?;
         copied = found.end;
     }
     out.push_str(&text[copied..]);
     Ok(out)
 }
 
+/// Appends the replacement for the latest match. A group that is missing or unmatched is empty.
 fn expand(
     program: &Program,
     search: &Search<'_>,
-    template: &str,
+    template: &[Piece<'_>],
     out: &mut String,
 ) -> Result<(), Failure> {
-    let is_word = |c: char| classes::contains(&classes::NAME, c);
-    let mut rest = template;
-    while let Some((before, after)) = rest.split_once('$') {
-        out.push_str(before);
-        if let Some(after) = after.strip_prefix('$') {
-            out.push('$');
-            rest = after;
-            continue;
-        }
-        let found = match after.strip_prefix('{') {
-            Some(inside) => inside
-                .split_once('}')
-                .filter(|(name, _)| !name.is_empty() && name.chars().all(is_word)),
-            None => {
-                let end = after.find(|c| !is_word(c)).unwrap_or(after.len());
-                Some(after.split_at(end)).filter(|(name, _)| !name.is_empty())
+    for piece in template {
+        let group = match *piece {
+            Piece::Text(text) => {
+                out.push_str(text);
+                continue;
             }
-        };
-        let Some((name, after_name)) = found else {
-            out.push('$');
-            rest = after;
-            continue;
-        };
-        let found = match name.parse() {
-            Ok(number) if name == "0" || !name.starts_with('0') => search.group(number),
-            _ => (1..)
+            Piece::Numbered(number) => search.group(number),
+            // Several groups may share a name.
+            Piece::Named(name) => (1..)
                 .zip(&program.groups)
                 .filter(|(_, group)| group.as_deref() == Some(name))
                 .find_map(|(number, _)| search.group(number)),
         };
-        if let Some(found) = found {
-            check_length(out.len() + found.len())?;
-            out.push_str(found);
+        if let Some(group) = group {
+            check_length(out.len() + group.len())?;
+            out.push_str(group);
         }
-        rest = after_name;
     }
-    out.push_str(rest);
     check_length(out.len())
 }

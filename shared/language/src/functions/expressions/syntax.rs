@@ -1,7 +1,7 @@
 //! Parses regular expressions by the rules of Go's `regexp`, with its error messages.
 
-use super::classes;
 use super::tree::{Anchor, Kind, Node, Repetition, Tree};
+use super::{classes, escapes};
 use regex_syntax::hir::ClassUnicode;
 use std::mem::{replace, take};
 
@@ -345,51 +345,14 @@ impl<'p> Parser<'p> {
 
     /// Consumes an escape sequence for a single code point.
     fn escaped_char(&mut self) -> Result<u32, PatternError> {
-        let start = self.at;
-        self.at += 1;
-        let Some(c) = self.next() else {
-            return error("trailing backslash at end of expression", "");
-        };
-        let octal = |c: Option<char>| c.and_then(|c| c.to_digit(8));
-        match c {
-            '1'..='7' if octal(self.peek()).is_none() => {}
-            '0'..='7' => {
-                let mut code = c as u32 - '0' as u32;
-                for _ in 0..2 {
-                    let Some(digit) = octal(self.peek()) else { break };
-                    code = code * 8 + digit;
-                    self.at += 1;
-                }
-                return Ok(code);
-            }
-            'x' => {
-                let digits = if self.eat("{") {
-                    let Some((digits, _)) = self.rest().split_once('}') else {
-                        return error(ESCAPE, self.whole.get(start..).unwrap_or_default());
-                    };
-                    self.at += digits.len() + 1;
-                    digits
-                } else {
-                    let digits = self.rest().get(..2).unwrap_or_default();
-                    self.at += digits.len();
-                    digits
-                };
-                let hex = !digits.is_empty() && digits.chars().all(|c| c.is_ascii_hexdigit());
-                let code = u32::from_str_radix(digits, 16).ok().filter(|_| hex);
-                if let Some(code) = code.filter(|code| *code <= u32::from(char::MAX)) {
-                    return Ok(code);
-                }
-            }
-            'a' => return Ok('\u{7}'.into()),
-            'f' => return Ok('\u{c}'.into()),
-            'n' => return Ok('\n'.into()),
-            'r' => return Ok('\r'.into()),
-            't' => return Ok('\t'.into()),
-            'v' => return Ok('\u{b}'.into()),
-            c if c.is_ascii() && !c.is_ascii_alphanumeric() => return Ok(c.into()),
-            _ => {}
+        let rest = self.rest();
+        let (length, code) = escapes::decode(&rest[1..]);
+        self.at += 1 + length;
+        match code {
+            Some(code) => Ok(code),
+            None if length == 0 => error("trailing backslash at end of expression", ""),
+            None => error(ESCAPE, &rest[..=length]),
         }
-        error(ESCAPE, self.since(start))
     }
 
     fn class(&mut self) -> Result<(), PatternError> {

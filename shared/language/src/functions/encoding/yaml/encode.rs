@@ -4,6 +4,7 @@
 use super::cursor::is_break;
 use super::scalars::ESCAPES;
 use crate::functions::failure::Failure;
+use std::borrow::Cow;
 use values::{Kind, Value};
 
 /// The column after which long strings are broken.
@@ -149,49 +150,64 @@ impl Writer {
         }
     }
 
+    /// Writes a string in double quotes. If `may_break`, it continues on further lines at `indent`.
     fn quoted(&mut self, text: &str, indent: usize, may_break: bool) {
-        let mut column = self.out.chars().rev().take_while(|c| !is_break(*c)).count();
-        // Terraform escapes every character of a string that starts with a byte order mark.
-        let escapes_all = text.starts_with('\u{feff}');
         self.out.push('"');
-        column += 1;
-        let mut after_space = false;
-        let mut chars = text.char_indices().peekable();
-        while let Some((at, c)) = chars.next() {
-            if c == ' ' && !escapes_all {
-                let last = chars.peek().is_none();
-                if may_break && !after_space && column > WIDTH && at > 0 && !last {
-                    self.out.push('\n');
-                    self.out.push_str(&" ".repeat(indent));
-                    column = indent;
-                    if chars.peek().is_some_and(|(_, next)| *next == ' ') {
-                        self.out.push('\\');
-                        column += 1;
-                    }
-                } else {
-                    self.out.push(' ');
-                    column += 1;
-                }
-                after_space = true;
-                continue;
+        let escaped = escaped(text);
+        let mut rest = &*escaped;
+        while may_break && let Some((line, next)) = self.split_line(rest) {
+            self.out.push_str(line);
+            self.line(indent);
+            // An unescaped space would count as indentation.
+            if next.starts_with(' ') {
+                self.out.push('\\');
             }
-            after_space = false;
-            if !escapes_all && is_printable(c) && !is_break(c) && !matches!(c, '"' | '\\') {
-                self.out.push(c);
-                column += 1;
-                continue;
-            }
-            let escape = match (ESCAPES.iter().find(|(_, known)| *known == c), u32::from(c)) {
-                (Some((letter, _)), _) => format!("\\{letter}"),
-                (None, code @ ..=0xff) => format!("\\x{code:02X}"),
-                (None, code @ ..=0xffff) => format!("\\u{code:04X}"),
-                (None, code) => format!("\\U{code:08X}"),
-            };
-            self.out.push_str(&escape);
-            column += escape.len();
+            rest = next;
         }
+        self.out.push_str(rest);
         self.out.push('"');
     }
+
+    /// Splits a text at the first space that follows a word and would be written beyond [`WIDTH`].
+    /// Neither part is empty.
+    fn split_line<'t>(&self, text: &'t str) -> Option<(&'t str, &'t str)> {
+        if !text.contains(' ') {
+            return None;
+        }
+        let used = self.out.chars().rev().take(WIDTH).take_while(|c| !is_break(*c)).count();
+        let mut beyond = text.chars();
+        if used < WIDTH {
+            beyond.nth(WIDTH - used - 1)?;
+        }
+        let (_, next) = beyond.as_str().trim_start_matches(' ').split_once(' ')?;
+        (!next.is_empty()).then(|| (&text[..text.len() - next.len() - 1], next))
+    }
+}
+
+/// The text as it appears between double quotes, on one line.
+fn escaped(text: &str) -> Cow<'_, str> {
+    // Terraform escapes every character of a string that starts with a byte order mark.
+    let has_mark = text.starts_with('\u{feff}');
+    let is_special =
+        |c: char| has_mark || matches!(c, '"' | '\\') || is_break(c) || !is_printable(c);
+    if text.bytes().all(|byte| matches!(byte, b' '..=b'~') && !matches!(byte, b'"' | b'\\')) {
+        return Cow::Borrowed(text);
+    }
+    let mut out = String::with_capacity(text.len() + 16);
+    for c in text.chars() {
+        if !is_special(c) {
+            out.push(c);
+        } else if let Some((letter, _)) = ESCAPES.iter().find(|(_, meaning)| *meaning == c) {
+            out.extend(['\\', *letter]);
+        } else {
+            out.push_str(&match u32::from(c) {
+                code @ ..=0xff => format!("\\x{code:02X}"),
+                code @ 0x100..=0xffff => format!("\\u{code:04X}"),
+                code => format!("\\U{code:08X}"),
+            });
+        }
+    }
+    Cow::Owned(out)
 }
 
 /// Whether a character can be written without an escape.
