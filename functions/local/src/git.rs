@@ -1,5 +1,6 @@
 //! Runs git in a clone.
 
+use backends::repository::{Relation, Repository, relation};
 use engine_transaction::estate::history::CommitSource;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -36,6 +37,43 @@ pub(crate) fn run(directory: &Path, arguments: &[&str]) -> Result<String, GitErr
 pub(crate) fn checked_out_commit(directory: &Path) -> CommitSource {
     let directory = directory.to_owned();
     Arc::new(move || run(&directory, &["rev-parse", "--verify", "HEAD"]).ok())
+}
+
+/// The repository of a clone, with its current commit first. Its history is searched only if its
+/// address and that commit do not match `recorded`, or no root is recorded yet.
+pub(crate) fn repository(top: &Path, recorded: &Repository) -> Repository {
+    let lines = |arguments: &[&str]| -> Vec<String> {
+        // A partial clone must not fetch the commits that it lacks.
+        let arguments = [&["-c", "protocol.allow=never"], arguments].concat();
+        run(top, &arguments).unwrap_or_default().lines().map(str::to_owned).collect()
+    };
+    let remotes = lines(&["remote", "-v"]);
+    let mut urls: Vec<(&str, &str)> = remotes.iter().filter_map(|it| it.split_once('\t')).collect();
+    if urls.iter().any(|(name, _)| *name == "origin") {
+        urls.retain(|(name, _)| *name == "origin");
+    }
+    let names = urls.iter().filter_map(|(_, url)| repository_name(url.split(' ').next()?));
+    let mut own = Repository { names: names.collect(), ..Repository::default() };
+    let [is_shallow, head] = &lines(&["rev-parse", "--is-shallow-repository", "HEAD"])[..] else {
+        return own;
+    };
+    own.commits.push(head.clone());
+    if relation(&own, recorded) != Relation::Same && !recorded.commits.is_empty() {
+        let is_hash = |text: &&str| text.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let hashes = recorded.commits.iter().map(String::as_str).filter(is_hash);
+        let present = ["rev-list", "--no-walk", "--ignore-missing"].into_iter().chain(hashes);
+        own.commits.extend(lines(&present.collect::<Vec<_>>()));
+        // A shallow clone lacks its commit's parents, but knows their hashes.
+        let commit = lines(&["cat-file", "commit", "HEAD"]);
+        let fields = commit.iter().take_while(|line| !line.is_empty());
+        own.commits.extend(fields.filter_map(|it| Some(it.strip_prefix("parent ")?.to_owned())));
+    }
+    if is_shallow == "false"
+        && (recorded.roots.is_empty() || relation(&own, recorded) != Relation::Same)
+    {
+        own.roots.extend(lines(&["rev-list", "--max-parents=0", "HEAD"]));
+    }
+    own
 }
 
 /// The `HOST/PATH` of a remote's URL, without credentials. `None` for a local path.

@@ -4,22 +4,42 @@
 use crate::failure::Failure;
 use crate::local_state::LocalState;
 use crate::session::Session;
-use crate::working_directory::STATE_FILE;
 use backends::RunError;
 use backends::error::sentence;
 use backends::handover::{self, HandoverError, Written};
 use backends::pointer::Pointer;
-use backends::resolver::Resolution;
 use backends::terraform::{BackendError, BackendSettings, Held, LockHolder, StateBackend};
 use bytes::Bytes;
 use engine_model::state::existing_state::WORKSPACES_BESIDE;
 use engine_transaction::estate::Estate;
 use language::diagnostics::Diagnostic;
 use project_settings::paths::normalize;
+use project_settings::workspace::WorkspaceName;
 use values::remedy::PLUMB;
 
-pub(crate) fn lock_holder(session: &Session, operation: &str) -> LockHolder {
-    LockHolder::new(&session.environment.user(), operation, &*session.clock, &*session.random)
+/// Opens a workspace's state for writing. Takes no lock.
+pub(crate) async fn open(
+    session: &Session,
+    settings: &BackendSettings,
+    workspace: &WorkspaceName,
+    operation: &str,
+) -> Result<Box<dyn StateBackend>, BackendError> {
+    if settings.kind != BackendSettings::LOCAL {
+        let holder = LockHolder::new(
+            &session.environment.user(),
+            operation,
+            &*session.clock,
+            &*session.random,
+        );
+        return Box::pin(session.backends().open(settings, workspace.as_str(), holder)).await;
+    }
+    let Some(file) = LocalState::of(&session.directory, settings, workspace) else {
+        let problem = format!(
+            "it is in Terragrunt's cache, which may be deleted at any time. Give the unit a backend outside the cache, then run `{PLUMB} init -keep-records` and this command again"
+        );
+        return Err(BackendError::Unwritable { place: "the state file".to_owned(), problem });
+    };
+    Ok(Box::new(file))
 }
 
 /// Opens the selected workspace's state and takes Terraform's lock. The caller must [`unlock`] it.
@@ -28,36 +48,22 @@ pub(crate) async fn lock(
     settings: &BackendSettings,
     operation: &str,
 ) -> Result<Box<dyn StateBackend>, BackendError> {
-    let (backends, holder) = (session.backends(), lock_holder(session, operation));
-    let backend: Box<dyn StateBackend> = match settings.kind == BackendSettings::LOCAL {
-        true => Box::new(local_state(session, settings).ok_or_else(|| BackendError::Unwritable {
-            place: "the state file".to_owned(),
-            problem: format!(
-                "it is in Terragrunt's cache, which may be deleted at any time. Give the unit a backend outside the cache, then run `{PLUMB} init -keep-records` and this command again"
-            ),
-        })?),
-        false => Box::pin(backends.open(settings, session.workspace.as_str(), holder)).await?,
-    };
+    let backend = open(session, settings, &session.workspace, operation).await?;
     crate::signals::defer();
     backend.lock().await?;
     Ok(backend)
 }
 
-/// The selected workspace's file of a `local` backend. `None` if it is in Terragrunt's cache, which may be deleted at any time.
-fn local_state(session: &Session, settings: &BackendSettings) -> Option<LocalState> {
-    let workspaces = settings.string("workspace_dir").unwrap_or(WORKSPACES_BESIDE);
-    let name =
-        session.workspace.state_file(settings.string("path").unwrap_or(STATE_FILE), workspaces);
-    let path = normalize(&session.directory.path.join(&name));
-    let is_cached =
-        session.directory.terragrunt.as_ref().is_some_and(|copy| path.starts_with(&copy.cache));
-    (!is_cached).then(|| LocalState::new(path, name))
-}
-
 /// The content of the selected workspace's state, if it exists and can be read.
 pub(crate) async fn content(session: &Session, settings: &BackendSettings) -> Option<Bytes> {
     match settings.kind == BackendSettings::LOCAL {
-        true => Some(local_state(session, settings)?.read().await.ok()??.content),
+        true => Some(
+            LocalState::of(&session.directory, settings, &session.workspace)?
+                .read()
+                .await
+                .ok()??
+                .content,
+        ),
         false => session.backends().read(settings, session.workspace.as_str()).await.ok()?.file,
     }
 }
@@ -91,10 +97,7 @@ pub(crate) async fn leave_pointer(
     estate: &Estate,
 ) -> Result<Result<Option<Written>, HandoverError>, Failure> {
     let (project, resolution) = (session.project()?, session.locate(&session.workspace).await?);
-    let store = match resolution.location.directory() {
-        Some(_) => estate.location(),
-        None => resolution.store(),
-    };
+    let store = resolution.store_in_pointer(estate);
     let mirror = project.estate.settings.and_then(|it| it.mirror);
     let mirrored = mirror.is_some_and(|mirror| {
         if let Some(path) = &mirror.path {
@@ -140,42 +143,6 @@ pub(crate) async fn update_pointer(session: &Session, estate: &Estate) -> Result
         session.reporter.report([Diagnostic::warning(summary, detail)]);
     }
     Ok(())
-}
-
-/// Writes a state that holds only a pointer, for a Terragrunt unit that never had a Terraform
-/// state. `terragrunt backend migrate` moves only the state, so a moved unit would otherwise look
-/// new. A failure is a warning, and the next apply tries again.
-pub(crate) async fn mark_new_unit(session: &Session) {
-    let Some((estate, resolution)) = unit_without_pointer(session).await else { return };
-    let marked = async {
-        let backend = lock(session, &resolution.module.backend, "plumb apply").await?;
-        let marked = handover::create_pointer(&*backend, &estate, &resolution.store(), false).await;
-        unlock(session, &*backend).await;
-        marked
-    };
-    if let Err(error) = Box::pin(marked).await {
-        let detail = format!(
-            "{} If this unit's state is moved, bring its records along with `{PLUMB} migrate-store` before you apply.",
-            sentence(&error.to_string())
-        );
-        session
-            .reporter
-            .report([Diagnostic::warning("The state does not point to the records", detail)]);
-    }
-}
-
-/// The estate of a Terragrunt unit that has records but no state. Errors are ignored, because the
-/// command itself has reported them.
-async fn unit_without_pointer(session: &Session) -> Option<(Estate, Resolution)> {
-    session.directory.terragrunt.as_ref()?;
-    let resolution = session.resolve().await.ok().filter(|it| it.location.is_next_to_object())?;
-    let estate = session.resolver().records(&resolution.location).await.ok()??;
-    if estate.read_header().await.ok()??.has_written_pointer() {
-        return None;
-    }
-    let state =
-        session.backends().read(&resolution.module.backend, session.workspace.as_str()).await;
-    state.ok()?.file.is_none().then_some((estate, resolution))
 }
 
 /// The message that says where the previous state was backed up, if it was.

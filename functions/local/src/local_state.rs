@@ -1,9 +1,13 @@
 //! The state file of a `local` backend, with the lock that Terraform takes on it.
 
 use crate::whole_file::{self, Readers};
+use crate::working_directory::{STATE_FILE, WorkingDirectory};
 use async_trait::async_trait;
-use backends::terraform::{BackendError, Held, StateBackend};
+use backends::terraform::{BackendError, BackendSettings, Held, StateBackend};
 use bytes::Bytes;
+use engine_model::state::existing_state::WORKSPACES_BESIDE;
+use project_settings::paths::normalize;
+use project_settings::workspace::WorkspaceName;
 use rustix::fs::{FlockOperation, fcntl_lock};
 use rustix::io::Errno;
 use std::fs::{File, OpenOptions};
@@ -20,8 +24,18 @@ pub(crate) struct LocalState {
 }
 
 impl LocalState {
-    pub(crate) fn new(path: PathBuf, name: String) -> LocalState {
-        LocalState { path, name, locked: Mutex::default() }
+    /// The file of a module whose backend is `local`. `None` if it is in Terragrunt's cache, which
+    /// may be deleted at any time.
+    pub(crate) fn of(
+        directory: &WorkingDirectory,
+        settings: &BackendSettings,
+        workspace: &WorkspaceName,
+    ) -> Option<LocalState> {
+        let workspaces = settings.string("workspace_dir").unwrap_or(WORKSPACES_BESIDE);
+        let name = workspace.state_file(settings.string("path").unwrap_or(STATE_FILE), workspaces);
+        let path = normalize(&directory.path.join(&name));
+        let is_cached = directory.terragrunt.as_ref().is_some_and(|it| path.starts_with(&it.cache));
+        (!is_cached).then(|| LocalState { path, name, locked: Mutex::default() })
     }
 
     fn locked(&self) -> MutexGuard<'_, Option<File>> {
@@ -96,5 +110,9 @@ impl StateBackend for LocalState {
         self.replace(&content).map_err(|error| self.unwritable(&error))?;
         // The write replaced the file, so the lock is on the old one and protects nothing.
         self.unlock().await.map(|()| true)
+    }
+
+    async fn delete(&self, _: Held) -> Result<(), BackendError> {
+        std::fs::remove_file(&self.path).map_err(|error| self.unwritable(&error))
     }
 }

@@ -8,11 +8,12 @@ use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
 use crate::reporter::OutputFormat;
-use crate::resolver::Purpose;
+use crate::resolver::{CommandFacts, Purpose};
 use crate::session::Session;
 use crate::spill::SpillFolder;
 use crate::{mirror, plan_file, plan_keys, prompt, signals, variables};
 use backends::RunError;
+use backends::resolver::Registration;
 use engine_apply::context::Variables;
 use engine_model::applied::Ending;
 use engine_model::environment::identifiers::RunId;
@@ -294,7 +295,10 @@ async fn execute(
         spill: Some(Arc::new(SpillFolder(session.directory.origin().to_owned()))),
         timing: Some(timing),
     };
-    let outcome = handlers::apply::apply(context, request).await;
+    let (resolution, terraform) = (session.resolve().await?, &session.terraform_state()?);
+    let facts = CommandFacts::new(session, &resolution);
+    let registration = Registration { lookup: facts.lookup(), terraform };
+    let outcome = handlers::apply::register_and_apply(context, request, Some(registration)).await;
     session.reporter.work_ended();
     Ok(outcome?)
 }

@@ -11,6 +11,7 @@ use crate::reporter::Reporter;
 use crate::resolver::Purpose;
 use crate::session::Session;
 use crate::variables;
+use backends::resolver::Occasion;
 use engine_model::environment::hooks::{Hook, HookAction, HookObject};
 use engine_model::plan::ImportKey;
 use engine_model::state::existing_state::NewEstate;
@@ -60,6 +61,7 @@ async fn import(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     diagnostics.extend(found);
     session.reporter.diagnostics(&diagnostics, &sources);
     let Some(imported) = imported else { return Ok(1) };
+    session.register(&session.workspace, Occasion::Change).await?;
     if !record_edit::report(session, imported).1 {
         return Ok(1);
     }

@@ -8,12 +8,12 @@ use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
 use crate::provider_installation::{self, ExistingObjects, Options};
 use crate::reporter::OutputFormat;
-use crate::resolver::{Newness, backend, note_read_only, saved_answer};
+use crate::resolver::{backend, note_read_only, saved_answer};
 use crate::session::Session;
 use crate::tested_modules::{TestedModules, test_files};
 use ::modules::masked;
 use backends::RunError;
-use backends::resolver::{Intent, Selection};
+use backends::resolver::{Claim, Intent, Occasion, Selection};
 use engine_model::state::existing_state::{ExistingStateError, NewEstate, check_existing_state};
 use handlers::source::RootFolder;
 use language::diagnostics::{Diagnostic, Diagnostics};
@@ -91,6 +91,9 @@ async fn init(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         configure_backend(session, &root.settings, flags).await?;
         if flags.switch("keep-records", false) {
             session.keep_records().await?;
+            for workspace in keep_records::all_workspaces(session).await? {
+                session.register(&workspace, Occasion::Migration).await?;
+            }
         }
         first_contact(session, &root.settings, &sources, flags).await?
     } else {
@@ -190,6 +193,9 @@ async fn configure_backend(
     }
     let keep = flags.switch("keep-records", false);
     if keep {
+        for workspace in keep_records::all_workspaces(session).await? {
+            session.require_owner(&session.locate(&workspace).await?, Claim::Named).await?;
+        }
         saved_answer::forget_backend(session)?;
         Box::pin(keep_records::move_to_added_backend(session)).await?;
     } else if settings.storage.is_none() && arguments.is_empty() {
@@ -250,12 +256,14 @@ async fn first_contact(
         Ok(ExistingObjects::Elsewhere)
     };
     if new_estate == NewEstate::Declared {
-        session.refuse_second_copy().await?;
-        session.require_store(&session.resolve().await?).await?;
+        session.refuse_second_copy(Intent::Declare).await?;
+        let resolution = session.resolve().await?;
+        session.require_store(&resolution).await?;
+        Box::pin(session.delete_dangling_pointer(&resolution)).await?;
     } else {
         let resolution = session.resolve().await?;
         let selection = session.select(&resolution, Intent::Initialize).await?;
-        let newness = Box::pin(session.newness(&resolution, &selection)).await?;
+        let is_new = matches!(selection, Selection::Empty);
         match selection {
             Selection::Terraform { place, copy, .. } => {
                 note_read_only(session, &place);
@@ -277,11 +285,13 @@ async fn first_contact(
             }
             Selection::Records { .. } | Selection::Empty => {}
         }
-        match (session.missing_store(&resolution).await, newness) {
-            (Some(error), _) | (_, Newness::InDoubt(error)) => return blocked(error),
-            // Terraform may still write a state, so the proof is repeated until a plan is saved or applied.
-            (None, Newness::Proven) => return Ok(ExistingObjects::Ignored),
-            (None, Newness::NotInQuestion) => {}
+        let inherited = Box::pin(session.inherited_records(&resolution)).await?;
+        if let Some(error) = session.missing_store(&resolution).await.or(inherited) {
+            return blocked(error);
+        }
+        // Terraform may still write a state, so the proof is repeated until a plan is saved or applied.
+        if is_new {
+            return Ok(ExistingObjects::Ignored);
         }
     }
     let known = match session.estate(Opening::Existing).await? {

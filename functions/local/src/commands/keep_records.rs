@@ -75,6 +75,24 @@ pub(super) async fn with_recorded_backend(session: &Session) -> Result<Vec<Estat
     Ok(estates)
 }
 
+/// The workspaces that the selected estate may have records for.
+///
+/// # Errors
+/// If the store cannot be read.
+pub(super) async fn all_workspaces(session: &Session) -> Result<Vec<WorkspaceName>, Failure> {
+    let mut all = Vec::new();
+    if session.default_project()?.table().workspace.is_none()
+        && let Some((default, _)) =
+            session.workspace_estate(&WorkspaceName::default(), Opening::Existing).await?
+    {
+        all = workspaces(&default).await?;
+        all.push(WorkspaceName::default());
+    }
+    all.retain(|it| *it != session.workspace);
+    all.push(session.workspace.clone());
+    Ok(all)
+}
+
 async fn workspaces(default: &Estate) -> Result<Vec<WorkspaceName>, Failure> {
     let names = default.workspaces().await.map_err(RunError::from)?;
     names.iter().map(|name| WorkspaceName::new(name).map_err(invalid_workspace)).collect()

@@ -1,20 +1,22 @@
 //! `plumb migrate`: copies a Terraform state into the record store.
 
-use super::state_rivals;
+use super::keep_records::all_workspaces;
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
 use crate::handover;
 use crate::invocation::Invocation;
+use crate::resolver::CommandFacts;
 use crate::session::Session;
 use backends::RunError;
-use backends::error::sentence;
 use backends::handover::{HandoverError, accounted_serial};
-use backends::resolver::Resolution;
+use backends::pointer::Pointer;
+use backends::resolver::{Intent, MissingPointer, Occasion, Resolution};
 use backends::state_comparison::{have_same_lineage, require_own_pointer};
-use backends::terraform::{BackendError, BackendSettings, StateBackend};
+use backends::state_content::is_empty;
+use backends::terraform::{BackendError, BackendSettings, BackendState, StateBackend};
 use engine_model::state::backend_location::BackendLocation;
-use engine_model::state::existing_state::{ConfiguredBackend, WORKSPACES_BESIDE};
+use engine_model::state::existing_state::{ConfiguredBackend, NewEstate, WORKSPACES_BESIDE};
 use engine_transaction::estate::{Estate, EstateError, EstateHeader};
 use handlers::state_edits::migrate::{Migration, TakenOver};
 use language::diagnostics::Diagnostic;
@@ -27,16 +29,34 @@ const FAILED: &str = "Failed to migrate the state";
 const DEFAULT: &str = "terraform.tfstate";
 
 pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {
-    let work = async |session: &Session, flags: &Flags| migrate(session, flags, Others::All).await;
+    let work = async |session: &Session, flags: &Flags| {
+        flags.at_most(0, "To migrate a specific state file, use -state=FILE.")?;
+        let (is_back, has_file) = (flags.switch("back", false), flags.value("state").is_some());
+        let detail = match (is_back, has_file, flags.switch("transfer", false)) {
+            (true, false, false) => return Box::pin(super::migrate_back::run(session)).await,
+            (false, _, false) | (false, false, _) => return Box::pin(migrate(session, flags, Mode::Alone)).await.map(|_| 0),
+            (true, true, false) => format!("-back writes to the configured backend. For a file, run `{PLUMB} state pull > FILE`."),
+            (_, _, true) => "-transfer changes only the owner of existing records. Run it without other options.".to_owned(),
+        };
+        Err(UsageError::other("Incompatible options", detail).into())
+    };
     super::run_in_session(invocation, environment, work).await
 }
 
-/// The other estates that may have the state.
 #[derive(Clone, Copy)]
-pub(super) enum Others<'a> {
-    All,
-    /// `migrate -all` has compared all estates, and refused those that compete for a state. Only these may have records for it.
-    Related(&'a [&'a str]),
+pub(super) enum Mode<'a> {
+    Alone,
+    /// Under `-all`, an estate may have no state, but a state must get its pointer.
+    OneOfAll {
+        /// The other estates without records that lead to the same state.
+        rivals: &'a [String],
+    },
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Outcome {
+    Migrated,
+    NoState,
 }
 
 /// A state under Terraform's lock, or why it cannot be locked and written.
@@ -45,31 +65,41 @@ type Locked = Result<Box<dyn StateBackend>, BackendError>;
 pub(super) async fn migrate(
     session: &Session,
     flags: &Flags,
-    others: Others<'_>,
-) -> Result<u8, Failure> {
-    flags.at_most(0, "To migrate a specific state file, use -state=FILE.")?;
-    let place = match (flags.switch("back", false), flags.value("state")) {
-        (true, None) => return Box::pin(super::migrate_back::run(session)).await,
-        (true, Some(_)) => {
-            let detail = format!(
-                "-back writes to the configured backend. For a file, run `{PLUMB} state pull > FILE`."
-            );
-            return Err(UsageError::other("Incompatible options", detail).into());
+    mode: Mode<'_>,
+) -> Result<Outcome, Failure> {
+    if flags.switch("transfer", false) {
+        return Box::pin(transfer(session, mode)).await;
+    }
+    let place = match flags.value("state") {
+        Some(file) => {
+            Box::pin(session.refuse_second_copy(Intent::Restore)).await?;
+            Place::File(file.to_owned())
         }
-        (false, Some(file)) => Place::File(file.to_owned()),
-        (false, None) => configured(session)?,
+        None => {
+            let place = configured(session)?;
+            if Box::pin(without_state(session, mode)).await? {
+                return Ok(Outcome::NoState);
+            }
+            place
+        }
     };
     let settings = match &place {
         Place::Backend(settings) => settings.clone(),
         Place::File(_) => session.estate_backend()?,
     };
     let is_file = matches!(place, Place::File(_));
+    // If the state cannot be read either, that error has the better advice.
+    let must_lock = matches!(mode, Mode::OneOfAll { .. })
+        && handover::content(session, &settings).await.is_some();
     let lock = async || match handover::lock(session, &settings, "plumb migrate").await {
         Err(
             error @ (BackendError::Locked { .. }
             | BackendError::InUse { .. }
             | BackendError::NotUnlocked { .. }),
         ) => Err(handover::failure(FAILED, error.into())),
+        Err(error) if error.is_ever_writable() && must_lock => {
+            Err(handover::failure(FAILED, error.into()))
+        }
         locked => Ok(Some(locked)),
     };
     let (locked, state) = if settings.kind == BackendSettings::LOCAL {
@@ -84,14 +114,81 @@ pub(super) async fn migrate(
     let outcome = match state {
         Ok((name, file)) => {
             let source = Source { name, file, is_file, is_chosen: flags.value("state").is_some() };
-            Box::pin(hand_over(session, source, others, &settings, locked.as_ref())).await
+            Box::pin(hand_over(session, source, mode, &settings, locked.as_ref())).await
         }
         Err(failure) => Err(failure),
     };
     if let Some(Ok(backend)) = &locked {
         handover::unlock(session, &**backend).await;
     }
-    outcome.map(|()| 0)
+    let missing = outcome?;
+    let unregistered = session.try_to_register(&session.workspace, Occasion::Migration).await?;
+    report(session, missing.or(unregistered), mode).map(|()| Outcome::Migrated)
+}
+
+/// Makes this repository the owner of the records of all the estate's workspaces.
+async fn transfer(session: &Session, mode: Mode<'_>) -> Result<Outcome, Failure> {
+    let mut outcome = Outcome::NoState;
+    for workspace in all_workspaces(session).await? {
+        let resolution = session.locate(&workspace).await?;
+        let Some(estate) = session.resolver().records(&resolution.location).await? else {
+            continue;
+        };
+        CommandFacts::new(session, &resolution).lookup().transfer(&estate).await?;
+        let (store, name) = (estate.location(), estate.name());
+        session.reporter.say(&format!(
+            "The records in {store} (estate {name}) now belong to this repository.\n"
+        ));
+        session.register(&workspace, Occasion::Change).await?;
+        outcome = Outcome::Migrated;
+    }
+    if outcome == Outcome::NoState && matches!(mode, Mode::Alone) {
+        let detail = "This estate has no records in its store. In plumb.toml, give it the name and the store that it had in the other repository.";
+        return Err(Failure::error("Nothing to transfer", detail));
+    }
+    Ok(outcome)
+}
+
+/// Handles an absent or empty state, if the estate has records or need not be migrated. Returns
+/// whether it did.
+async fn without_state(session: &Session, mode: Mode<'_>) -> Result<bool, Failure> {
+    let Ok(state) = Box::pin(session.terraform_state()?.read()).await else { return Ok(false) };
+    if state.file.is_some_and(|file| !is_empty(&file) || Pointer::find(&file).is_some()) {
+        return Ok(false);
+    }
+    let has_records = existing_records(session).await?.is_some();
+    if !has_records && matches!(mode, Mode::Alone) {
+        return Ok(false);
+    }
+    let selection =
+        session.select(&session.resolve().await?, Intent::Plan(NewEstate::NotDeclared)).await?;
+    if has_records {
+        report(
+            session,
+            session.try_to_register(&session.workspace, Occasion::Migration).await?,
+            mode,
+        )?;
+    } else {
+        session.estate_in(selection).await?;
+    }
+    let records = if has_records { " The estate keeps its records." } else { "" };
+    session.reporter.say(&format!("There is no Terraform state to migrate.{records}\n"));
+    Ok(true)
+}
+
+/// Warns about a state without its pointer. Under `-all` that is an error, if it can be corrected.
+fn report(
+    session: &Session,
+    missing: Option<MissingPointer>,
+    mode: Mode<'_>,
+) -> Result<(), Failure> {
+    let Some(missing) = missing else { return Ok(()) };
+    let warning = missing.warning();
+    if matches!(mode, Mode::OneOfAll { .. }) && missing.is_repairable {
+        return Err(Failure::error(warning.summary, warning.detail));
+    }
+    session.reporter.report([warning]);
+    Ok(())
 }
 
 /// The state to migrate.
@@ -107,30 +204,25 @@ struct Source {
 async fn hand_over(
     session: &Session,
     Source { name, file, is_file, is_chosen }: Source,
-    others: Others<'_>,
+    mode: Mode<'_>,
     settings: &BackendSettings,
     locked: Option<&Locked>,
-) -> Result<(), Failure> {
+) -> Result<Option<MissingPointer>, Failure> {
     let existing = existing_records(session).await?;
     if existing.is_none() {
         let resolution = session.resolve().await?;
-        let mut estates = session.known_estates();
-        if let Others::Related(related) = others {
-            estates.project.estates.retain(|name, _| related.contains(&name.as_str()));
-        }
-        Box::pin(session.require_first_owner_among(estates, &resolution, Some(&file))).await?;
-        if !is_chosen && matches!(others, Others::All) {
-            Box::pin(state_rivals::refuse(session, &resolution.module)).await?;
-        }
-        if let Some(elsewhere) = session.resolver().known_elsewhere(&resolution).await? {
-            return Err(RunError::from(elsewhere).into());
-        }
+        let rivals = if let Mode::OneOfAll { rivals } = mode { Some(rivals) } else { None };
+        let facts = CommandFacts::new(session, &resolution).with_rivals(rivals);
+        let state = BackendState { place: name.clone(), file: Some(file.clone().into()) };
+        let intent = if is_chosen { Intent::Restore } else { Intent::Migrate };
+        Box::pin(facts.lookup().admit(&session.terraform_state()?, state, intent)).await?;
     }
     let header = existing.as_ref().map(|(_, header)| header);
     require_own_pointer(header, &name, &file).map_err(RunError::from)?;
-    if is_file && settings.kind != BackendSettings::LOCAL {
-        let (terraform, estate) = (session.terraform_state()?, existing.as_ref().map(|it| &it.0));
-        Box::pin(terraform.refuse_other_records(estate)).await?;
+    if let Some((estate, _)) =
+        existing.as_ref().filter(|_| is_file && settings.kind != BackendSettings::LOCAL)
+    {
+        Box::pin(session.terraform_state()?.refuse_other_records(estate)).await?;
     }
     let (to, taken) = match existing {
         // The serial is higher only because Plumbline wrote its pointer or a state mirror, or the state was rewritten.
@@ -157,9 +249,13 @@ async fn hand_over(
     }
     session.list_workspace().await?;
     session.reporter.report(taken.warnings);
-    let pointer = match locked {
-        Some(locked) => point_to(session, locked, &to, is_file).await?,
-        None => None,
+    let (pointer, missing) = match locked {
+        Some(Ok(backend)) => match point_to(session, &**backend, &to, is_file).await? {
+            Ok(message) => (message, None),
+            Err(error) => (None, Some(MissingPointer::of(&error))),
+        },
+        Some(Err(error)) => (None, Some(MissingPointer::of_backend(error))),
+        None => (None, None),
     };
     let place = format!("{} (estate {})", to.location(), to.name());
     session.reporter.say(&match taken.records {
@@ -172,7 +268,7 @@ async fn hand_over(
             pointer.as_deref().unwrap_or("The Terraform state was not modified.\n")
         ),
     });
-    Ok(())
+    Ok(missing)
 }
 
 /// Fills in the backend settings that the records lack, such as the host of HCP Terraform.
@@ -209,48 +305,30 @@ async fn require_chosen_store(
 }
 
 /// Writes a pointer to the records into Terraform's state, and returns a message that says so.
-/// Warns if it cannot, because the state could then be migrated twice.
+/// The inner error leaves the migration complete.
 async fn point_to(
     session: &Session,
-    locked: &Locked,
+    backend: &dyn StateBackend,
     estate: &Estate,
     is_file: bool,
-) -> Result<Option<String>, Failure> {
-    let (problem, can_retry) = match locked {
-        Ok(backend) => {
-            let written = match backend.read().await {
-                Ok(Some(held)) => {
-                    handover::leave_pointer(session, &**backend, held, estate).await?
-                }
-                Ok(None) => Ok(None),
-                Err(error) => Err(error.into()),
-            };
-            match written {
-                Ok(written) => {
-                    return Ok(written.map(|written| {
-                        let backup = handover::backup_note(&written);
-                        format!("Terraform's state now points to the records.\n{backup}")
-                    }));
-                }
-                Err(HandoverError::Backend(error)) => (error.to_string(), error.is_ever_writable()),
-                Err(error @ HandoverError::Foreign(_)) if is_file => (error.to_string(), true),
-                Err(error) => return Err(handover::failure(FAILED, error)),
-            }
+) -> Result<Result<Option<String>, HandoverError>, Failure> {
+    let written = match backend.read().await {
+        // An empty state that was not itself migrated gets its pointer as a new estate's does.
+        Ok(Some(held)) if !(is_file && is_empty(&held.content)) => {
+            handover::leave_pointer(session, backend, held, estate).await?
         }
-        Err(error) => (error.to_string(), error.is_ever_writable()),
+        Ok(_) => Ok(None),
+        Err(error) => Err(error.into()),
     };
-    let advice = match can_retry {
-        false => "Commit a plumb.toml that sets a shared store".to_owned(),
-        true => format!("Run `{PLUMB} migrate` again with permission to lock and write the state"),
+    let message = |written| {
+        format!("Terraform's state now points to the records.\n{}", handover::backup_note(&written))
     };
-    let detail = format!(
-        "{}\n\nThe records are complete, but nothing in the state says so. A checkout that uses another store could migrate it a second time, and then create objects twice. {advice}.",
-        sentence(&problem)
-    );
-    session
-        .reporter
-        .report([Diagnostic::warning("The state does not point to the records", detail)]);
-    Ok(None)
+    match written {
+        Ok(written) => Ok(Ok(written.map(message))),
+        Err(error @ HandoverError::Backend(_)) => Ok(Err(error)),
+        Err(error @ HandoverError::Foreign(_)) if is_file => Ok(Err(error)),
+        Err(error) => Err(handover::failure(FAILED, error)),
+    }
 }
 
 /// Writes the state to the estate's store.

@@ -9,7 +9,7 @@ use crate::resolver::saved_answer;
 use crate::session::Session;
 use backends::RunError;
 use backends::error::OpenError;
-use backends::resolver::{Location, Resolution, RootModule, estates_in};
+use backends::resolver::{Claim, Location, Occasion, Resolution, RootModule, estates_in};
 use backends::terraform::NEXT_TO_STATE;
 use engine_model::record_format::key::{EstateName, encode};
 use engine_transaction::estate::Estate;
@@ -40,9 +40,8 @@ async fn migrate(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         || Failure::error("Source store not found", format!("There is no record store at {from}."));
     let (from, _) = session.open(&source, Opening::Existing).await?.ok_or_else(missing)?;
     // With -from-estate, the user has said whose records these are.
-    if flags.value("from-estate").is_none() {
-        session.require_owner(&Resolution { module: module.clone(), location: source }).await?;
-    }
+    let claim = if flags.value("from-estate").is_some() { Claim::Named } else { Claim::BySettings };
+    session.require_owner(&Resolution { module: module.clone(), location: source }, claim).await?;
     if !flags.switch("abandon", false) {
         session
             .require_store(&Resolution { module: module.clone(), location: destination.clone() })
@@ -68,6 +67,8 @@ async fn migrate(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     saved_answer::accept(session);
     session.reporter.report(migrated.warnings);
     Box::pin(crate::handover::update_pointer(session, &to)).await?;
+    session.list_workspace().await?;
+    session.register(&session.workspace, Occasion::Migration).await?;
     session.reporter.say(&match migrated.records {
         None => format!("The records are already in {}.\n", place(&to)),
         Some(count) => format!(

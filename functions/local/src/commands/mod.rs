@@ -51,7 +51,6 @@ mod state_push;
 mod state_remove;
 mod state_replace_provider;
 mod state_restore;
-mod state_rivals;
 mod taint;
 mod test;
 mod unknown;
@@ -287,9 +286,6 @@ async fn run_in_session(
 /// Updates the state mirror and the other data that follows the records, even after a failure.
 async fn finish(session: &Session, command: &str) {
     mirror::keep_after(session, command).await;
-    if matches!(command, "apply" | "import" | "state push") {
-        Box::pin(crate::handover::mark_new_unit(session)).await;
-    }
     Box::pin(saved_answer::save(session, command)).await;
 }
 

@@ -7,6 +7,7 @@ use crate::flags::{Flags, UsageError};
 use crate::git::checked_out_commit;
 use crate::invocation::Invocation;
 use crate::session::Session;
+use backends::resolver::{Intent, Occasion};
 use engine_transaction::estate::PushRules;
 use handlers::state_edits::edit::Editor;
 use records::Opening;
@@ -27,7 +28,7 @@ async fn push(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let file = read(session, name).map_err(|error| {
         Failure::error("Failed to open the given state file", format!("{name}: {error}."))
     })?;
-    session.refuse_second_copy().await?;
+    session.refuse_second_copy(Intent::Restore).await?;
     session.require_store(&session.resolve().await?).await?;
     let opened = session.estate(Opening::Create).await?;
     let (estate, contract) = opened.ok_or_else(record_edit::no_records)?;
@@ -43,6 +44,7 @@ async fn push(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         false => PushRules::Checked,
     };
     handlers::state_edits::push::push(&editor, name, &file, rules).await?;
+    session.register(&session.workspace, Occasion::Migration).await?;
     Ok(0)
 }
 

@@ -9,10 +9,11 @@ use crate::project::invalid_workspace;
 use crate::reporter::to_stderr;
 use crate::session::Session;
 use backends::RunError;
-use backends::resolver::OpenedEstate;
+use backends::resolver::{Claim, Occasion, OpenedEstate};
 use engine_model::state::State;
-use engine_model::state::existing_state::{DEFAULT_WORKSPACE, WORKSPACES_BESIDE};
+use engine_model::state::existing_state::{DEFAULT_WORKSPACE, ExistingFiles, WORKSPACES_BESIDE};
 use engine_transaction::estate::{Estate, EstateError, EstateReading, PushRules};
+use handlers::source::RootFolder;
 use handlers::state_edits::edit::Editor;
 use handlers::state_edits::push;
 use project_settings::workspace::WorkspaceName;
@@ -99,6 +100,7 @@ async fn new(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             principal: session.principal(),
         };
         push::push(&editor, name, &file, PushRules::Checked).await?;
+        session.register(&workspace, Occasion::Migration).await?;
     }
     Ok(0)
 }
@@ -164,9 +166,10 @@ async fn delete(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             "You cannot delete the currently active workspace. Please switch to another workspace and try again.",
         ));
     }
-    session.require_owner(&session.locate(&workspace).await?).await?;
+    let resolution = session.locate(&workspace).await?;
+    session.require_owner(&resolution, Claim::BySettings).await?;
     let beside = state_folder(session)?.join(workspace.as_str());
-    if session.directory.path.join(&beside).exists() {
+    if RootFolder(&*session.directory.files).exists(&beside.to_string_lossy()).unwrap_or(true) {
         let detail = format!(
             "The workspace has a Terraform state in {}, which Plumbline does not delete. If you no longer need that state, remove it and run this command again.",
             beside.display()
@@ -174,9 +177,15 @@ async fn delete(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         return Err(Failure::error(format!("Workspace {workspace:?} has a state file"), detail));
     }
     let force = flags.switch("force", false);
-    let delete_state = async |estate: Option<&Estate>| match force {
-        true => workspace_state::delete_or_leave(session, &workspace, estate).await,
-        false => workspace_state::delete(session, &workspace, estate).await,
+    let delete_state = async |estate: Option<&Estate>| {
+        let deleted = if force {
+            workspace_state::delete_or_leave(session, &resolution, estate).await
+        } else {
+            workspace_state::delete(session, &resolution, estate).await
+        };
+        // An empty folder would be listed as a workspace. One that is absent or has files stays so.
+        let _ = std::fs::remove_dir(session.directory.path.join(&beside));
+        deleted
     };
     let Some((estate, _)) = session.workspace_estate(&workspace, Opening::Existing).await? else {
         delete_state(None).await?;

@@ -1,16 +1,19 @@
-//! Deletes a workspace's state from an `s3` backend. Otherwise the workspace would come back as it was before its migration.
+//! Deletes a workspace's state from its backend. Otherwise the workspace would come back, as it was before its
+//! migration or with a pointer to deleted records.
 
 use crate::failure::Failure;
 use crate::handover;
+use crate::resolver::CommandFacts;
 use crate::session::Session;
 use backends::RunError;
 use backends::handover::{HandoverError, accounted_serial, was_set_aside};
+use backends::resolver::{Caller, Lookup, Resolution, RootModule};
 use backends::state_comparison::require_own_pointer;
-use backends::terraform::{BackendSettings, S3State, StateBackend, StateObjects};
+use backends::state_content::is_empty;
+use backends::terraform::{BackendSettings, StateBackend, StateObjects};
 use engine_model::state_file;
 use engine_transaction::estate::Estate;
 use language::diagnostics::Diagnostic;
-use project_settings::workspace::WorkspaceName;
 use values::remedy::PLUMB;
 
 pub(super) const NOT_DELETED: &str = "The workspace was not deleted";
@@ -18,10 +21,10 @@ pub(super) const NOT_DELETED: &str = "The workspace was not deleted";
 /// Like [`delete`], but a state that cannot be deleted safely is left where it is, with a warning.
 pub(super) async fn delete_or_leave(
     session: &Session,
-    workspace: &WorkspaceName,
+    resolution: &Resolution,
     estate: Option<&Estate>,
 ) -> Result<(), Failure> {
-    match delete(session, workspace, estate).await {
+    match delete(session, resolution, estate).await {
         Err(Failure::Diagnostics(errors, _) | Failure::Refused(_, errors)) => {
             let causes: Vec<&str> = errors.iter().map(|error| &*error.detail).collect();
             let detail = format!(
@@ -42,52 +45,47 @@ pub(super) async fn delete_or_leave(
 /// If the state has anything that the records lack, is locked, or cannot be read or deleted.
 pub(super) async fn delete(
     session: &Session,
-    workspace: &WorkspaceName,
+    resolution: &Resolution,
     estate: Option<&Estate>,
 ) -> Result<(), Failure> {
-    let settings = session.estate_backend()?;
-    if settings.has_workspaces() && settings.kind != "s3" {
-        return require_absent(session, &settings, workspace).await;
-    }
-    if StateObjects::of(&settings).is_none() {
+    let RootModule { backend, workspace, .. } = &resolution.module;
+    let facts = CommandFacts::new(session, resolution);
+    let has_states = match &*backend.kind {
+        BackendSettings::LOCAL => facts.local_state().is_some(),
+        "s3" => StateObjects::of(backend).is_some(),
+        _ => backend.has_workspaces(),
+    };
+    if !has_states {
         return Ok(());
     }
-    let (backends, holder) =
-        (session.backends(), handover::lock_holder(session, "plumb workspace delete"));
-    let state = Box::pin(backends.open_s3(&settings, workspace.as_str(), holder)).await;
-    let state = state.map_err(failed)?;
-    if state.read().await.map_err(failed)?.is_none() {
-        return Ok(());
+    let state = handover::open(session, backend, workspace, "plumb workspace delete")
+        .await
+        .map_err(failed)?;
+    let Some(held) = state.read().await.map_err(failed)? else { return Ok(()) };
+    if backend.kind != "s3" && !is_empty(&held.content) {
+        let detail = format!(
+            "The workspace has a Terraform state in {}, which Plumbline does not delete. If it was migrated, run `{PLUMB} migrate -back` in it. Then delete it with `terraform workspace delete`.",
+            state.place()
+        );
+        return Err(Failure::error(NOT_DELETED, detail));
     }
     crate::signals::defer();
     state.lock().await.map_err(failed)?;
-    let deleted = Box::pin(delete_locked(&state, estate)).await;
-    handover::unlock(session, &state).await;
+    let deleted = Box::pin(delete_locked(&*state, facts.lookup(), estate)).await;
+    handover::unlock(session, &*state).await;
     deleted
 }
 
-/// Fails if the workspace has a state. Left behind, it would bring the workspace back, with a
-/// pointer to deleted records.
-async fn require_absent(
-    session: &Session,
-    settings: &BackendSettings,
-    workspace: &WorkspaceName,
+async fn delete_locked(
+    state: &dyn StateBackend,
+    lookup: Lookup<'_>,
+    estate: Option<&Estate>,
 ) -> Result<(), Failure> {
-    let state =
-        Box::pin(session.backends().read(settings, workspace.as_str())).await.map_err(failed)?;
-    if state.file.is_none() {
-        return Ok(());
-    }
-    let detail = format!(
-        "The workspace has a Terraform state in {}, which Plumbline does not delete. If it was migrated, run `{PLUMB} migrate -back` in it. Then delete it with `terraform workspace delete`.",
-        state.place
-    );
-    Err(Failure::error(NOT_DELETED, detail))
-}
-
-async fn delete_locked(state: &S3State, estate: Option<&Estate>) -> Result<(), Failure> {
     let Some(held) = state.read().await.map_err(failed)? else { return Ok(()) };
-    let (place, file) = (state.place(), held.content);
+    let (place, file) = (state.place(), held.content.clone());
+    if file.is_empty() || lookup.is_dangling(&file).await {
+        return state.delete(held).await.map_err(failed);
+    }
     let header = match estate {
         Some(estate) => estate.read_header().await.map_err(RunError::from)?,
         None => None,
@@ -118,7 +116,7 @@ async fn delete_locked(state: &S3State, estate: Option<&Estate>) -> Result<(), F
             }
         }
     }
-    state.delete().await.map_err(failed)
+    state.delete(held).await.map_err(failed)
 }
 
 fn failed(error: impl Into<HandoverError>) -> Failure {

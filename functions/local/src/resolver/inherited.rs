@@ -3,7 +3,7 @@
 
 use crate::failure::Failure;
 use crate::session::Session;
-use backends::resolver::{Resolution, RootModule};
+use backends::resolver::{Claim, Resolution, RootModule};
 use backends::terraform::estate_backend;
 use language::diagnostics::Diagnostic;
 use language::files::Disk;
@@ -15,7 +15,7 @@ impl Session {
     ///
     /// # Errors
     /// If a store cannot be read.
-    pub(super) async fn inherited_records(
+    pub(crate) async fn inherited_records(
         &self,
         Resolution { module, location }: &Resolution,
     ) -> Result<Option<Diagnostic>, Failure> {
@@ -34,7 +34,7 @@ impl Session {
         if former.location.is_same_as(location)
             || self.resolver().origin(location).await?.is_some()
             || self.resolver().records(&former.location).await?.is_none()
-            || self.require_owner(&former).await.is_err()
+            || self.require_owner(&former, Claim::BySettings).await.is_err()
         {
             return Ok(None);
         }

@@ -8,13 +8,15 @@ mod answer;
 pub(crate) mod backend;
 mod computed_backend;
 mod definition;
+mod facts;
+mod first_store;
 mod inherited;
-mod new_estate;
 mod owner;
+pub(crate) mod rivals;
 pub(crate) mod saved_answer;
 mod selection;
 
-pub(crate) use new_estate::Newness;
+pub(crate) use facts::CommandFacts;
 pub(crate) use selection::{PreparedEstate, Purpose, note_read_only};
 
 use crate::failure::Failure;
@@ -23,7 +25,9 @@ use crate::session::Session;
 use crate::working_directory;
 use backends::RunError;
 use backends::error::OpenError;
-use backends::resolver::{Location, OpenedEstate, Ownership, Resolution, Resolver, RootModule};
+use backends::resolver::{
+    Claim, Location, OpenedEstate, Ownership, Resolution, Resolver, RootModule,
+};
 use backends::state_source::TerraformState;
 use backends::terraform::BackendSettings;
 use engine_model::state::existing_state::DEFAULT_WORKSPACE;
@@ -133,10 +137,12 @@ impl Session {
         if saved_answer::is_accepted(self) {
             return Ok(resolution);
         }
-        let ownership = Box::pin(self.require_owner(&resolution)).await?;
+        let ownership = Box::pin(self.require_owner(&resolution, Claim::BySettings)).await?;
         Box::pin(saved_answer::check(self, &resolution)).await?;
         // An identity that may only read leaves this to the next command.
-        if ownership == Ownership::Unrecorded && Box::pin(self.claim(&resolution)).await.is_err() {
+        if ownership == Ownership::Unrecorded
+            && Box::pin(self.name_owner(&resolution)).await.is_err()
+        {
             tracing::debug!("the owner of the records in {} was not recorded", resolution.store());
         }
         Ok(resolution)

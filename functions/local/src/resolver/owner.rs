@@ -1,73 +1,72 @@
 //! Runs the resolver's check that a state has one estate, and records the owner.
 
-use super::saved_answer;
+use super::CommandFacts;
 use crate::failure::Failure;
 use crate::session::Session;
-use backends::resolver::{
-    FirstRecords, KnownEstates, OwnerCheck, Ownership, PossibleOwners, Resolution,
-};
+use backends::RunError;
+use backends::resolver::{Claim, MissingPointer, Occasion, Ownership, Registration, Resolution};
 use language::source::Sources;
+use project_settings::workspace::WorkspaceName;
 use records::Opening;
 
 impl Session {
-    /// Refuses records that belong to another estate.
+    /// Refuses records that belong to another estate or repository.
     ///
     /// # Errors
     /// If they do or may, or cannot be read.
     pub(crate) async fn require_owner(
         &self,
         resolution: &Resolution,
+        claim: Claim,
     ) -> Result<Ownership, Failure> {
-        match resolution.is_exclusive() || self.only_reads_outputs(resolution) {
-            true => Ok(Ownership::Settled),
-            false => self.check_owner(resolution, None).await,
+        if self.only_reads_outputs(resolution) {
+            return Ok(Ownership::Settled);
         }
+        let Some((records, _)) = self.open(&resolution.location, Opening::Existing).await? else {
+            return Ok(Ownership::Settled);
+        };
+        let facts = CommandFacts::new(self, resolution);
+        Ok(Box::pin(facts.lookup().require_owner(&records, claim)).await?)
     }
 
-    /// Like [`Session::require_owner`], before a write that may give the estate its first records.
+    /// Names the selected estate as the owner.
     ///
     /// # Errors
-    /// Also if another estate has records for the same state.
-    pub(crate) async fn require_first_owner(&self, resolution: &Resolution) -> Result<(), Failure> {
-        if resolution.module.project.estates.is_empty() {
-            return Ok(());
-        }
-        self.require_first_owner_among(self.known_estates(), resolution, None).await
-    }
-
-    /// Like [`Session::require_first_owner`], but reads only these estates. `file` is the Terraform state that the records are made from.
-    ///
-    /// # Errors
-    /// The same.
-    pub(crate) async fn require_first_owner_among(
-        &self,
-        estates: KnownEstates,
-        resolution: &Resolution,
-        file: Option<&[u8]>,
-    ) -> Result<(), Failure> {
-        let known = PossibleOwners::new(estates);
-        self.check_owner(resolution, Some(FirstRecords { known: &known, file })).await.map(drop)
-    }
-
-    async fn check_owner(
-        &self,
-        resolution: &Resolution,
-        first_records: Option<FirstRecords<'_>>,
-    ) -> Result<Ownership, Failure> {
-        let own = self.open(&resolution.location, Opening::Existing).await?.map(|(it, _)| it);
-        let last_used = saved_answer::last_lineage(self, resolution);
-        let check = OwnerCheck { last_used: last_used.as_deref(), first_records };
-        Ok(Box::pin(resolution.require_owner(own.as_ref(), check)).await?)
-    }
-
-    /// Records the selected estate as the owner.
-    ///
-    /// # Errors
-    /// As [`Resolution::claim`].
-    pub(crate) async fn claim(&self, resolution: &Resolution) -> Result<(), Failure> {
+    /// If the records cannot be written.
+    pub(super) async fn name_owner(&self, resolution: &Resolution) -> Result<(), Failure> {
         if let Some((own, _)) = self.open(&resolution.location, Opening::Existing).await? {
-            Box::pin(resolution.claim(&own)).await?;
+            own.replace_owner(&resolution.module.owner()?).await.map_err(RunError::from)?;
         }
+        Ok(())
+    }
+
+    /// Registers a workspace's records, if it has any.
+    ///
+    /// # Errors
+    /// As [`Registration::run`].
+    pub(crate) async fn try_to_register(
+        &self,
+        workspace: &WorkspaceName,
+        occasion: Occasion,
+    ) -> Result<Option<MissingPointer>, Failure> {
+        let resolution = self.locate(workspace).await?;
+        let Some((estate, _)) = self.open(&resolution.location, Opening::Existing).await? else {
+            return Ok(None);
+        };
+        let (facts, files) = (CommandFacts::new(self, &resolution), self.directory.files.clone());
+        let terraform =
+            &self.resolver().terraform_state(&resolution.module, self.backends(), files)?;
+        Ok(Registration { lookup: facts.lookup(), terraform }.run(&estate, occasion).await?)
+    }
+
+    /// Like [`Session::try_to_register`], but warns if the pointer cannot be written.
+    pub(crate) async fn register(
+        &self,
+        workspace: &WorkspaceName,
+        occasion: Occasion,
+    ) -> Result<(), Failure> {
+        let missing = Box::pin(self.try_to_register(workspace, occasion)).await?;
+        self.reporter.report(missing.map(|it| it.warning()));
         Ok(())
     }
 

@@ -1,15 +1,15 @@
 //! Gives each command the right state: the estate's records, or a read-only copy of Terraform's state until it is migrated.
 
 use super::answer::Answer;
-use super::new_estate::Newness;
-use super::saved_answer;
+use super::{CommandFacts, saved_answer};
 use crate::failure::Failure;
 use crate::parallelism::Parallelism;
 use crate::reporter::{OutputFormat, to_stderr};
 use crate::session::Session;
 use backends::RunError;
 use backends::error::StateSourceError;
-use backends::resolver::{Intent, Resolution, Selection};
+use backends::resolver::{Caller, Claim, Intent, Ownership, Resolution, Selection};
+use backends::terraform::BackendSettings;
 use engine_model::saved_plan::SavedPlan;
 use engine_model::state::existing_state::NewEstate;
 use engine_transaction::estate::{Estate, EstateError};
@@ -85,8 +85,8 @@ impl Session {
     ) -> Result<Selection, Failure> {
         let own = self.open(&resolution.location, Opening::Existing).await?.map(|(it, _)| it);
         let terraform = self.terraform_state()?;
-        let selection = self.resolver().select(resolution, &terraform, own.as_ref(), intent);
-        let mut selection = Box::pin(selection).await?;
+        let facts = CommandFacts::new(self, resolution);
+        let mut selection = facts.lookup().select(&terraform, own.as_ref(), intent).await?;
         if let Selection::Terraform { warning, .. } = &mut selection {
             self.resolving.read_terraform.store(true, Ordering::Relaxed);
             warn_on_stderr(warning.take());
@@ -114,10 +114,7 @@ impl Session {
             Ok(PreparedEstate { context, new_estate: NewEstate::Declared, read_only })
         };
         let selection = self.select(&resolution, Intent::Plan(new_estate)).await?;
-        let newness = match new_estate {
-            NewEstate::Declared => Newness::NotInQuestion,
-            NewEstate::NotDeclared => Box::pin(self.newness(&resolution, &selection)).await?,
-        };
+        let is_new = matches!(selection, Selection::Empty);
         match selection {
             Selection::Terraform { place, copy, .. } if purpose != Purpose::Change => {
                 note_read_only(self, &place);
@@ -125,22 +122,20 @@ impl Session {
             }
             selection => self.reporter.report(require_records(selection)?),
         }
-        // This lists the store, so it is left out of `init`, which `migrate -all` runs for every estate.
-        if matches!(newness, Newness::Proven) {
-            Box::pin(self.resolver().refuse_renamed(&resolution)).await?;
+        if new_estate == NewEstate::NotDeclared
+            && let Some(error) = Box::pin(self.inherited_records(&resolution)).await?
+        {
+            return Err(error.into());
         }
-        // A plan that is only shown creates no estate that it does not need.
-        match (self.missing_store(&resolution).await, newness, purpose) {
-            (Some(error), _, Purpose::SavePlan | Purpose::Change)
-            | (_, Newness::InDoubt(error), _) => return Err(error.into()),
-            (missing @ Some(_), _, Purpose::Preview)
-            | (missing, Newness::Proven, Purpose::Preview) => {
-                self.require_first_owner(&resolution).await?;
+        match (self.missing_store(&resolution).await, purpose) {
+            (Some(error), Purpose::SavePlan | Purpose::Change) => return Err(error.into()),
+            // A plan that is only shown creates no estate that it does not need.
+            (missing, Purpose::Preview) if is_new || missing.is_some() => {
                 self.reporter.report(missing.map(|it| Diagnostic::warning(it.summary, it.detail)));
                 return in_memory(self.terraform_state()?.scratch_estate()?, false);
             }
-            (None, Newness::Proven, _) => new_estate = NewEstate::Declared,
-            (None, Newness::NotInQuestion, _) => {}
+            _ if is_new => new_estate = NewEstate::Declared,
+            _ => {}
         }
         let context = self.writable(&resolution, parallelism).await?;
         Ok(PreparedEstate { context, new_estate, read_only: false })
@@ -209,7 +204,6 @@ impl Session {
         resolution: &Resolution,
         parallelism: Parallelism,
     ) -> Result<OperationContext, Failure> {
-        self.require_first_owner(resolution).await?;
         self.list_workspace().await?;
         let (estate, contract) = self.create(&resolution.location).await?;
         self.context(estate, contract, parallelism)
@@ -238,8 +232,7 @@ impl Session {
     /// # Errors
     /// If that is so, or the estate has no records and a state may exist.
     pub(crate) async fn require_migrated(&self) -> Result<(), Failure> {
-        let intent = Intent::Plan(NewEstate::NotDeclared);
-        warn_on_stderr(require_records(self.select(&self.resolve().await?, intent).await?)?);
+        warn_on_stderr(require_records(self.select(&self.resolve().await?, Intent::Read).await?)?);
         Ok(())
     }
 
@@ -256,8 +249,7 @@ impl Session {
     /// # Errors
     /// Also if Terraform's state has changes that the records lack.
     pub(crate) async fn current_estate(&self) -> Result<Option<Estate>, Failure> {
-        let intent = Intent::Plan(NewEstate::NotDeclared);
-        self.estate_in(self.select(&self.resolve().await?, intent).await?).await
+        self.estate_in(self.select(&self.resolve().await?, Intent::Read).await?).await
     }
 
     /// The estate to read a selection from, or `None` if there is known to be no state.
@@ -283,13 +275,36 @@ impl Session {
     ///
     /// # Errors
     /// If they do, or the store cannot be read.
-    pub(crate) async fn refuse_second_copy(&self) -> Result<(), Failure> {
+    pub(crate) async fn refuse_second_copy(&self, intent: Intent) -> Result<(), Failure> {
         let resolution = self.locate(&self.workspace).await?;
         // A damaged estate has records, and must stay repairable.
         let origin = self.resolver().origin(&resolution.location).await;
         if origin.is_ok_and(|origin| origin.is_none_or(|origin| !origin.has_history)) {
-            Box::pin(self.terraform_state()?.refuse_other_records(None)).await?;
-            self.require_first_owner(&resolution).await?;
+            self.require_owner(&resolution, Claim::BySettings).await?;
+            let facts = CommandFacts::new(self, &resolution);
+            facts.lookup().select(&self.terraform_state()?, None, intent).await?;
+        }
+        Ok(())
+    }
+
+    /// Deletes a local state that only points to records that are gone.
+    ///
+    /// # Errors
+    /// If the file cannot be deleted.
+    pub(crate) async fn delete_dangling_pointer(
+        &self,
+        resolution: &Resolution,
+    ) -> Result<(), Failure> {
+        let facts = CommandFacts::new(self, resolution);
+        if resolution.module.backend.kind == BackendSettings::LOCAL
+            && let Some(state) = facts.local_state()
+            && let Ok(Some(held)) = state.read().await
+            && facts.lookup().is_dangling(&held.content).await
+        {
+            state
+                .delete(held)
+                .await
+                .map_err(|error| Failure::of("Failed to delete the pointer", &error))?;
         }
         Ok(())
     }
@@ -299,7 +314,10 @@ impl Session {
     /// # Errors
     /// If the records cannot be written.
     pub(crate) async fn keep_records(&self) -> Result<(), Failure> {
-        self.claim(&self.locate(&self.workspace).await?).await?;
+        let resolution = self.locate(&self.workspace).await?;
+        if self.require_owner(&resolution, Claim::Kept).await? == Ownership::Unrecorded {
+            self.name_owner(&resolution).await?;
+        }
         if let Some((estate, _)) = self.estate(Opening::Existing).await? {
             self.terraform_state()?.supersede(&estate).await?;
         }

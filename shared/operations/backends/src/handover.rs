@@ -10,7 +10,7 @@ use crate::pointer::Pointer;
 use crate::state_comparison::{
     Comparison, compare, has_lineage_of, is_superseded, lacks_settings, require_own_pointer,
 };
-use crate::state_content::{StateVersion, fingerprint, has_content, parse};
+use crate::state_content::{StateVersion, emptied, fingerprint, has_content, parse};
 use crate::terraform::{BackendError, Held, StateBackend};
 use bytes::Bytes;
 use engine_model::state_file;
@@ -103,7 +103,7 @@ pub async fn leave_pointer(
     // Moving a state with Terraform resets its lineage and serial. Restore the lineage, and use a
     // serial high enough for later changes to be detected.
     let serial = serial.max(header.migrated_serial().unwrap_or_default());
-    let header = estate.begin_handover(header, serial).await?;
+    let header = estate.begin_handover(header, Some(serial)).await?;
     // A higher serial makes Terraform's saved plans stale, and some servers store one version for each serial.
     let file = pointer(&header).insert(&held.content, &header.lineage.0, serial.saturating_add(1));
     let file = file.ok_or(HandoverError::Foreign(place))?;
@@ -112,32 +112,37 @@ pub async fn leave_pointer(
     Ok(Some(Written { backup }))
 }
 
-/// Writes a Terraform state that holds only a [`Pointer`] to the records, for an estate that never had a
-/// state. Does nothing if the backend has a state.
-pub async fn create_pointer(
+/// Writes a state that holds only a [`Pointer`] in place of `held`, which is absent or empty.
+/// Processes that do this at once for the same records all succeed.
+pub(crate) async fn create_pointer(
     backend: &dyn StateBackend,
+    held: Option<Held>,
     estate: &Estate,
     store: &str,
-    mirrored: bool,
 ) -> Result<(), HandoverError> {
-    const EMPTY: &[u8] =
-        br#"{"version":4,"terraform_version":"1.0.0","outputs":{},"resources":[]}"#;
-    let held = backend.read().await?;
-    if held.as_ref().is_some_and(|held| !held.content.is_empty()) {
-        return Ok(());
-    }
+    let former =
+        held.as_ref().and_then(|held| parse::<StateVersion>(&held.content)).map(|it| it.serial);
     let header = estate.read_header().await?.ok_or(HandoverError::NoRecords)?;
-    let header = estate.begin_handover(header, 0).await?;
+    let header = estate.begin_handover(header, former).await?;
     let pointer = Pointer {
         id: header.handover().unwrap_or_default().to_owned(),
         store: store.to_owned(),
         estate: estate.name().to_string(),
-        mirrored,
+        mirrored: false,
     };
-    let file = pointer.insert(EMPTY, &header.lineage.0, 1);
+    let serial = former.map_or(0, |serial| serial.saturating_add(1));
+    let file = pointer.insert(emptied(&[]).as_bytes(), &header.lineage.0, serial);
     let file = file.ok_or_else(|| HandoverError::Foreign(backend.place()))?;
-    replace(backend, held, file.into(), estate, header).await?;
-    Ok(estate.confirm_handover().await?)
+    let Err(error) = replace(backend, held, file.into(), estate, header).await else {
+        return Ok(());
+    };
+    match backend.read().await?.and_then(|held| Pointer::find(&held.content)) {
+        Some(found) if found.id == pointer.id => Ok(()),
+        Some(pointer) => {
+            Err(RunError::from(StateSourceError::Forked { place: backend.place(), pointer }).into())
+        }
+        None => Err(error),
+    }
 }
 
 /// Writes the records to the backend as a state, reads it back, and removes the records.

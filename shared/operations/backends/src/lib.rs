@@ -7,6 +7,7 @@
 
 pub mod aws;
 mod cluster;
+pub mod decision;
 mod environment;
 pub mod error;
 pub mod handover;
@@ -15,6 +16,7 @@ pub mod other_workspaces;
 pub mod pointer;
 mod released;
 pub mod remote_state;
+pub mod repository;
 pub mod resolver;
 pub mod signing;
 mod state_check;

@@ -1,19 +1,16 @@
 //! Mirrors that are Terraform's own state, and are therefore written under its backend's locks.
 
-use crate::RunError;
-use crate::handover::create_pointer;
 use crate::state_mirror::{MirrorError, MirrorPlace};
 use crate::terraform::{BackendError, Held, S3State, StateBackend};
 use async_trait::async_trait;
 use bytes::Bytes;
-use engine_transaction::estate::Estate;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use values::remedy::PLUMB;
 
 /// Other runs hold the lock only for one write, so a short wait is enough for them. Terraform is not waited for.
-const LOCK_RETRIES: u32 = 8;
-const RETRY_AFTER: Duration = Duration::from_millis(250);
+pub(crate) const LOCK_RETRIES: u32 = 8;
+pub(crate) const RETRY_AFTER: Duration = Duration::from_millis(250);
 
 /// Tracks a backend's lock, so that it can be released after an update was cancelled.
 #[derive(Default)]
@@ -68,20 +65,6 @@ fn is_absent(held: Option<&Held>) -> bool {
 impl MirrorPlace for BackendMirror {
     fn name(&self) -> String {
         self.state.place()
-    }
-
-    /// Starts the mirror of a new estate as a state that only names the estate's records, so that it cannot be migrated to other records.
-    async fn prepare(&self, estate: &Estate) -> Result<(), MirrorError> {
-        let header = estate.read_header().await.map_err(RunError::from)?;
-        if header.is_none_or(|it| it.has_written_pointer())
-            || !is_absent(self.read().await?.as_ref())
-        {
-            return Ok(());
-        }
-        self.lock.take(&*self.state).await?;
-        let created = create_pointer(&*self.state, estate, &estate.location(), true).await;
-        self.release().await?;
-        created.map_err(|error| self.unwritable(error.to_string()))
     }
 
     async fn read(&self) -> Result<Option<Held>, MirrorError> {

@@ -8,10 +8,14 @@ use values::remedy::PLUMB;
 const MOST_NAMED: usize = 20;
 
 /// The workspaces of a root module that have a Terraform state, other than the selected one.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct OtherWorkspaces(pub(crate) BTreeSet<String>);
 
 impl OtherWorkspaces {
+    pub fn names(&self) -> &BTreeSet<String> {
+        &self.0
+    }
+
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

@@ -1,4 +1,4 @@
-//! The pointer: a marker that a migration leaves in Terraform's state, to name the records that have replaced the state.
+//! The pointer: a marker that a migration or a first apply leaves in Terraform's state, to name the records that have replaced the state.
 //!
 //! It is a data resource that no configuration declares. Terraform and OpenTofu keep that when they pull, push or move a state, plan
 //! no change for it, and do not offer it to readers of outputs. They drop it when they apply. Unknown fields would survive none of this.
@@ -10,12 +10,12 @@ use serde::Deserialize;
 use serde_json::json;
 use serde_json::value::{RawValue, to_raw_value};
 use std::collections::BTreeMap;
-use values::remedy::PLUMB;
+use values::remedy::{PLUMB, Remedy};
 use views::product::shell_word;
 
 /// Identifies the records that have replaced a state. Anyone who can write the state can forge a
 /// pointer, so it is used only to stop a command or to choose among configured stores. The store
-/// that it names is never opened.
+/// that it names never supplies records.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Pointer {
     /// The random ID by which the records are recognized. Their estate's header holds the same ID.
@@ -103,17 +103,23 @@ impl Pointer {
 
     /// Advice on reaching the records, for error messages.
     pub(crate) fn advice(&self) -> String {
-        let reach = match self.store.starts_with("s3://") && self.store.ends_with(NEXT_TO_STATE) {
-            true => format!(
-                "If the state has moved or plumb.toml now sets a store, bring the records along with `{PLUMB} migrate-store -from={}`",
-                shell_word(&self.store)
-            ),
-            false => "Set that store and estate in plumb.toml. If the store is a directory in another checkout, work there, or move \
-                      the records from there to a shared store"
-                .to_owned(),
+        let from = shell_word(&self.store);
+        let reach = if self.store.starts_with("s3://") && self.store.ends_with(NEXT_TO_STATE) {
+            format!(
+                "If the state has moved or plumb.toml now sets a store, bring the records along with `{PLUMB} migrate-store -from={from}`"
+            )
+        } else {
+            let from = if self.store.starts_with('/') { &*from } else { "OLD.toml" };
+            format!(
+                "Set that store and estate in plumb.toml. If the store is a directory in another checkout, work there. To move the records to \
+                 this estate's store, run `{PLUMB} migrate-store -from={from} -from-estate={}`",
+                shell_word(&self.estate)
+            )
         };
         format!(
-            "{reach}. If this estate is a copy of that one, give it its own state. If the records no longer exist, see \"If the records are lost\" in the migration guide"
+            "{reach}.\n\nIf this estate is a copy of that one, give it its own state, or delete the copied state file. If you deleted the records to \
+             start again with a local backend, run `{}`. Otherwise see \"If the records are lost\" in the migration guide",
+            Remedy::InitAsNew
         )
     }
 }

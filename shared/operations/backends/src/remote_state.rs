@@ -2,8 +2,8 @@
 
 use crate::RunError;
 use crate::pointer::Pointer;
-use crate::resolver::readers::{DEFAULT_FILE, Upstreams, Wanted};
-use crate::resolver::{EstatesRead, KnownEstates, Resolver};
+use crate::resolver::readers::{DEFAULT_FILE, Wanted};
+use crate::resolver::{EstatesRead, KnownEstates, Owners, Resolver};
 use crate::state_check::check;
 use crate::terraform::{BackendError, BackendReader, BackendSettings, BackendState};
 use async_trait::async_trait;
@@ -43,7 +43,7 @@ pub(crate) enum Successor {
 /// file's directory, if the file has the default name or the estate's lineage.
 pub struct StateFiles {
     files: Arc<dyn FileSystem>,
-    estates: Option<Upstreams>,
+    estates: Option<Owners>,
     backends: Option<BackendReader>,
     read: EstatesRead,
 }
@@ -63,7 +63,7 @@ impl StateFiles {
     /// Also reads the records of these estates.
     #[must_use]
     pub fn with_estates(self, estates: KnownEstates) -> StateFiles {
-        StateFiles { estates: Some(Upstreams::new(estates)), ..self }
+        StateFiles { estates: Some(Owners::new(estates)), ..self }
     }
 
     /// Also reads states from remote Terraform backends.

@@ -46,6 +46,10 @@ pub(crate) async fn check(
         }
         Err(error) => return Ok(Some(Caveat::Unchecked(error))),
     };
+    // Another apply may have left the first pointer since `header` was read.
+    let is_behind = header.handover().is_none() && Pointer::find(&file).is_some();
+    let current = if is_behind { estate.read_header().await? } else { None };
+    let header = current.as_ref().unwrap_or(header);
     require_own_pointer(Some(header), &place, &file)?;
     let is_pointer_outdated = || {
         header.has_written_pointer()

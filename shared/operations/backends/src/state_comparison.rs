@@ -3,7 +3,7 @@
 use crate::RunError;
 use crate::error::StateSourceError;
 use crate::pointer::Pointer;
-use crate::state_content::{StateVersion, fingerprint, lines, parse};
+use crate::state_content::{StateVersion, fingerprint, is_empty, lines, parse};
 use crate::terraform::BackendSettings;
 use engine_model::state_file;
 use engine_transaction::estate::{Estate, EstateError, EstateHeader, KnownState};
@@ -51,6 +51,12 @@ pub(crate) async fn compare(
         return Ok(Comparison::Unrelated);
     }
     if !is_copy && header.migrated_serial().is_some_and(|migrated| serial <= migrated) {
+        return Ok(Comparison::Accounted);
+    }
+    // Terraform never had these records' objects, so an empty state does not mean that it destroyed them.
+    let was_terraforms =
+        header.migrated_serial().is_some() || !header.known_states(KnownState::Mirrored).is_empty();
+    if !was_terraforms && is_empty(file) {
         return Ok(Comparison::Accounted);
     }
     let Some(fingerprint) = fingerprint(file) else { return Ok(Comparison::Changed { serial }) };

@@ -1,5 +1,6 @@
 //! Reads the version and the content of a Terraform state file, without decoding its objects.
 
+use engine_model::state_file;
 use engine_model::stored_json::StoredJson;
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
@@ -74,6 +75,27 @@ pub(crate) fn has_content(file: &[u8]) -> bool {
         !content.outputs.is_empty()
             || content.resources.iter().any(|it| it.mode == "managed" && !it.instances.is_empty())
     })
+}
+
+/// Whether the file is known to have no managed object and no output. It may have a pointer.
+pub fn is_empty(file: &[u8]) -> bool {
+    // An encrypted state looks empty, unless it is parsed in full.
+    file.is_empty() || !has_content(file) && state_file::read(file).is_ok()
+}
+
+/// The next version of a state, with nothing in it.
+pub(crate) fn emptied(file: &[u8]) -> String {
+    let (serial, lineage) =
+        parse(file).map(|it: StateVersion| (it.serial, it.lineage)).unwrap_or_default();
+    let state = json!({
+        "version": 4,
+        "terraform_version": "1.0.0",
+        "serial": serial.saturating_add(1),
+        "lineage": lineage,
+        "outputs": {},
+        "resources": [],
+    });
+    state.to_string()
 }
 
 /// The serial and a digest of the content. Estates store it, so its form must not change.

@@ -4,7 +4,7 @@
 use crate::aws::retrying::{self, SdkFailure};
 use crate::pointer::Pointer;
 use crate::state_comparison::{Comparison, compare, state_as_file};
-use crate::state_content::{StateVersion, fingerprint, parse};
+use crate::state_content::{StateVersion, fingerprint, has_content, parse};
 use crate::terraform::{BackendError, Held, read_object};
 use crate::{RunError, StoreEnvironment};
 use async_trait::async_trait;
@@ -72,10 +72,6 @@ pub trait MirrorPlace: Send + Sync {
     /// # Errors
     /// If it cannot be written.
     async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, MirrorError>;
-    /// Runs before each update of the mirror.
-    async fn prepare(&self, _estate: &Estate) -> Result<(), MirrorError> {
-        Ok(())
-    }
     /// Releases the lock that a cancelled update has left.
     async fn release(&self) -> Result<(), MirrorError> {
         Ok(())
@@ -108,7 +104,6 @@ pub async fn keep(
     place: &dyn MirrorPlace,
     terraform_version: &str,
 ) -> Result<(), MirrorError> {
-    place.prepare(estate).await?;
     for _ in 0..ROUNDS {
         // Read the mirror before the header, so that the header has the fingerprint of any mirror
         // that another run has written.
@@ -123,6 +118,7 @@ pub async fn keep(
         let lag = u64::from(pointer.is_some());
         if let Some(present) = present
             && own_serial(estate, &header, place, present).await? + lag == header.serial
+            && (has_content(present) || pointer.as_ref().is_none_or(|it| it.mirrored))
         {
             return Ok(());
         }

@@ -1,17 +1,18 @@
-//! Decides which state a command uses: the estate's records, or the state that Terraform keeps for
-//! the same configuration.
+//! The state that Terraform keeps for an estate: the facts about it, and its comparison with records.
 
 use crate::RunError;
+use crate::decision::{Decision, Facts, Intent, State, StateFacts, decide, estate_of};
 use crate::error::StateSourceError;
 use crate::locked_mirror::{BackendMirror, LockedMirror};
 use crate::other_workspaces::OtherWorkspaces;
 use crate::pointer::Pointer;
 use crate::state_check::{Caveat, check};
 use crate::state_comparison::{has_lineage_of, is_superseded, require_own_pointer};
-use crate::state_content::{StateVersion, fingerprint, has_content, parse};
+use crate::state_content::{StateVersion, fingerprint, has_content, is_empty, parse};
 use crate::state_mirror::{MirrorError, MirrorPlace};
 use crate::terraform::{
-    Absence, BackendError, BackendReader, BackendSettings, BackendState, LockHolder, StateObjects,
+    Absence, BackendError, BackendReader, BackendSettings, BackendState, LockHolder, StateBackend,
+    StateObjects,
 };
 use engine_model::environment::clock::Clock;
 use engine_model::environment::identifiers::Principal;
@@ -22,8 +23,9 @@ use engine_model::state::backend_location::BackendLocation;
 use engine_model::state::existing_state::{DEFAULT_WORKSPACE, NewEstate, WORKSPACES_BESIDE};
 use engine_model::state_file;
 use engine_transaction::estate::{Estate, EstateError, EstateHeader, EstateOrigin, KnownState};
+use futures::stream::{self, StreamExt};
 use language::diagnostics::Diagnostic;
-use language::files::{FileKind, FileSystem};
+use language::files::FileSystem;
 use project_settings::workspace::WorkspaceName;
 use records::MemoryStore;
 use std::collections::BTreeSet;
@@ -51,14 +53,15 @@ pub enum StateSource {
     Unknown(StateSourceError),
 }
 
-/// Whether someone has said that the selected workspace is to exist. Otherwise it may be mistyped, or none may have been selected.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum WorkspaceChoice {
-    Confirmed,
-    Unconfirmed,
+/// The result of looking at an estate's records and at Terraform's state.
+pub(crate) enum Examined {
+    /// The estate has records. The warning says why they may be out of date.
+    Records(Option<Diagnostic>),
+    NoRecords(Box<StateFacts>, Result<BackendState, BackendError>),
 }
 
-const RECORDS: StateSource = StateSource::Records { warning: None };
+/// How many states of other workspaces are read at once.
+const PARALLELISM: usize = 16;
 
 /// The state that Terraform keeps for one workspace of a root module.
 pub struct TerraformState {
@@ -91,13 +94,7 @@ impl TerraformState {
     /// # Errors
     /// If the records cannot be read.
     pub async fn for_showing(&self, estate: Option<&Estate>) -> Result<StateSource, RunError> {
-        if self.is_absent_file() {
-            return Ok(RECORDS);
-        }
-        match header(estate).await? {
-            Some(header) if header.has_history() => Ok(RECORDS),
-            header => self.without_records(header.is_some()).await,
-        }
+        self.source(estate, Intent::Initialize).await
     }
 
     /// The source for a command that plans or changes something.
@@ -109,25 +106,124 @@ impl TerraformState {
         estate: Option<&Estate>,
         new_estate: NewEstate,
     ) -> Result<StateSource, RunError> {
-        if self.is_absent_file() {
-            return Ok(RECORDS);
+        self.source(estate, Intent::Plan(new_estate)).await
+    }
+
+    /// The source according to the records and the state alone, without regard to other estates.
+    async fn source(
+        &self,
+        estate: Option<&Estate>,
+        intent: Intent,
+    ) -> Result<StateSource, RunError> {
+        match self.examine(estate, intent).await? {
+            Examined::Records(warning) => Ok(StateSource::Records { warning }),
+            Examined::NoRecords(facts, state) => {
+                self.carry_out(decide(Facts::NoRecords(facts)), intent, state).await
+            }
         }
-        match estate.zip(header(estate).await?) {
-            Some((estate, header)) if header.has_history() => {
-                let caveat = check(estate, &header, self.read().await).await?;
-                Box::pin(self.refuse_other_state(estate, caveat.as_ref())).await?;
-                Ok(StateSource::Records { warning: caveat.map(|it| it.for_owner()) })
+    }
+
+    /// Compares the state with the estate's records, or describes it if there are none.
+    pub(crate) async fn examine(
+        &self,
+        estate: Option<&Estate>,
+        intent: Intent,
+    ) -> Result<Examined, RunError> {
+        let mut own = header(estate).await?;
+        let has_records =
+            |own: &Option<EstateHeader>| own.as_ref().is_some_and(EstateHeader::has_history);
+        if has_records(&own) && (intent == Intent::Initialize || self.is_absent_file()) {
+            return Ok(Examined::Records(None));
+        }
+        let state = self.read().await;
+        let file = state.as_ref().ok().and_then(|state| state.file.as_deref());
+        if !has_records(&own) && file.and_then(Pointer::find).is_some() {
+            // Another process may have begun the first apply since the header was read.
+            own = header(estate).await?;
+        }
+        let is_initialized = own.is_some();
+        let Some((estate, own)) = estate.zip(own.filter(EstateHeader::has_history)) else {
+            let facts = StateFacts { is_initialized, ..self.facts(intent, &state).await };
+            return Ok(Examined::NoRecords(Box::new(facts), state));
+        };
+        let compared = async {
+            let caveat = check(estate, &own, state).await?;
+            self.refuse_other_state(estate, caveat.as_ref()).await?;
+            Ok::<_, RunError>(caveat.map(|it| it.for_owner()))
+        };
+        Ok(Examined::Records(match Box::pin(compared).await {
+            Err(error) if intent == Intent::Show => {
+                let error = error.to_diagnostic();
+                Some(Diagnostic::warning(error.summary, error.detail))
             }
-            _ if new_estate == NewEstate::Declared => {
-                self.refuse_other_records(None).await.map(|()| RECORDS)
-            }
-            found => match self.without_records(found.is_some()).await? {
-                StateSource::Unknown(error @ StateSourceError::HandedOver { .. }) => {
-                    Err(error.into())
+            warning => warning?,
+        }))
+    }
+
+    /// The facts that follow from the result of reading a state.
+    pub(crate) async fn facts(
+        &self,
+        intent: Intent,
+        state: &Result<BackendState, BackendError>,
+    ) -> StateFacts {
+        let state = match state {
+            Ok(BackendState { file: None, .. }) => State::Absent,
+            Ok(BackendState { place, file: Some(file) }) => match Pointer::find(file) {
+                Some(pointer) => {
+                    State::Pointer { place: place.clone(), pointer, is_dangling: false }
                 }
-                source => Ok(source),
+                None if is_empty(file) => State::Empty,
+                None => State::Content,
             },
+            Err(error) if error.may_mean_no_workspace() => {
+                let problem = Box::pin(self.other_workspaces()).await.after(error);
+                State::Unreadable(StateSourceError::Unreadable { problem })
+            }
+            Err(error) => State::Unreadable(StateSourceError::unread(error)),
+        };
+        StateFacts {
+            intent,
+            estate: estate_of(self.name.as_str()).to_owned(),
+            workspace: self.workspace.to_string(),
+            is_local: self.path().is_some(),
+            state,
+            ..StateFacts::default()
         }
+    }
+
+    /// The source that a decision about an estate without records leads to.
+    pub(crate) async fn carry_out(
+        &self,
+        decision: Decision,
+        intent: Intent,
+        state: Result<BackendState, BackendError>,
+    ) -> Result<StateSource, RunError> {
+        Ok(match (decision, state) {
+            (Decision::Refused(error), _)
+                if !matches!(intent, Intent::Initialize | Intent::Show) =>
+            {
+                return Err(error.into());
+            }
+            (Decision::Refused(error) | Decision::Doubt(error), _) => StateSource::Unknown(error),
+            (Decision::New, _) if self.path().is_none() => StateSource::Empty,
+            (Decision::Terraform, Ok(BackendState { place, file })) => {
+                match state_file::read(&file.unwrap_or_default()) {
+                    Ok(state) => {
+                        let copy = self.scratch_estate()?;
+                        copy.take_over(&state, &place, &Principal::from_stored("terraform"))
+                            .await?;
+                        StateSource::Terraform { place, copy }
+                    }
+                    Err(error) => StateSource::Unknown(StateSourceError::Unreadable {
+                        problem: format!("{place}: {error}"),
+                    }),
+                }
+            }
+            (_, state) => {
+                let error = state.err().filter(|_| !intent.is_declared());
+                StateSource::Records { warning: error.map(|it| Caveat::Unchecked(it).for_owner()) }
+            }
+        })
     }
 
     /// Fails if the backend's settings are known to lead to another state than the one that the records replaced. This catches changes
@@ -182,12 +278,12 @@ impl TerraformState {
     }
 
     /// Fails if Terraform's state can be read and points to records other than those of `estate`.
-    pub async fn refuse_other_records(&self, estate: Option<&Estate>) -> Result<(), RunError> {
+    pub async fn refuse_other_records(&self, estate: &Estate) -> Result<(), RunError> {
         let Ok(BackendState { place, file: Some(file) }) = self.read().await else { return Ok(()) };
         if Pointer::find(&file).is_none() {
             return Ok(());
         }
-        Ok(require_own_pointer(header(estate).await?.as_ref(), &place, &file)?)
+        Ok(require_own_pointer(estate.read_header().await?.as_ref(), &place, &file)?)
     }
 
     /// Fails if this state is known not to be the one that the records of `estate` replaced. That is so if it has objects but lacks the
@@ -235,17 +331,27 @@ impl TerraformState {
         }
         // Every recorded setting is required. Without its prefix, a `gcs` backend would write the state's secrets to another object.
         let recorded = estate.origin().await.map_err(RunError::from)?.and_then(|it| it.backend);
-        let (recorded, configured) =
-            (recorded.unwrap_or_default(), self.reader.full_location(&self.backend));
-        if recorded.0.get("type") == configured.0.get("type")
-            && let Some(name) = recorded.0.keys().find(|name| !configured.0.contains_key(*name))
-        {
+        if let Some(name) = self.missing_setting(&recorded.unwrap_or_default()) {
             let problem = format!("its setting {name:?} is missing; pass it with -backend-config");
             let place = "the backend".to_owned();
             return Err(MirrorError::Unreachable { place, verb: "written", problem });
         }
-        let state = self.reader.open(&self.backend, self.workspace.as_str(), self.mirror_holder());
-        Ok(Box::new(BackendMirror::new(Box::pin(state).await?)))
+        Ok(Box::new(BackendMirror::new(self.open(self.mirror_holder()).await?)))
+    }
+
+    /// A setting that was recorded for this type of backend, and is left out now.
+    pub(crate) fn missing_setting<'r>(&self, recorded: &'r BackendLocation) -> Option<&'r String> {
+        let configured = self.reader.full_location(&self.backend);
+        let missing = recorded.0.keys().find(|name| !configured.0.contains_key(*name));
+        missing.filter(|_| recorded.0.get("type") == configured.0.get("type"))
+    }
+
+    /// Opens a shared state for writing.
+    pub(crate) async fn open(
+        &self,
+        holder: LockHolder,
+    ) -> Result<Box<dyn StateBackend>, BackendError> {
+        Box::pin(self.reader.open(&self.backend, self.workspace.as_str(), holder)).await
     }
 
     fn mirror_holder(&self) -> LockHolder {
@@ -281,70 +387,49 @@ impl TerraformState {
         }
     }
 
-    /// Proves that an estate is new, for which neither records nor a state were found.
-    ///
-    /// # Errors
-    /// If the backend may be hiding the state, or the workspace is not confirmed and others have a state.
-    pub async fn prove_new(&self, choice: WorkspaceChoice) -> Result<(), StateSourceError> {
-        let absence = match self.path() {
+    /// Whether a state that was not found is known not to exist.
+    pub(crate) async fn confirm_absence(&self) -> Result<Absence, BackendError> {
+        match self.path() {
             Some(_) => Ok(Absence::Proven),
             None => self.reader.confirm_absence(&self.backend).await,
-        };
-        let doubt = match absence {
-            Ok(Absence::Proven) if choice == WorkspaceChoice::Confirmed => return Ok(()),
-            Ok(Absence::Proven) => {
-                let others = self.other_workspaces().await;
-                if others.is_empty() {
-                    return Ok(());
-                }
-                others.after(format!("{:?} may be the wrong workspace", self.workspace))
-            }
-            Ok(Absence::Unproven(doubt)) => self.other_workspaces().await.after(doubt),
-            Err(error) => return Err(StateSourceError::unread(&error)),
-        };
-        Err(StateSourceError::NotProvenNew { doubt })
+        }
     }
 
     /// The other workspaces that have a state. None if they cannot be listed, which Terraform does not always require either.
     pub async fn other_workspaces(&self) -> OtherWorkspaces {
-        let mut names = match self.path() {
+        let listed = match self.path() {
             Some(_) => self.local_workspaces(),
-            None => self.remote_workspaces().await,
+            None => self.reader.workspaces(&self.backend).await.unwrap_or_default(),
         };
+        // The listings of some backends leave out the default workspace.
+        let mut names = listed.clone();
+        names.insert(DEFAULT_WORKSPACE.to_owned());
         names.remove(self.workspace.as_str());
-        OtherWorkspaces(names)
+        let checks: Vec<_> = names.iter().map(|name| self.has_state(name)).collect();
+        let found: Vec<_> = stream::iter(checks).buffered(PARALLELISM).collect().await;
+        let kept = names
+            .into_iter()
+            .zip(found)
+            .filter(|(name, found)| found.unwrap_or(listed.contains(name)));
+        OtherWorkspaces(kept.map(|(name, _)| name).collect())
     }
 
-    /// The listings of some backends leave out the default workspace, whose state has a name of another form.
-    async fn remote_workspaces(&self) -> BTreeSet<String> {
-        let mut names = self.reader.workspaces(&self.backend).await.unwrap_or_default();
-        if !self.workspace.is_default() && !names.contains(DEFAULT_WORKSPACE) {
-            let default = self.reader.read(&self.backend, DEFAULT_WORKSPACE).await;
-            if default.is_ok_and(|state| state.file.is_some()) {
-                names.insert(DEFAULT_WORKSPACE.to_owned());
-            }
+    /// `None` if the workspace's state could not be read. A local pointer alone does not count,
+    /// because local workspaces are created on demand.
+    async fn has_state(&self, workspace: &str) -> Option<bool> {
+        if self.path().is_some() {
+            let path = self.state_file(&WorkspaceName::new(workspace).ok()?);
+            return Some(self.files.read(Path::new(&path)).is_ok_and(|file| !is_empty(&file)));
         }
-        names
+        let file = self.reader.read(&self.backend, workspace).await.ok()?.file?;
+        Some(!is_empty(&file) || Pointer::find(&file).is_some())
     }
 
     fn local_workspaces(&self) -> BTreeSet<String> {
         let folder = self.backend.string("workspace_dir").unwrap_or(WORKSPACES_BESIDE);
         let entries = self.files.read_directory(Path::new(folder)).unwrap_or_default();
         let names = entries.iter().filter_map(|it| WorkspaceName::new(it.name.to_str()?).ok());
-        let has_state = |workspace: &WorkspaceName| {
-            let kind = self.files.kind(Path::new(&self.state_file(workspace)));
-            matches!(kind, Ok(FileKind::File))
-        };
-        let all = names.chain([WorkspaceName::default()]);
-        all.filter(has_state).map(|workspace| workspace.to_string()).collect()
-    }
-
-    /// Why the state cannot be read, if it cannot.
-    pub async fn read_error(&self) -> Option<BackendError> {
-        match self.is_absent_file() {
-            true => None,
-            false => self.read().await.err(),
-        }
+        names.map(|workspace| workspace.to_string()).collect()
     }
 
     /// An empty in-memory estate.
@@ -355,38 +440,6 @@ impl TerraformState {
         let (name, clock, random) = (self.name.clone(), self.clock.clone(), self.random.clone());
         let estate = Estate::open(Arc::new(MemoryStore::new()), "", name, clock, random);
         Ok(estate.map_err(EstateError::from)?)
-    }
-
-    /// Chooses the state to use for an estate without records. `initialized` means that the estate was declared new, or had no Terraform
-    /// state when it was initialized. Its empty records are then used, unless Terraform's state has objects or outputs.
-    async fn without_records(&self, initialized: bool) -> Result<StateSource, RunError> {
-        let unknown = |problem| Ok(StateSource::Unknown(StateSourceError::Unreadable { problem }));
-        let (place, file) = match self.read().await {
-            Ok(BackendState { place, file: Some(file) }) => (place, file),
-            Ok(_) if initialized => return Ok(RECORDS),
-            Ok(_) => return Ok(StateSource::Empty),
-            Err(error) if initialized => {
-                let warning = Some(Caveat::Unchecked(error).for_owner());
-                return Ok(StateSource::Records { warning });
-            }
-            Err(error) if error.may_mean_no_workspace() => {
-                return unknown(self.other_workspaces().await.after(error));
-            }
-            Err(error) => return Ok(StateSource::Unknown(StateSourceError::unread(&error))),
-        };
-        if let Err(error) = require_own_pointer(None, &place, &file) {
-            return Ok(StateSource::Unknown(error));
-        }
-        if initialized && !has_content(&file) {
-            return Ok(RECORDS);
-        }
-        let state = match state_file::read(&file) {
-            Ok(state) => state,
-            Err(error) => return unknown(format!("{place}: {error}")),
-        };
-        let copy = self.scratch_estate()?;
-        copy.take_over(&state, &place, &Principal::from_stored("terraform")).await?;
-        Ok(StateSource::Terraform { place, copy })
     }
 
     /// The state file, if the backend is `local`.
@@ -400,19 +453,20 @@ impl TerraformState {
         workspace.state_file(path, workspaces)
     }
 
-    /// Whether the backend is `local` and its file does not exist. That holds for most estates
-    /// without a backend, which then need no request.
+    /// Whether the backend is `local` and its file does not exist.
     fn is_absent_file(&self) -> bool {
         let kind = self.path().map(|path| self.files.kind(Path::new(&path)));
         matches!(kind, Some(Err(error)) if error.kind() == io::ErrorKind::NotFound)
     }
 
-    async fn read(&self) -> Result<BackendState, BackendError> {
+    /// Reads the state, without a lock.
+    pub async fn read(&self) -> Result<BackendState, BackendError> {
         let Some(place) = self.path() else {
             return self.reader.read(&self.backend, self.workspace.as_str()).await;
         };
         match self.files.read(Path::new(&place)) {
             Ok(file) => Ok(BackendState { place, file: Some(file.into()) }),
+            Err(_) if self.is_absent_file() => Ok(BackendState { place, file: None }),
             Err(error) => Err(BackendError::Refused { place, problem: error.to_string() }),
         }
     }

@@ -1,5 +1,6 @@
 //! Loads a configuration from a directory, or from the files bundled in a saved plan.
 
+use backends::state_content::is_empty;
 use bytes::Bytes;
 use engine_model::saved_plan::Bundle;
 use engine_model::state::existing_state::{ConfiguredBackend, ExistingFiles, WORKSPACES_BESIDE};
@@ -159,12 +160,21 @@ pub fn configured_backend(settings: &Settings) -> ConfiguredBackend {
     }
 }
 
-/// A root module's directory, for checking whether state files exist in it.
+/// A root module's directory, for checking whether state files exist in it. Empty states do not count.
 pub struct RootFolder<'a>(pub &'a dyn FileSystem);
 
 impl ExistingFiles for RootFolder<'_> {
     fn exists(&self, path: &str) -> io::Result<bool> {
         match self.0.kind(Path::new(path)) {
+            Ok(FileKind::File) => Ok(!is_empty(&self.0.read(Path::new(path))?)),
+            Ok(FileKind::Directory) => {
+                for entry in self.0.read_directory(Path::new(path))? {
+                    if self.exists(&format!("{path}/{}", entry.name.to_string_lossy()))? {
+                        return Ok(true);
+                    }
+                }
+                Ok(false)
+            }
             Ok(_) => Ok(true),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
             Err(error) => Err(error),

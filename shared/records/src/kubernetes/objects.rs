@@ -6,7 +6,7 @@ use std::time::Duration;
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::{Namespace, Secret};
 use kube::Api;
-use kube::api::{ApiResource, DynamicObject, ListParams, PostParams};
+use kube::api::{ApiResource, DeleteParams, DynamicObject, ListParams, PostParams};
 use serde_json::Value as Json;
 
 use super::Cluster;
@@ -104,6 +104,19 @@ impl ClusterObject {
         match answer(REQUEST_TIMEOUT, self.api.get(&self.name)).await {
             Ok(object) => serde_json::to_value(object).map(Some).map_err(invalid),
             Err(Failure::Status(status)) if is_of_kind(&status, &self.resource.plural) => Ok(None),
+            Err(failure) => Err(failure.into()),
+        }
+    }
+
+    /// Deletes the object, if it exists.
+    ///
+    /// # Errors
+    /// As [`ClusterObject::read`].
+    #[doc(hidden)]
+    pub async fn delete(&self) -> Result<(), ObjectError> {
+        match answer(REQUEST_TIMEOUT, self.api.delete(&self.name, &DeleteParams::default())).await {
+            Ok(_) => Ok(()),
+            Err(Failure::Status(status)) if is_of_kind(&status, &self.resource.plural) => Ok(()),
             Err(failure) => Err(failure.into()),
         }
     }

@@ -204,7 +204,8 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
         timing: step.state.origin().is_some().then_some(timing),
     };
     let log = LiveLog::attach(step, StepName::Apply, &mut context);
-    let applying = handlers::apply::apply(&context, request);
+    let applying =
+        handlers::apply::register_and_apply(&context, request, Some(deployed.registration()));
     let (outcome, stopped_by) = log.record(step, &inputs, Box::pin(applying)).await;
     step.redact(&inputs);
     let mut outcome = match outcome {

@@ -119,7 +119,7 @@ async fn check_state(
     let result: Result<_, StepError> = Box::pin(read).await;
     // The resolver reports an unreadable state only as text, and the caller has to know its cause.
     let backend_error = match result.is_err() || caveat.is_some() {
-        true => Box::pin(state.terraform.read_error()).await,
+        true => Box::pin(state.terraform.read()).await.err(),
         false => None,
     };
     diagnostics.extend(caveat.filter(|_| backend_error.is_none()));

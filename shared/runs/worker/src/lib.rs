@@ -30,6 +30,7 @@ mod preparation;
 mod preparation_record;
 pub mod preview;
 mod resolution;
+mod run_facts;
 mod state_mirror;
 mod state_source;
 mod terragrunt;

@@ -1,14 +1,15 @@
 //! Decides which state a deployed estate is planned from: its records, or Terraform's state if the estate is read-only.
 
 use crate::checkout::Checkout;
+use crate::run_facts::RunFacts;
 use crate::terragrunt::{self, Unit};
 use backends::RunError;
 use backends::error::StateSourceError;
 use backends::resolver::{
-    Elsewhere, FirstRecords, Intent, OwnerCheck, PossibleOwners, Resolution, Resolver, RootModule,
+    Claim, Elsewhere, Intent, Lookup, Owners, Registration, Resolution, Resolver, RootModule,
     Selection,
 };
-use backends::state_source::{StateSource, TerraformState, WorkspaceChoice};
+use backends::state_source::{StateSource, TerraformState};
 use backends::terraform::{BackendSettings, estate_backend};
 use engine_model::state::existing_state::{DEFAULT_WORKSPACE, NewEstate};
 use engine_transaction::estate::{Estate, EstateError};
@@ -30,7 +31,7 @@ use values::remedy::PLUMB;
 pub(crate) struct DeployedState {
     resolver: Resolver,
     resolution: Resolution,
-    known: Arc<PossibleOwners>,
+    facts: RunFacts,
     pub(crate) terraform: TerraformState,
 }
 
@@ -38,7 +39,7 @@ pub(crate) struct DeployedState {
 pub struct CommitEstates {
     /// With the step's own store.
     pub project: Arc<Project>,
-    pub owners: Arc<PossibleOwners>,
+    pub owners: Arc<Owners>,
 }
 
 /// Describes the state that a run plans from.
@@ -46,8 +47,6 @@ pub struct CommitEstates {
 pub(crate) struct Selected {
     /// Whether the estate is known to have no state.
     pub(crate) is_new: bool,
-    /// Whether the backend returned no state, and has yet to prove that there is none.
-    needs_proof: bool,
     /// Names the state, if it comes from outside the deployment's store.
     pub(crate) external: Option<Diagnostic>,
     /// Why the state may be out of date.
@@ -65,7 +64,7 @@ impl DeployedState {
     ) -> Result<DeployedState, StepError> {
         let known = step.environment.known_estates(&checkout.bundle)?;
         let project = Arc::new(known.project.clone());
-        let estates = CommitEstates { project, owners: Arc::new(PossibleOwners::new(known)) };
+        let estates = CommitEstates { project, owners: Arc::new(Owners::new(known)) };
         DeployedState::resolve_among(&estates, step, context, checkout, source, inputs).await
     }
 
@@ -103,7 +102,23 @@ impl DeployedState {
         let resolver = Resolver::new(reader.store_environment.clone(), clock, random);
         let terraform = resolver.terraform_state(&module, reader, bundle.state_files())?;
         let resolution = Box::pin(resolver.resolve(module)).await?;
-        Ok(DeployedState { resolver, resolution, known: estates.owners.clone(), terraform })
+        let facts = RunFacts {
+            owners: estates.owners.clone(),
+            commit: step.origin().ok().and_then(|origin| origin.commit.clone()),
+            workspace: inputs.workspace.clone(),
+            workspace_source: checkout.settings.workspace_source,
+            default: default_workspace(step)?,
+            is_local: resolution.module.backend.kind == BackendSettings::LOCAL,
+        };
+        Ok(DeployedState { resolver, resolution, facts, terraform })
+    }
+
+    fn lookup(&self) -> Lookup<'_> {
+        Lookup { resolver: &self.resolver, resolution: &self.resolution, caller: &self.facts }
+    }
+
+    pub(crate) fn registration(&self) -> Registration<'_> {
+        Registration { lookup: self.lookup(), terraform: &self.terraform }
     }
 
     /// Makes a new estate record its backend, so that remote states with the same backend find it.
@@ -115,7 +130,6 @@ impl DeployedState {
     /// Checks again, before an apply, that Terraform has not changed the state. It may have applied while the plan waited for
     /// approval.
     pub(crate) async fn check(&self, estate: &Estate) -> Result<Option<Diagnostic>, RunError> {
-        self.require_first_owner(estate).await?;
         match self.selection(estate, Intent::UsePlan(NewEstate::NotDeclared)).await? {
             Selection::Records { warning } => Ok(warning),
             // The estate was declared new when it had no state, but Terraform has written one since.
@@ -145,15 +159,7 @@ impl DeployedState {
         if selected.external.is_some() {
             return Ok(Ok(selected));
         }
-        if let Some(error) = wrong_workspace(step, context, settings, inputs).await? {
-            return Ok(Err(error));
-        }
-        if !selected.needs_proof {
-            return Ok(Ok(selected));
-        }
-        let choice = workspace_choice(step, settings, inputs).await?;
-        Box::pin(self.terraform.prove_new(choice)).await.map_err(RunError::from)?;
-        Ok(Ok(Selected { is_new: true, ..Selected::default() }))
+        Ok(wrong_workspace(step, context, settings, inputs).await?.map_or(Ok(selected), Err))
     }
 
     /// Points `context` at the state to plan from. A run that declares the estate new still refuses a state that it can read.
@@ -166,11 +172,9 @@ impl DeployedState {
         settings: &DeployedEstate,
         options: &RunOptions,
     ) -> Result<Selected, RunError> {
-        if !settings.read_only {
-            self.require_first_owner(&context.estate).await?;
-        }
-        let selection =
-            self.selection(&context.estate, Intent::Plan(NewEstate::NotDeclared)).await?;
+        let intent =
+            if settings.read_only { Intent::Read } else { Intent::Plan(NewEstate::NotDeclared) };
+        let selection = self.selection(&context.estate, intent).await?;
         let is_new = matches!(selection, Selection::Empty);
         let (read, estate, warning) = match (selection, settings.read_only) {
             (Selection::Records { warning }, _) => {
@@ -198,10 +202,7 @@ impl DeployedState {
             (Selection::Terraform { place, copy, warning }, true) => {
                 (format!("Terraform's state in {place}"), copy, warning)
             }
-            (Selection::Empty, false) => {
-                let is_new = options.new_estate;
-                return Ok(Selected { is_new, needs_proof: !is_new, ..Selected::default() });
-            }
+            (Selection::Empty, false) => return Ok(Selected { is_new, ..Selected::default() }),
             (Selection::Empty, true) => {
                 let estate = self.terraform.scratch_estate()?;
                 ("an empty state (the backend has none)".to_owned(), estate, None)
@@ -210,28 +211,24 @@ impl DeployedState {
         (context.estate, context.contract) = (estate, None);
         let detail = format!("It was made from {read}, and will not be applied.");
         let read_only = Diagnostic::warning("This plan is read-only", detail);
-        Ok(Selected { is_new, needs_proof: false, external: Some(read_only), caveat: warning })
+        Ok(Selected { is_new, external: Some(read_only), caveat: warning })
     }
 
     async fn selection(&self, estate: &Estate, intent: Intent) -> Result<Selection, RunError> {
-        let DeployedState { resolver, resolution, terraform, .. } = self;
-        Box::pin(resolver.refuse_other_backend(&resolution.module, terraform, estate)).await?;
-        let selection =
-            Box::pin(resolver.select(resolution, terraform, Some(estate), intent)).await?;
+        let (lookup, DeployedState { resolution, terraform, .. }) = (self.lookup(), self);
+        if let Some(origin) = estate.origin().await? {
+            lookup.ownership(&origin, Claim::Named)?;
+            Box::pin(lookup.refuse_other_backend(terraform, &origin)).await?;
+        }
+        let selection = lookup.select(terraform, Some(estate), intent).await?;
         if let Selection::Elsewhere(Elsewhere::NextToState { estate, .. }) = &selection
             && let Some(location) = resolution.module.next_to_state()?
         {
             let found = Resolution { module: resolution.module.clone(), location };
-            Box::pin(found.require_owner(Some(estate), OwnerCheck::default())).await?;
+            let lookup = Lookup { resolution: &found, ..lookup };
+            Box::pin(lookup.require_owner(estate, Claim::BySettings)).await?;
         }
         Ok(selection)
-    }
-
-    /// Refuses an estate without records if another estate has records for its state.
-    async fn require_first_owner(&self, estate: &Estate) -> Result<(), RunError> {
-        let first_records = Some(FirstRecords { known: &self.known, file: None });
-        let check = OwnerCheck { last_used: None, first_records };
-        Box::pin(self.resolution.require_owner(Some(estate), check)).await.map(drop)
     }
 }
 
@@ -287,19 +284,6 @@ pub(crate) async fn changed_workspace(
     );
     let error = Diagnostic::error("A commit cannot change an estate's workspace", detail);
     Ok((!others.is_empty()).then_some(error))
-}
-
-/// A workspace is confirmed by `workspace new`, and the default one by naming it in `deployment.toml`.
-async fn workspace_choice(
-    step: &Step<'_>,
-    settings: &RunSettings,
-    inputs: &EstateInputs,
-) -> Result<WorkspaceChoice, RunError> {
-    let is_confirmed = match inputs.workspace.is_default() {
-        true => settings.workspace_source == WorkspaceSource::Deployment,
-        false => default_workspace(step)?.workspaces().await?.contains(inputs.workspace.as_str()),
-    };
-    Ok(if is_confirmed { WorkspaceChoice::Confirmed } else { WorkspaceChoice::Unconfirmed })
 }
 
 /// The error for a workspace without records while another workspace of the estate has some. A mistyped or forgotten `workspace`

@@ -55,16 +55,18 @@ impl Estate {
     }
 
     /// Gives the records a handover id, and a serial above that of a state with `serial` once it has the pointer. Terraform accepts
-    /// a pushed state with other content only if its serial is higher.
+    /// a pushed state with other content only if its serial is higher. If there is no state, the serial stays.
     pub async fn begin_handover(
         &self,
         header: EstateHeader,
-        serial: u64,
+        serial: Option<u64>,
     ) -> Result<EstateHeader, EstateError> {
         let id = hexadecimal(&*self.random);
         let begin = |header: &mut EstateHeader| {
             HANDOVER.write_once(&mut header.unknown, &id);
-            header.serial = header.serial.max(serial).saturating_add(2);
+            if let Some(serial) = serial {
+                header.serial = header.serial.max(serial).saturating_add(2);
+            }
         };
         self.change_header(Some(header), begin).await
     }

@@ -2,7 +2,7 @@
 
 use super::{Estate, EstateError, EstateHeader};
 use engine_model::record_format::body::fields::{
-    Field, MIRRORED_STATES, OWNER, OWNER_DIRECTORY, SUPERSEDED_STATES,
+    Field, MIRRORED_STATES, OWNER, OWNER_DETAILS, OWNER_DIRECTORY, OwnerDetails, SUPERSEDED_STATES,
 };
 use engine_model::record_format::body::{Seal, UnknownFields};
 use engine_model::state::Lineage;
@@ -61,6 +61,7 @@ pub struct EstateOrigin {
     /// See [`Estate::set_owner`].
     pub owner: Option<String>,
     owner_directory: Option<String>,
+    owner_details: Option<OwnerDetails>,
     /// The id by which a pointer in Terraform's state names these records.
     pub handover: Option<String>,
 }
@@ -70,9 +71,29 @@ impl EstateOrigin {
     pub fn recorded_owner(&self) -> Owner {
         Owner { name: self.owner.clone(), directory: self.owner_directory.clone() }
     }
+
+    /// `None` if only earlier releases have changed the records.
+    pub fn owner_details(&self) -> Option<&OwnerDetails> {
+        self.owner_details.as_ref()
+    }
 }
 
 impl EstateHeader {
+    /// The part of the header that identifies the estate.
+    pub fn origin(&self) -> EstateOrigin {
+        EstateOrigin {
+            has_history: self.has_history(),
+            moved: matches!(self.sealed, Some(Seal::MovedTo(_))),
+            owner: OWNER.read(&self.unknown),
+            owner_directory: OWNER_DIRECTORY.read(&self.unknown),
+            owner_details: OWNER_DETAILS.read(&self.unknown),
+            handover: self.handover().map(str::to_owned),
+            migrated_serial: self.taken_over_at,
+            lineage: self.lineage.clone(),
+            backend: self.backend.clone(),
+        }
+    }
+
     /// Whether anything was ever applied, migrated or pushed. An estate that was only initialized has no history.
     pub fn has_history(&self) -> bool {
         self.serial > 0 || self.taken_over_at.is_some() || !self.under_way.is_empty()
@@ -96,16 +117,7 @@ impl Estate {
     /// If the store fails or the record cannot be read.
     pub async fn origin(&self) -> Result<Option<EstateOrigin>, EstateError> {
         let header = Estate { backend: None, ..self.clone() }.read_header_of_sealed().await?;
-        Ok(header.map(|header| EstateOrigin {
-            has_history: header.has_history(),
-            moved: matches!(header.sealed, Some(Seal::MovedTo(_))),
-            owner: OWNER.read(&header.unknown),
-            owner_directory: OWNER_DIRECTORY.read(&header.unknown),
-            handover: header.handover().map(str::to_owned),
-            migrated_serial: header.taken_over_at,
-            lineage: header.lineage,
-            backend: header.backend,
-        }))
+        Ok(header.map(|header| header.origin()))
     }
 
     /// Records the fingerprints of state files as the newest of their kind. The serial does not change.
@@ -144,5 +156,23 @@ impl Estate {
         let Some(header) = self.read_header().await? else { return Ok(()) };
         let set = |header: &mut EstateHeader| owner.write_to(&mut header.unknown);
         self.change_header(Some(header), set).await.map(drop)
+    }
+
+    /// Records the owner with its details, unless another process has changed the details since
+    /// `header` was read. Returns the current header.
+    pub async fn describe_owner(
+        &self,
+        header: EstateHeader,
+        owner: &Owner,
+        details: &OwnerDetails,
+    ) -> Result<EstateHeader, EstateError> {
+        let expected = OWNER_DETAILS.read(&header.unknown);
+        let set = |header: &mut EstateHeader| {
+            if OWNER_DETAILS.read(&header.unknown) == expected {
+                owner.write_to(&mut header.unknown);
+                OWNER_DETAILS.write(&mut header.unknown, Some(details));
+            }
+        };
+        self.change_header(Some(header), set).await
     }
 }

@@ -109,8 +109,9 @@ pub enum StateSourceError {
     /// The estate has no records, and another estate has records for its state.
     #[error(
         "the estate {owner} already has records for this state, or for a copy of it. Both estates would manage the same objects. Nothing \
-         was changed.\n\nGive each estate its own key or path in the backend, or its own workspace. If the states are on \
-         different servers, set each one's `endpoints` or `config_context` in its backend. If a directory has only moved, set \
+         was changed.\n\nGive each estate its own key or path in the backend, or its own workspace. If a state file was copied along \
+         with a directory, delete the copy. If the states are on different servers, set each one's `endpoints` or `config_context` in its \
+         backend, and run `{PLUMB} migrate` for {owner}. If a directory has only moved, set \
          `directory` under [estates.{owner}] in plumb.toml, and remove the new entry. To migrate a copied state file that now has other \
          objects, change its \"lineage\" first"
     )]
@@ -118,6 +119,47 @@ pub enum StateSourceError {
         /// The other estate.
         owner: String,
     },
+    /// The records belong to an estate of another repository.
+    #[error(
+        "the records in {place} belong to the repository {repository}, {}. Applying here could destroy its objects. Nothing was \
+         changed.\n\nIf this is another estate, give it its own name in plumb.toml, and its own key or path if it has a backend. If the estate \
+         has moved to this repository, or the repository was renamed, run `{PLUMB} migrate -transfer`",
+        if *is_proven { "which shares no history with this one" } else { "but this checkout has another address, and none of the commits that were last applied" }
+    )]
+    OtherRepository {
+        place: String,
+        repository: String,
+        /// Whether both histories are known.
+        is_proven: bool,
+    },
+    /// The estate has no records, but its store has some for its state under a name that is no longer declared.
+    #[error(
+        "this estate has no records, but its store has records for the same state as the estate {former}. Planning without them could \
+         create every resource twice, so nothing was changed.\n\nIf it was renamed, move the records with `{PLUMB} migrate-store -from={} \
+         -from-estate={}`, or restore that name. If it is another estate, give it its own state, and run `{}`",
+        shell_word(store),
+        shell_word(former),
+        Remedy::InitAsNew
+    )]
+    Renamed { former: String, store: String },
+    /// Several estates without records lead to one state.
+    #[error(
+        "the settings of the estates {estate} and {} lead to the same Terraform state, and it is not known whose it is. Nothing was \
+         migrated.\n\nGive each estate its own key or path in the backend, or its own `workspace` in plumb.toml. If the states are on different \
+         servers, set each one's `endpoints` or `config_context`. To give a state to {estate} as it is, run `{PLUMB} -estate={estate} migrate -state=FILE`",
+        rivals.join(", ")
+    )]
+    SeveralEstates { estate: String, rivals: Vec<String> },
+    /// An environment or a workspace of `plumb.toml` has neither records nor a state.
+    #[error(
+        "{problem}.\n\nIf the estate's files or its workspace were renamed, restore the old name: records are kept under it. If it has no \
+         infrastructure yet, run `{}`",
+        Remedy::InitAsNew
+    )]
+    EnvironmentWithoutState { problem: String },
+    /// Terraform holds the lock of a new estate's state.
+    #[error("Terraform may be creating the same objects, so nothing was changed: {problem}")]
+    Locked { problem: String },
     /// Terraform has applied since the state was migrated.
     #[error(
         "the state in {place} has changes (serial {serial}) that the records lack, so a plan could create objects twice or undo those \
@@ -144,7 +186,7 @@ pub enum StateSourceError {
     #[error(
         "the state in {place} was handed over to the records in {:?} (estate {}), but this estate has other records. Applying both \
          could create objects twice. Nothing was changed.\n\nSave this copy with `{PLUMB} state pull > FILE`. Then switch to the other \
-         records, and import what only this copy has",
+         records, and import what only this copy has. If the other records are gone, run `{PLUMB} init -keep-records`",
         pointer.store, pointer.estate
     )]
     Forked {
@@ -173,6 +215,11 @@ impl StateSourceError {
             | StateSourceError::NotProvenNew { .. }
             | StateSourceError::NextToState { .. }
             | StateSourceError::InDefaultStore { .. } => "State may exist elsewhere",
+            StateSourceError::Renamed { .. } => "The estate may have been renamed",
+            StateSourceError::OtherRepository { .. } => "The records belong to another repository",
+            StateSourceError::SeveralEstates { .. } => "Several estates lead to one state",
+            StateSourceError::EnvironmentWithoutState { .. } => "The environment has no state",
+            StateSourceError::Locked { .. } => "Error acquiring the state lock",
             StateSourceError::OtherBackend { .. } => "Backend configuration changed",
             StateSourceError::Unrelated { .. } => "The records are for another state",
             StateSourceError::OtherOwner { .. } => "The records belong to another estate",

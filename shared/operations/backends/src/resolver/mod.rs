@@ -3,33 +3,45 @@
 //! Commands, the steps of a run and `terraform_remote_state` all use it:
 //!
 //! 1. A [`RootModule`] holds the settings, and lists the possible [`Location`]s of its records.
-//! 2. [`Resolver::resolve`] picks one, and [`Resolution::require_owner`] refuses it if it is another estate's.
-//! 3. [`Resolver::select`] picks the records or Terraform's state, and detects records elsewhere.
+//! 2. [`Resolver::resolve`] picks one.
+//! 3. A [`Lookup`] collects the facts from which [`crate::decision`] decides whose records those
+//!    are, and which state to use if there are none.
 //! 4. `state_check` compares records with the Terraform state that they replaced.
+//! 5. A [`Registration`] stores the facts that later lookups need.
 //!
 //! A reader of outputs knows only a backend, and finds its estate through [`readers`].
 
-mod former_name;
+mod elsewhere;
+mod entry;
+mod index;
 mod known_estates;
 mod location;
-mod migrated_estates;
+mod lookup;
 mod owner;
+mod owners;
 pub(crate) mod readers;
+mod registration;
 mod root_module;
 mod selection;
 
+pub use crate::decision::Intent;
+pub use crate::stores::estates_in;
+pub use elsewhere::Elsewhere;
 pub use known_estates::{EstatesRead, KnownEstates};
 pub use location::{Location, OpenedEstate};
-pub use owner::{FirstRecords, OwnerCheck, Ownership, PossibleOwners};
+pub use lookup::{Caller, Lookup};
+pub use owner::{Claim, Ownership};
+pub use owners::Owners;
+pub use registration::{MissingPointer, Occasion, Registration};
 pub use root_module::{DEFAULT_STORE, RootModule};
-pub use selection::{Elsewhere, Intent, Selection, estates_in};
+pub use selection::Selection;
 
 use crate::state_source::TerraformState;
 use crate::terraform::{BackendError, BackendReader, BackendSettings, S3Backend};
 use crate::{RunError, StoreEnvironment};
 use engine_model::environment::clock::Clock;
 use engine_model::environment::random::Random;
-use engine_transaction::estate::{Estate, EstateOrigin};
+use engine_transaction::estate::{Estate, EstateError, EstateOrigin};
 use language::files::{FileSystem, Memory};
 use project_settings::workspace::WorkspaceName;
 use records::{Opening, RecordStore};
@@ -183,4 +195,8 @@ impl Resolver {
         *last = Some((backend.clone(), bucket.clone()));
         Ok(bucket)
     }
+}
+
+fn is_denial(error: &RunError) -> bool {
+    matches!(error, RunError::Estate(EstateError::Store(error)) if error.is_denial())
 }

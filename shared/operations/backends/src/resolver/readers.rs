@@ -1,11 +1,12 @@
 //! Finds the estate that a Terraform state was migrated to, for a reader that knows only the state's backend.
 
-use super::migrated_estates::{Failure, MigratedEstates};
-use super::selection::is_denial;
-use super::{Location, Resolver};
+use super::entry::Entry;
+use super::owners::{Failure, Owners};
+use super::{Location, Resolver, is_denial};
 use crate::pointer::Pointer;
-use crate::resolver::{EstatesRead, KnownEstates};
+use crate::resolver::EstatesRead;
 use crate::state_comparison::has_lineage_of;
+use crate::state_content::{StateVersion, parse};
 use crate::terraform::{BackendSettings, NEXT_TO_STATE};
 use engine_transaction::estate::Estate;
 use language::files::Disk;
@@ -16,16 +17,9 @@ use records::Opening;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use tokio::sync::OnceCell;
 
 /// The default state file of a `local` backend.
 pub(crate) const DEFAULT_FILE: &str = "terraform.tfstate";
-
-/// The estates that a configuration can read.
-pub(crate) struct Upstreams {
-    pub(crate) known: KnownEstates,
-    migrated: OnceCell<MigratedEstates>,
-}
 
 /// The state that a `terraform_remote_state` block requests.
 pub(crate) struct Wanted<'a> {
@@ -37,13 +31,10 @@ pub(crate) struct Wanted<'a> {
     pub(crate) read: &'a EstatesRead,
 }
 
-impl Upstreams {
-    pub(crate) fn new(known: KnownEstates) -> Upstreams {
-        Upstreams { known, migrated: OnceCell::new() }
-    }
-
-    /// For a backend other than `local`, tries in order: the project's estate that recorded this
-    /// backend, the records next to the state, and the project's estate that the state points to.
+impl Owners {
+    /// For a backend other than `local`, tries in order: the project's estate that the pointer
+    /// names or that recorded this backend, the records next to the state, and the project's
+    /// estate that was migrated from this file.
     /// `bucket` is a resolver that is connected to the backend's bucket, if there is one.
     pub(crate) async fn of_backend(
         &self,
@@ -99,17 +90,53 @@ impl Upstreams {
         Ok(found.or(moved))
     }
 
+    /// The estate that has the pointer's ID. Without a pointer, the estate that this exact version
+    /// of the file was migrated to, among those that recorded no bucket. The lineage alone is not
+    /// enough, because copies of a state share it.
     async fn by_file(&self, wanted: &Wanted<'_>) -> Result<Option<Estate>, Failure> {
-        let Some(file) = wanted.file else { return Ok(None) };
-        let found = self.migrated().await?.by_file(file)?;
-        Ok(found.inspect(|estate| wanted.read.add(estate.name())).cloned())
+        if let Some(pointer) = wanted.file.and_then(Pointer::find) {
+            return self.only(wanted, &|entry| entry.is_named_by(&pointer)).await;
+        }
+        let Some(version) = wanted.file.and_then(parse::<StateVersion>) else { return Ok(None) };
+        let is_migrated = |entry: &Entry| {
+            entry.setting("bucket").is_none()
+                && entry.summary.lineage == version.lineage
+                && entry.summary.migrated_serial == Some(version.serial)
+        };
+        self.only(wanted, &is_migrated).await
     }
 
     async fn by_backend(&self, wanted: &Wanted<'_>) -> Result<Option<Estate>, Failure> {
+        if let Some(pointer) = wanted.file.and_then(Pointer::find)
+            && let Some(estate) = self.named_by(&pointer).await?
+        {
+            wanted.read.add(estate.name());
+            return Ok(Some(estate));
+        }
         let directory = &self.known.working_directory;
-        let found =
-            self.migrated().await?.by_backend(wanted.backend, wanted.workspace, directory)?;
-        Ok(found.inspect(|estate| wanted.read.add(estate.name())).cloned())
+        self.only(wanted, &|entry| entry.stands_for(wanted.backend, wanted.workspace, directory))
+            .await
+    }
+
+    /// The one estate of `plumb.toml` that matches. Records that have moved count only if there
+    /// are no others, because reading them fails with the name of their new store.
+    async fn only(
+        &self,
+        wanted: &Wanted<'_>,
+        matches: &(dyn Fn(&Entry) -> bool + Sync),
+    ) -> Result<Option<Estate>, Failure> {
+        let mut found = self.find(&|entry| entry.directory.is_some() && matches(entry)).await?;
+        found.sort_by_key(|it| it.origin.moved);
+        if let [one, other, ..] = &found[..]
+            && !other.origin.moved
+        {
+            let (one, other) = (&one.entry.name, &other.entry.name);
+            return Err(format!(
+                "the estates {one} and {other} both stand for this state. Remove the one that is not in use from plumb.toml"
+            )
+            .into());
+        }
+        Ok(found.into_iter().next().map(|it| it.estate).inspect(|it| wanted.read.add(it.name())))
     }
 
     /// The estate in the folder of `path`, if the file has the default name or the estate's lineage.
@@ -173,13 +200,14 @@ impl Upstreams {
         if let Some(estate) = self.by_backend(wanted).await? {
             return Ok(Some(estate));
         }
-        let found = self.migrated().await?.by_workspace(directory, wanted.workspace)?;
-        Ok(found.inspect(|estate| wanted.read.add(estate.name())).cloned())
-    }
-
-    /// The project's estates that have records. They are read on the first call and then cached.
-    async fn migrated(&self) -> Result<&MigratedEstates, Failure> {
-        self.migrated.get_or_try_init(|| MigratedEstates::read(&self.known)).await
+        // The default workspace does not distinguish estates.
+        let has_workspace = |entry: &Entry| {
+            !entry.workspace.is_default()
+                && entry.workspace.as_str() == wanted.workspace
+                && entry.setting("type").is_none()
+                && entry.directory.as_deref() == Some(directory)
+        };
+        self.only(wanted, &has_workspace).await
     }
 }
 

@@ -60,6 +60,11 @@ impl RootModule {
         (self.directory_of(table) == normalize(&self.checkout)).then_some(table)
     }
 
+    /// The environment in `plumb.toml` that the estate stands for.
+    pub(super) fn environment(&self) -> Option<&str> {
+        self.table()?.environment.as_deref()
+    }
+
     pub(super) fn directory_of(&self, table: &EstateTable) -> PathBuf {
         normalize(&self.root.join(&table.directory))
     }

@@ -1,6 +1,10 @@
 //! Opens the stores that `plumb.toml` configures.
 
 mod eks;
+mod whole_store;
+
+pub(crate) use whole_store::WholeStore;
+pub use whole_store::estates_in;
 
 use crate::StoreEnvironment;
 use crate::terraform::S3Backend;

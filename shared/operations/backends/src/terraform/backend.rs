@@ -2,6 +2,7 @@
 
 use super::{BackendError, BackendReader, BackendSettings, BackendState, LockHolder, StateBackend};
 use async_trait::async_trait;
+use sha2::{Digest, Sha256};
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -22,6 +23,16 @@ pub(crate) enum Server {
     Named(String),
     /// The environment chooses it.
     Unnamed,
+}
+
+impl Server {
+    /// The form that estates store. An endpoint may contain a secret.
+    pub(crate) fn digest(&self) -> String {
+        match self {
+            Server::Usual | Server::Unnamed => String::new(),
+            Server::Named(name) => hex::encode(&Sha256::digest(name)[..6]),
+        }
+    }
 }
 
 /// A type of Terraform backend. It holds no data: each call gets the settings, and connects with them.

@@ -5,6 +5,7 @@ use super::backend::{Absence, Backend};
 use super::http_connection::{self, AUTHORITY, CERTIFICATE, KEY, SKIP};
 use super::state::{LockHolder, StateBackend, locked};
 use super::{BackendError, BackendSettings, BackendState, rest};
+use crate::state_content::emptied;
 use crate::terraform::Held;
 use async_trait::async_trait;
 use base64::Engine as _;
@@ -290,5 +291,9 @@ impl StateBackend for HttpState {
             StatusCode::OK | StatusCode::CREATED | StatusCode::NO_CONTENT => Ok(true),
             _ => Err(self.unwritable("update", &response)),
         }
+    }
+
+    async fn delete(&self, held: Held) -> Result<(), BackendError> {
+        self.write(emptied(&held.content).into(), Some(held)).await.map(drop)
     }
 }

@@ -37,12 +37,14 @@ pub trait StateBackend: Send + Sync {
     }
     /// Replaces the state that was read. Returns false if it has changed since.
     async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, BackendError>;
+    /// Deletes the state that was read under the lock, or empties it if it cannot be deleted.
+    async fn delete(&self, held: Held) -> Result<(), BackendError>;
 }
 
 /// Describes the holder of a lock, in the form that Terraform shows and `terraform force-unlock`
 /// accepts.
 pub struct LockHolder {
-    pub(super) id: String,
+    pub(crate) id: String,
     info: Json,
 }
 
@@ -51,6 +53,16 @@ impl LockHolder {
     pub fn new(who: &str, operation: &str, clock: &dyn Clock, random: &dyn Random) -> LockHolder {
         let mut id = [0; 16];
         random.fill(&mut id);
+        LockHolder::with_id(id, who, operation, clock)
+    }
+
+    /// All holders with one id share their lock, so each can release what another has left.
+    pub(crate) fn with_id(
+        id: [u8; 16],
+        who: &str,
+        operation: &str,
+        clock: &dyn Clock,
+    ) -> LockHolder {
         let id = [&id[..4], &id[4..6], &id[6..8], &id[8..10], &id[10..]].map(hex::encode).join("-");
         let info = json!({
             "ID": id,

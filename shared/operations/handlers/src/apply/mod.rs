@@ -9,6 +9,7 @@ use crate::plan::in_doubt;
 use crate::validate::with_ephemeral;
 use crate::{contract, source};
 use backends::RunError;
+use backends::resolver::{Occasion, Registration};
 use check::Check;
 use engine_apply::applying::{ApplyOptions, TimeBudget};
 use engine_apply::context::Variables;
@@ -19,6 +20,7 @@ use engine_model::environment::clock::moment;
 use engine_model::environment::identifiers::{Principal, RunId};
 use engine_model::environment::in_flight::InFlightCalls;
 use engine_model::environment::stop::{Deadline, StopCause};
+use engine_model::plan::PlanMode;
 use engine_model::record_format::body::{Phase, UNSAVED};
 use engine_model::saved_plan::authenticity::{AuthenticityFacts, authenticate};
 use engine_model::saved_plan::{ENGINE_VERSION, PlanVerifier, SavedPlan, UnverifiedPlan};
@@ -127,6 +129,18 @@ pub struct ApplyOutcome {
 pub async fn apply(
     context: &OperationContext,
     request: ApplyRequest<'_>,
+) -> Result<ApplyOutcome, RunError> {
+    register_and_apply(context, request, None).await
+}
+
+/// Like [`apply`], but registers the estate after the checks and before the first change.
+///
+/// # Errors
+/// Also if the registration finds that the state or the records are another's.
+pub async fn register_and_apply(
+    context: &OperationContext,
+    request: ApplyRequest<'_>,
+    registration: Option<Registration<'_>>,
 ) -> Result<ApplyOutcome, RunError> {
     let ApplyRequest {
         plan,
@@ -257,6 +271,20 @@ pub async fn apply(
                 let diagnostics = checked.diagnostics;
                 return Ok(ApplyOutcome { diagnostics, ..rejected(saved, verdicts) });
             };
+            let is_first = reading.state.instances.is_empty();
+            // Destroying nothing, perhaps in the wrong store, must not claim the state.
+            if let Some(registration) =
+                registration.filter(|_| !is_first || plan.mode == PlanMode::Normal)
+            {
+                let occasion = if is_first { Occasion::FirstApply } else { Occasion::Change };
+                match registration.run(estate, occasion).await {
+                    Ok(missing) => diagnostics.extend(missing.map(|it| it.warning())),
+                    Err(error) => {
+                        let _ = transaction.put_off().await;
+                        return Err(error);
+                    }
+                }
+            }
             drift.begin(&reading).await?;
             transaction.execute(reading, spill).await?
         }

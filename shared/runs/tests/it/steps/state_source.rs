@@ -174,7 +174,7 @@ async fn a_prefix_that_is_added_after_the_handover_names_another_state() {
     // If the migration did not mark Terraform's state, the recorded backend settings may be incomplete.
     assert!(!matches!(plan(&scene, "r1", Mode::Plan, &main).await, Answer::Failed { .. }));
 
-    estate.begin_handover(estate.read_header().await.unwrap().unwrap(), 3).await.unwrap();
+    estate.begin_handover(estate.read_header().await.unwrap().unwrap(), Some(3)).await.unwrap();
     let said = refusal(&scene, plan(&scene, "r2", Mode::Plan, &main).await).await;
     assert!(said.contains("the records stand for the state in"), "{said}");
 }

@@ -7,7 +7,7 @@ use crate::session::Session;
 use crate::working_directory::STORE;
 use crate::{WATCHDOG, local_server};
 use backends::error::StateSourceError;
-use backends::resolver::PossibleOwners;
+use backends::resolver::Owners;
 use backends::stores::{StoreDirectories, Stores, StoresError};
 use engine_model::record_format::key::EstateName;
 use project_settings::{DirectoryTable, Project, StoreTable};
@@ -110,14 +110,14 @@ impl<'a> Sandbox<'a> {
     ) -> Result<(CommitEstates, Option<StateSourceError>), FunctionEnvironmentError> {
         let without_records = self.environment.known_estates(bundle)?;
         let project = Arc::new(without_records.project.clone());
-        let (mut owners, mut error) = (PossibleOwners::new(without_records), None);
+        let (mut owners, mut error) = (Owners::new(without_records), None);
         if self.store == Store::Readable && !self.target.has_records_in_cluster {
             let mut known = self.environment.known_estates(bundle)?;
             known.project.store = self.target.project.store.clone();
             if let StoreTable::Dir(DirectoryTable { path }) = &mut known.project.store {
                 *path = Some(self.target.root.join(path.as_deref().unwrap_or(Path::new(STORE))));
             }
-            let real = PossibleOwners::new(known);
+            let real = Owners::new(known);
             match real.read().await {
                 Ok(()) => owners = real,
                 Err(cause) => error = Some(cause),

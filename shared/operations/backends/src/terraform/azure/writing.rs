@@ -200,4 +200,10 @@ impl StateBackend for AzureState {
     async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, BackendError> {
         self.replace(content, over).await.map_err(|problem| self.unwritable(problem))
     }
+
+    async fn delete(&self, _: Held) -> Result<(), BackendError> {
+        let request = self.leased(Method::DELETE, &[]).header("x-ms-delete-snapshots", "include");
+        let deleted = self.send(request).await.and_then(rest::success);
+        deleted.map(drop).map_err(|problem| self.unwritable(problem))
+    }
 }

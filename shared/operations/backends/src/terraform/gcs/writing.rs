@@ -59,8 +59,8 @@ impl GcsState {
         }
     }
 
-    async fn delete_lock(&self, generation: &str) -> Result<(), String> {
-        let (objects, object) = (self.bucket.objects_url(), rest::escape(&self.lock_object()));
+    async fn delete_object(&self, object: &str, generation: &str) -> Result<(), String> {
+        let (objects, object) = (self.bucket.objects_url(), rest::escape(object));
         let query = rest::query(&[("ifGenerationMatch", generation)]);
         let request =
             Request::delete(format!("{objects}/{object}?{query}")).extension(retries::Idempotent);
@@ -109,7 +109,7 @@ impl StateBackend for GcsState {
             return Ok(());
         };
         let released = match &lock.version {
-            Some(generation) => self.delete_lock(generation).await,
+            Some(generation) => self.delete_object(&self.lock_object(), generation).await,
             None => Err(NO_GENERATION.to_owned()),
         };
         released.map_err(|problem| self.not_released(problem, lock.version.as_deref()))
@@ -125,6 +125,13 @@ impl StateBackend for GcsState {
         let over = over.ok_or_else(|| unwritable(NO_GENERATION.to_owned()))?;
         let object = self.bucket.object(&self.workspace);
         self.put(&object, content, &over, &self.bucket.encryption).await.map_err(unwritable)
+    }
+
+    async fn delete(&self, held: Held) -> Result<(), BackendError> {
+        let unwritable = |problem| BackendError::Unwritable { place: self.place(), problem };
+        let generation = held.version.ok_or_else(|| unwritable(NO_GENERATION.to_owned()))?;
+        let object = self.bucket.object(&self.workspace);
+        self.delete_object(&object, &generation).await.map_err(unwritable)
     }
 }
 

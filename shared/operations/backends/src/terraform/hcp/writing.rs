@@ -1,7 +1,7 @@
 //! Locks a workspace of HCP Terraform, and adds state versions to it.
 
 use super::Workspace;
-use crate::state_content::{StateVersion, parse};
+use crate::state_content::{StateVersion, emptied, parse};
 use crate::terraform::state::shown_id;
 use crate::terraform::{BackendError, Held, LockHolder, StateBackend, rest};
 use async_trait::async_trait;
@@ -166,5 +166,9 @@ impl StateBackend for HcpState {
     async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, BackendError> {
         let written = self.add_version(content, over).await;
         written.map_err(|problem| BackendError::Unwritable { place: self.place(), problem })
+    }
+
+    async fn delete(&self, held: Held) -> Result<(), BackendError> {
+        self.write(emptied(&held.content).into(), Some(held)).await.map(drop)
     }
 }

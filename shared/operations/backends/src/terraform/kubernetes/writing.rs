@@ -131,4 +131,9 @@ impl StateBackend for KubernetesState {
         secret["data"][VALUE] = STANDARD.encode(packed).into();
         object.write(secret).await.map_err(|error| self.unwritable(error))
     }
+
+    async fn delete(&self, _: Held) -> Result<(), BackendError> {
+        let secret = self.object(ObjectKind::Secret, &self.secret.name);
+        secret.delete().await.map_err(|error| self.unwritable(error))
+    }
 }

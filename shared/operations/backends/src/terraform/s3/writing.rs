@@ -7,6 +7,7 @@ use crate::terraform::{BackendError, BackendReader, BackendSettings, Held, S3Bac
 use async_trait::async_trait;
 use bytes::Bytes;
 use retries::{Cause, Retries};
+use std::sync::OnceLock;
 
 /// One workspace's state, with its lock file and its items in the lock table.
 pub struct S3State {
@@ -17,6 +18,8 @@ pub struct S3State {
     holder: LockHolder,
     /// The lock info, in the JSON form that is stored.
     info: String,
+    /// The info of a lock with this holder's id that was already in the table.
+    found_info: OnceLock<String>,
     encryption: Option<&'static str>,
     kms_key: Option<String>,
     acl: Option<String>,
@@ -37,6 +40,7 @@ impl S3State {
         Ok(S3State {
             lock_file: settings.switch("use_lockfile")?.then(|| format!("{key}.tflock")),
             info: holder.to_json(&path),
+            found_info: OnceLock::new(),
             table: LockTable::of(settings, path, &bucket.sdk, reader)?,
             encryption: encrypt.then_some(if kms_key.is_some() { "aws:kms" } else { "AES256" }),
             acl: settings.text("acl")?.map(str::to_owned),
@@ -45,13 +49,6 @@ impl S3State {
             bucket,
             key,
         })
-    }
-
-    /// Deletes the state and its digest.
-    pub async fn delete(&self) -> Result<(), BackendError> {
-        self.remove_digest().await?;
-        let deleted = self.delete_object(&self.key).await;
-        deleted.map_err(|failure| self.unwritable(not_deleted(&self.key, &failure)))
     }
 
     /// Removes the state's digest from the lock table. Call it before the state changes, so that a process
@@ -136,7 +133,9 @@ impl S3State {
         let Some(table) = &self.table else { return Ok(()) };
         let Err(problem) = table.lock(&self.info).await else { return Ok(()) };
         let info = table.holder().await.ok().flatten();
-        self.judge(info.as_deref().map(str::as_bytes), problem)
+        self.judge(info.as_deref().map(str::as_bytes), problem)?;
+        self.found_info.get_or_init(|| info.unwrap_or_default());
+        Ok(())
     }
 
     async fn release_lock_file(&self) -> Result<(), String> {
@@ -176,7 +175,7 @@ impl StateBackend for S3State {
 
     async fn unlock(&self) -> Result<(), BackendError> {
         let table = match &self.table {
-            Some(table) => table.unlock(&self.info).await,
+            Some(table) => table.unlock(self.found_info.get().unwrap_or(&self.info)).await,
             None => Ok(()),
         };
         let released = self.release_lock_file().await.and(table);
@@ -206,5 +205,11 @@ impl StateBackend for S3State {
             self.restore_digest(&content).await;
         }
         Ok(written)
+    }
+
+    async fn delete(&self, _: Held) -> Result<(), BackendError> {
+        self.remove_digest().await?;
+        let deleted = self.delete_object(&self.key).await;
+        deleted.map_err(|failure| self.unwritable(not_deleted(&self.key, &failure)))
     }
 }

@@ -10,6 +10,7 @@ mod field;
 mod footprint;
 mod history;
 mod output_definition;
+mod owner;
 mod result;
 mod updating;
 
@@ -20,6 +21,7 @@ pub use field::{Declaration, Field, Need};
 pub use footprint::{EarlierUses, Footprint};
 pub use history::{Digest, HistorySummary};
 pub use output_definition::{OutputUses, RecordedDefinition};
+pub use owner::{OwnerDetails, Repository};
 pub use result::StoredResult;
 pub use updating::Updating;
 
@@ -49,6 +51,8 @@ fields! { unreadable_in_estate:
     /// The owner's directory, from the top of the repository.
     OWNER_DIRECTORY: String = "owner_directory", Essential,
         "another directory that has the same backend can use these records";
+    OWNER_DETAILS: OwnerDetails = "owner_details", Essential,
+        "another repository that has an estate of the same name can use these records";
     /// The random id by which the pointer in Terraform's state names these records.
     HANDOVER: String = "handover", Essential,
         "the pointer in Terraform's state no longer matches these records";

@@ -1,0 +1,99 @@
+//! Finds an estate's records in the stores that its settings used to lead to.
+
+use super::{DEFAULT_STORE, Location, Resolution, Resolver, is_denial};
+use crate::RunError;
+use crate::error::StateSourceError;
+use crate::stores::estates_in;
+use engine_model::record_format::key::encode;
+use engine_transaction::estate::Estate;
+
+/// Records in a location that the settings no longer lead to. A plan that did not see them could create everything twice.
+pub enum Elsewhere {
+    /// `.plumb/` has records that may be this estate's.
+    DefaultStore {
+        /// The estate's store.
+        store: String,
+        /// The path of `.plumb/`, from the root module.
+        former: String,
+    },
+    /// The records next to Terraform's state.
+    NextToState {
+        /// Where they are.
+        place: String,
+        /// The estate that these records belong to.
+        estate: Estate,
+    },
+}
+
+impl From<Elsewhere> for RunError {
+    fn from(elsewhere: Elsewhere) -> RunError {
+        RunError::StateSource(match elsewhere {
+            Elsewhere::DefaultStore { store, former } => {
+                StateSourceError::InDefaultStore { store, former }
+            }
+            Elsewhere::NextToState { place, .. } => StateSourceError::NextToState { place },
+        })
+    }
+}
+
+impl Resolver {
+    /// Records in another location that are known to be this estate's.
+    pub(super) async fn known_elsewhere(
+        &self,
+        resolution: &Resolution,
+    ) -> Result<Option<Elsewhere>, RunError> {
+        match self.in_repository(resolution).await? {
+            None => self.next_to_state(resolution).await,
+            found => Ok(found),
+        }
+    }
+
+    /// The estate's records in the `.plumb/` next to `plumb.toml`, where `plumb setup` puts them, if it now has another store.
+    async fn in_repository(&self, resolution: &Resolution) -> Result<Option<Elsewhere>, RunError> {
+        let Resolution { module, location } = resolution;
+        let path = module.root.join(DEFAULT_STORE);
+        let former = Location::in_directory(path.clone(), module.name()?);
+        let is_former = module.root != module.checkout
+            && module.project.estates.contains_key(module.estate.as_str())
+            && path.join("records").is_dir()
+            && !former.is_same_as(location)
+            && self.records(&former).await?.is_some()
+            && self.origin(location).await?.is_none();
+        Ok(is_former.then(|| Elsewhere::DefaultStore {
+            store: resolution.store(),
+            former: path.display().to_string(),
+        }))
+    }
+
+    /// The records next to Terraform's state, if the project sets another store and this identity may read them.
+    async fn next_to_state(&self, resolution: &Resolution) -> Result<Option<Elsewhere>, RunError> {
+        let module = &resolution.module;
+        let Some(location) = module.next_to_state()?.filter(|_| module.names_store) else {
+            return Ok(None);
+        };
+        let place = location.describe(&module.checkout);
+        match self.records(&location).await {
+            Err(error) if is_denial(&error) => Ok(None),
+            found => Ok(found?.map(|estate| Elsewhere::NextToState { place, estate })),
+        }
+    }
+}
+
+/// Finds records in `.plumb/` that may be those of an estate that does not exist in its store.
+pub(super) fn in_default_store(resolution: &Resolution) -> Option<Elsewhere> {
+    let Resolution { module, location } = resolution;
+    let former = module.default_store();
+    let mut estates = estates_in(&former);
+    if location.is_next_to_state() {
+        // `.plumb/` was already searched under this estate's current name. Its records could still be there under a former name, so keep
+        // only the names that no estate uses now.
+        let names = module.project.estates.keys().map(String::as_str);
+        let names: Vec<String> = names.chain([module.estate.as_str()]).map(encode).collect();
+        estates.retain(|estate| !names.iter().any(|name| estate.split("..").next() == Some(name)));
+    }
+    let is_former = !estates.is_empty() && location.directory().is_none_or(|it| it != former);
+    is_former.then(|| Elsewhere::DefaultStore {
+        store: resolution.store(),
+        former: DEFAULT_STORE.to_owned(),
+    })
+}

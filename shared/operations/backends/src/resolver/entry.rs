@@ -1,0 +1,135 @@
+//! One estate of a store, and the signs that tie it to a Terraform state.
+
+use super::RootModule;
+use super::index::Summary;
+use crate::decision::Tie;
+use crate::pointer::Pointer;
+use crate::state_content::StateVersion;
+use crate::terraform::{BackendSettings, Server};
+use engine_model::record_format::key::EstateName;
+use project_settings::paths::normalize;
+use project_settings::workspace::WorkspaceName;
+use std::path::{Path, PathBuf};
+
+/// One workspace of an estate.
+#[derive(Clone)]
+pub(super) struct Entry {
+    /// With the workspace.
+    pub(super) name: EstateName,
+    pub(super) workspace: WorkspaceName,
+    /// Its directory, if `plumb.toml` lists it.
+    pub(super) directory: Option<PathBuf>,
+    pub(super) summary: Summary,
+}
+
+/// A module that looks for the owner of its state.
+pub(super) struct Sought<'a> {
+    pub(super) module: &'a RootModule,
+    /// From the top of the repository.
+    pub(super) directory: Option<String>,
+    pub(super) pointer: Option<Pointer>,
+    /// Set if the state has content.
+    pub(super) version: Option<StateVersion>,
+}
+
+impl Entry {
+    pub(super) fn setting(&self, name: &str) -> Option<&str> {
+        self.summary.backend.as_ref()?.0.get(name).map(String::as_str)
+    }
+
+    pub(super) fn is_named_by(&self, pointer: &Pointer) -> bool {
+        self.summary.handover.as_ref() == Some(&pointer.id)
+    }
+
+    /// The strongest sign that these records stand for the module's state.
+    pub(super) fn tie(&self, sought: &Sought<'_>) -> Option<Tie> {
+        if sought.pointer.as_ref().is_some_and(|it| self.is_named_by(it)) {
+            Some(Tie::Pointer)
+        } else if self.has_address(sought) {
+            Some(Tie::Address)
+        } else {
+            self.has_directory(sought).then_some(Tie::Directory)
+        }
+    }
+
+    /// A state that was copied and then divided keeps its lineage. An equal lineage therefore
+    /// counts only with the same root module or serial, and never if both backends are shared.
+    fn has_address(&self, Sought { module, version, .. }: &Sought<'_>) -> bool {
+        let RootModule { backend, workspace, directory, .. } = module;
+        let version = version.as_ref().filter(|it| it.lineage == self.summary.lineage);
+        let are_shared = backend.kind != BackendSettings::LOCAL && self.setting("type").is_some();
+        let is_copy = |version: &StateVersion| {
+            self.directory == Some(normalize(directory))
+                || self.summary.migrated_serial == Some(version.serial)
+        };
+        let is_on_same_server = || match (backend.server(&module.checkout), &self.summary.server) {
+            (Server::Unnamed, _) => false,
+            (own, Some(recorded)) => own.digest() == *recorded,
+            (Server::Usual, None) => true,
+            // On the same server, the state would have the pointer.
+            (Server::Named(_), None) => self.summary.handover.is_none(),
+        };
+        !are_shared && version.is_some_and(is_copy)
+            || backend.missing_settings().is_empty()
+                && self.stands_for(backend, workspace.as_str(), directory)
+                && (version.is_some() || is_on_same_server())
+    }
+
+    fn has_directory(&self, Sought { module, directory, .. }: &Sought<'_>) -> bool {
+        let Summary { backend, server, environment, .. } = &self.summary;
+        // Earlier releases recorded neither the server nor the environment.
+        let is_same_environment =
+            server.is_none() || environment.as_deref() == module.environment();
+        directory.is_some()
+            && self.summary.directory == *directory
+            && self.workspace == module.workspace
+            && is_same_environment
+            && backend
+                .as_ref()
+                .is_none_or(|it| it.0.is_empty() || module.backend.location().may_be(it))
+    }
+
+    /// Whether it recorded this backend. Relative paths of the `local` backend start at `directory`.
+    pub(super) fn stands_for(
+        &self,
+        backend: &BackendSettings,
+        workspace: &str,
+        directory: &Path,
+    ) -> bool {
+        // Compare the states' normalized IDs, because a `terraform_remote_state` block may give a workspace's full key or name instead
+        // of setting `workspace`.
+        if let Some(wanted) = backend.state_id(workspace) {
+            let Some(recorded) = &self.summary.backend else { return false };
+            if backend.is_on_other_host(recorded) {
+                return false;
+            }
+            let mut own = BackendSettings::of_location(recorded);
+            let is_wanted = |own: &BackendSettings| {
+                own.state_id(self.workspace.as_str()).as_ref() == Some(&wanted)
+            };
+            if is_wanted(&own) || self.setting("workspace_key_prefix").is_some() {
+                return is_wanted(&own);
+            }
+            // An empty prefix of an `s3` backend is recorded in the same way as an unset one.
+            own.set("workspace_key_prefix", "");
+            return is_wanted(&own);
+        }
+        if self.setting("type").unwrap_or(BackendSettings::LOCAL) != backend.kind {
+            return false;
+        }
+        let same_backend = match self.setting("path").zip(backend.string("path")) {
+            Some((own, wanted)) if backend.kind == BackendSettings::LOCAL => self
+                .directory
+                .as_ref()
+                .is_some_and(|it| normalize(&it.join(own)) == normalize(&directory.join(wanted))),
+            // A location that has only the backend's type, and no other setting, does not identify a state.
+            _ => {
+                let wanted = backend.location();
+                backend.kind != BackendSettings::LOCAL
+                    && wanted.0.len() > 1
+                    && self.summary.backend.as_ref() == Some(&wanted)
+            }
+        };
+        same_backend && self.workspace.as_str() == workspace
+    }
+}

@@ -1,0 +1,76 @@
+//! The stored index of owners: one record that summarizes the header of each estate in a store.
+//!
+//! It is only a cache. A reader adds the estates that the store lists and the index lacks, so it
+//! is complete even if earlier releases write to the store, and it can be deleted at any time.
+
+use crate::stores::WholeStore;
+use engine_model::state::backend_location::BackendLocation;
+use engine_transaction::estate::EstateOrigin;
+use records::{Key, RecordStore, StoreError, Version};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// No estate's folder starts with `~`.
+const FOLDER: &str = "~owners";
+const KEY: &str = "~owners/index-1";
+/// The estate that a cluster's admission policy sees.
+const LABEL: &str = "plumbline-owners";
+
+/// The part of an estate's header by which it is looked up. It is empty if there is no header.
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct Summary {
+    pub(super) backend: Option<BackendLocation>,
+    /// `None` if an earlier release stored the records.
+    pub(super) server: Option<String>,
+    /// From the top of the repository.
+    pub(super) directory: Option<String>,
+    pub(super) environment: Option<String>,
+    pub(super) handover: Option<String>,
+    pub(super) lineage: String,
+    pub(super) migrated_serial: Option<u64>,
+}
+
+impl Summary {
+    pub(super) fn of(origin: &EstateOrigin) -> Summary {
+        let details = origin.owner_details();
+        Summary {
+            backend: origin.backend.clone(),
+            server: details.map(|it| it.server.clone()),
+            directory: origin.recorded_owner().directory,
+            environment: details.and_then(|it| it.environment.clone()),
+            handover: origin.handover.clone(),
+            lineage: origin.lineage.0.to_string(),
+            migrated_serial: origin.migrated_serial,
+        }
+    }
+}
+
+pub(super) struct Index {
+    /// By the estate's name, with its workspace.
+    pub(super) estates: BTreeMap<String, Summary>,
+    records: Arc<dyn RecordStore>,
+    version: Version,
+}
+
+impl Index {
+    /// An index that is missing, damaged or closed to this identity is empty.
+    pub(super) async fn read(store: &WholeStore) -> Result<Index, StoreError> {
+        let records = store.records_below(FOLDER, LABEL)?;
+        let record = match records.get(&Key::new(KEY)?).await {
+            Err(error) if error.is_denial() => None,
+            record => record?,
+        };
+        let estates = record.as_ref().and_then(|it| serde_json::from_slice(&it.body).ok());
+        let version = record.map_or_else(Version::absent, |it| it.version);
+        Ok(Index { estates: estates.unwrap_or_default(), records, version })
+    }
+
+    /// Stores the index, unless it has changed since it was read.
+    pub(super) async fn write(&mut self) -> Result<(), StoreError> {
+        let body = serde_json::json!(self.estates).to_string();
+        self.version =
+            self.records.put_if_version(&Key::new(KEY)?, body.into(), &self.version).await?;
+        Ok(())
+    }
+}

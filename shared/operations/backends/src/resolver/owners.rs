@@ -1,0 +1,258 @@
+//! Finds the estates of a project's store by their states, through the [index](super::index).
+
+use super::KnownEstates;
+use super::entry::Entry;
+use super::index::{Index, Summary};
+use crate::decision::estate_of;
+use crate::error::StateSourceError;
+use crate::pointer::Pointer;
+use crate::stores::{StoreDirectories, WholeStore};
+use engine_model::record_format::key::{Decoded, EstateName, decode, encode};
+use engine_transaction::estate::{Estate, EstateError, EstateOrigin};
+use futures::future::BoxFuture;
+use futures::stream::{self, StreamExt, TryStreamExt};
+use project_settings::StoreTable;
+use project_settings::paths::normalize;
+use project_settings::workspace::WorkspaceName;
+use std::collections::{BTreeMap, BTreeSet};
+use std::error::Error;
+use std::path::Path;
+use std::sync::Arc;
+use tokio::sync::OnceCell;
+
+/// How many estates are read at once.
+const PARALLELISM: usize = 16;
+/// How often an entry is written while other applies change the index.
+const ATTEMPTS: usize = 4;
+
+pub(crate) type Failure = Box<dyn Error + Send + Sync>;
+
+/// The estates in a project's store. Those that this identity may not read are left out.
+pub struct Owners {
+    pub(crate) known: KnownEstates,
+    shared: OnceCell<Option<Arc<WholeStore>>>,
+    entries: OnceCell<Vec<(Arc<WholeStore>, Entry)>>,
+}
+
+/// An estate with records, as its own header describes it.
+pub(super) struct Found {
+    pub(super) entry: Entry,
+    pub(super) estate: Estate,
+    pub(super) origin: EstateOrigin,
+}
+
+impl Owners {
+    /// Sends no request.
+    pub fn new(known: KnownEstates) -> Owners {
+        Owners { known, shared: OnceCell::new(), entries: OnceCell::new() }
+    }
+
+    /// Reads the index now, and not when a check first needs it.
+    ///
+    /// # Errors
+    /// If the store cannot be read.
+    pub async fn read(&self) -> Result<(), StateSourceError> {
+        self.entries().await.map(drop).map_err(unreadable)
+    }
+
+    /// The estates that match both in the index and in their own headers.
+    pub(super) async fn find(
+        &self,
+        matches: &(dyn Fn(&Entry) -> bool + Sync),
+    ) -> Result<Vec<Found>, Failure> {
+        let mut found = Vec::new();
+        for (store, entry) in self.entries().await? {
+            if matches(entry) {
+                found.extend(
+                    self.verify(store, entry.clone()).await?.filter(|it| matches(&it.entry)),
+                );
+            }
+        }
+        Ok(found)
+    }
+
+    /// The estate of `plumb.toml` that a pointer names, in one request and without the index.
+    pub(super) async fn named_by(&self, pointer: &Pointer) -> Result<Option<Estate>, Failure> {
+        let Some(entry) = self.entry(&pointer.estate, Summary::default()) else { return Ok(None) };
+        let Some(directory) = &entry.directory else { return Ok(None) };
+        let Some(store) = self.store(directory).await? else { return Ok(None) };
+        let found = self.verify(&store, entry).await?;
+        Ok(found.filter(|it| it.entry.is_named_by(pointer) && !it.origin.moved).map(|it| it.estate))
+    }
+
+    /// Updates an estate's entry, and then adds any others that are missing. It takes one request
+    /// if the entry is current.
+    pub(super) async fn record(
+        &self,
+        name: &EstateName,
+        origin: &EstateOrigin,
+    ) -> Result<(), Failure> {
+        if !self.is_shared() {
+            return Ok(());
+        }
+        let Some(store) = self.store(&self.known.root).await? else { return Ok(()) };
+        let summary = Summary::of(origin);
+        for _ in 0..ATTEMPTS {
+            let mut index = Index::read(&store).await?;
+            if index.estates.insert(name.to_string(), summary.clone()).as_ref() == Some(&summary) {
+                break;
+            }
+            match index.write().await {
+                Err(error) if error.is_conflict() => continue,
+                written => written?,
+            }
+            let stored = index.estates.clone();
+            self.complete(&store, &mut index.estates).await?;
+            if index.estates != stored {
+                index.write().await?;
+            }
+            break;
+        }
+        Ok(())
+    }
+
+    /// Whether all estates have one store. Otherwise each directory has its own, without an index.
+    pub(super) fn is_shared(&self) -> bool {
+        !matches!(&self.known.project.store, StoreTable::Dir(table) if table.path.is_none())
+    }
+
+    async fn store(&self, directory: &Path) -> Result<Option<Arc<WholeStore>>, Failure> {
+        let KnownEstates { project, root, store, store_environment, .. } = &self.known;
+        let directories = StoreDirectories { root, beside: &directory.join(store) };
+        let open = Box::pin(async {
+            let store = WholeStore::open(&project.store, directories, &**store_environment).await?;
+            Ok(store.map(Arc::new))
+        });
+        // A directory may be created at any time, and opening it costs no request.
+        if matches!(project.store, StoreTable::Dir(_)) {
+            return open.await;
+        }
+        self.shared.get_or_try_init(|| open).await.cloned()
+    }
+
+    async fn entries(&self) -> Result<&[(Arc<WholeStore>, Entry)], Failure> {
+        Ok(self.entries.get_or_try_init(|| self.read_entries()).await?)
+    }
+
+    fn read_entries(&self) -> BoxFuture<'_, Result<Vec<(Arc<WholeStore>, Entry)>, Failure>> {
+        let KnownEstates { project, root, working_directory, .. } = &self.known;
+        let tables = project.estates.values().filter(|_| !self.is_shared());
+        let listed = tables.map(|table| normalize(&root.join(&table.directory)));
+        let directories: BTreeSet<_> = listed.chain([normalize(working_directory)]).collect();
+        Box::pin(async move {
+            let mut entries = Vec::new();
+            for directory in directories {
+                let Some(store) = self.store(&directory).await? else { continue };
+                let mut estates = Index::read(&store).await?.estates;
+                self.complete(&store, &mut estates).await?;
+                for entry in estates.into_iter().filter_map(|(name, it)| self.entry(&name, it)) {
+                    // A store that was copied along with its directory is not that estate's.
+                    if self.is_shared()
+                        || entry.directory.as_ref().is_none_or(|it| *it == directory)
+                    {
+                        entries.push((store.clone(), entry));
+                    }
+                }
+            }
+            Ok(entries)
+        })
+    }
+
+    /// Adds the estates that the index lacks, and removes those that the store no longer has. If
+    /// the store cannot list its estates, those of `plumb.toml` are tried.
+    async fn complete(
+        &self,
+        store: &WholeStore,
+        estates: &mut BTreeMap<String, Summary>,
+    ) -> Result<(), Failure> {
+        let folders = store.folders().await.map_err(|failure| failure.to_string())?;
+        let names: Vec<String> = match &folders {
+            Some(folders) => {
+                estates.retain(|name, _| folders.contains(&encode(name)));
+                let name = |folder: &String| match decode(folder)? {
+                    Decoded::Text(name) => Some(name),
+                    Decoded::Cut => None,
+                };
+                folders.iter().filter_map(name).collect()
+            }
+            None => self.declared(store).await?,
+        };
+        let missing = names.iter().filter(|name| !estates.contains_key(*name));
+        let missing: Vec<Entry> =
+            missing.filter_map(|it| self.entry(it, Summary::default())).collect();
+        let reads: Vec<_> = missing.iter().map(|entry| self.origin(store, entry)).collect();
+        let origins: Vec<_> = stream::iter(reads).buffered(PARALLELISM).try_collect().await?;
+        for (entry, origin) in missing.iter().zip(origins) {
+            let summary = match origin {
+                Header::Present(origin) => Summary::of(&origin),
+                // A folder without a header only lists workspaces. Its entry saves reading it again.
+                Header::Absent if folders.is_some() => Summary::default(),
+                Header::Absent | Header::Unreadable => continue,
+            };
+            estates.insert(entry.name.to_string(), summary);
+        }
+        Ok(())
+    }
+
+    /// The names of the estates of `plumb.toml`, and of their workspaces.
+    async fn declared(&self, store: &WholeStore) -> Result<Vec<String>, Failure> {
+        let names = self.known.project.estates.keys();
+        let reads: Vec<_> = names.map(|name| self.with_workspaces(store, name)).collect();
+        stream::iter(reads).buffered(PARALLELISM).try_concat().await
+    }
+
+    async fn with_workspaces(
+        &self,
+        store: &WholeStore,
+        name: &str,
+    ) -> Result<Vec<String>, Failure> {
+        let workspaces = match self.open(store, &EstateName::new(name)?)?.workspaces().await {
+            Err(EstateError::Store(error)) if error.is_denial() => BTreeSet::new(),
+            listed => listed?,
+        };
+        Ok(workspaces.iter().map(|it| format!("{name}..{it}")).chain([name.to_owned()]).collect())
+    }
+
+    fn entry(&self, name: &str, summary: Summary) -> Option<Entry> {
+        let KnownEstates { project, root, .. } = &self.known;
+        let estate = if project.estates.contains_key(name) { name } else { estate_of(name) };
+        let workspace = name.strip_prefix(estate)?.strip_prefix("..").map(WorkspaceName::new);
+        Some(Entry {
+            name: EstateName::new(name).ok()?,
+            workspace: workspace.transpose().ok()?.unwrap_or_default(),
+            directory: project.estates.get(estate).map(|it| normalize(&root.join(&it.directory))),
+            summary,
+        })
+    }
+
+    async fn verify(&self, store: &WholeStore, entry: Entry) -> Result<Option<Found>, Failure> {
+        let Header::Present(origin) = self.origin(store, &entry).await? else { return Ok(None) };
+        let estate = self.open(store, &entry.name)?;
+        let entry = Entry { summary: Summary::of(&origin), ..entry };
+        Ok(origin.has_history.then_some(Found { entry, estate, origin: *origin }))
+    }
+
+    async fn origin(&self, store: &WholeStore, entry: &Entry) -> Result<Header, EstateError> {
+        match self.open(store, &entry.name)?.origin().await {
+            Err(EstateError::Store(error)) if error.is_denial() => Ok(Header::Unreadable),
+            // Damage in another project must not stop this one.
+            Err(EstateError::Body(_)) if entry.directory.is_none() => Ok(Header::Unreadable),
+            origin => Ok(origin?.map(Box::new).map_or(Header::Absent, Header::Present)),
+        }
+    }
+
+    fn open(&self, store: &WholeStore, name: &EstateName) -> Result<Estate, EstateError> {
+        let (clock, random) = (self.known.clock.clone(), self.known.random.clone());
+        Ok(Estate::open(store.records_of(name)?, "", name.clone(), clock, random)?)
+    }
+}
+
+enum Header {
+    Present(Box<EstateOrigin>),
+    Absent,
+    Unreadable,
+}
+
+pub(super) fn unreadable(error: impl ToString) -> StateSourceError {
+    StateSourceError::StoreUnreadable { problem: error.to_string() }
+}

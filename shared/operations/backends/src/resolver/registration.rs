@@ -1,0 +1,247 @@
+//! Stores whose records these are, and where they are: in their header, in a pointer in the
+//! backend, and in the store's index.
+
+use super::owner::{Claim, recorded_repository};
+use super::{Lookup, Resolution};
+use crate::RunError;
+use crate::error::{StateSourceError, sentence};
+use crate::handover::{HandoverError, create_pointer};
+use crate::locked_mirror::{LOCK_RETRIES, RETRY_AFTER};
+use crate::pointer::Pointer;
+use crate::repository::{self, Repository};
+use crate::state_comparison::{has_lineage_of, require_own_pointer};
+use crate::state_content::is_empty;
+use crate::state_source::TerraformState;
+use crate::terraform::{BackendError, BackendSettings, LockHolder, StateBackend};
+use engine_model::record_format::body::fields::OwnerDetails;
+use engine_transaction::estate::{Estate, EstateHeader, Owner};
+use futures::future::BoxFuture;
+use language::diagnostics::Diagnostic;
+use language::files::Disk;
+use sha2::{Digest, Sha256};
+use values::remedy::PLUMB;
+
+/// The reason for a registration.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Occasion {
+    /// An apply is about to create the estate's first objects.
+    FirstApply,
+    /// Another apply or an import. It does not replace a shared pointer that has vanished, because
+    /// the settings may now lead to the wrong server.
+    Change,
+    /// A person has tied the records to this backend, so a dangling pointer is replaced too.
+    Migration,
+}
+
+/// The reason why a state does not point to its records.
+pub struct MissingPointer {
+    problem: String,
+    /// Whether the state could be written with other permissions, or later.
+    pub is_repairable: bool,
+}
+
+impl MissingPointer {
+    pub fn of(error: &HandoverError) -> MissingPointer {
+        match error {
+            HandoverError::Backend(error) => MissingPointer::of_backend(error),
+            error => MissingPointer { problem: error.to_string(), is_repairable: true },
+        }
+    }
+
+    pub fn of_backend(error: &BackendError) -> MissingPointer {
+        MissingPointer { problem: error.to_string(), is_repairable: error.is_ever_writable() }
+    }
+
+    pub fn warning(&self) -> Diagnostic {
+        let advice = if self.is_repairable {
+            format!("Run `{PLUMB} migrate` with permission to lock and write the state")
+        } else {
+            "Commit a plumb.toml that sets a shared store".to_owned()
+        };
+        let detail = format!(
+            "{}\n\nThe records are complete, but nothing in the backend says so. A checkout that uses another store could create \
+             their objects a second time. {advice}.",
+            sentence(&self.problem)
+        );
+        Diagnostic::warning("The state does not point to the records", detail)
+    }
+}
+
+/// Registers one estate.
+#[derive(Clone, Copy)]
+pub struct Registration<'a> {
+    pub lookup: Lookup<'a>,
+    pub terraform: &'a TerraformState,
+}
+
+impl<'a> Registration<'a> {
+    /// Records the owner, leaves the pointer if the state is absent or empty, and updates the index.
+    ///
+    /// # Errors
+    /// If the header cannot be written, another repository or other records came first, or
+    /// Terraform holds the lock during a first apply.
+    pub fn run(
+        self,
+        estate: &'a Estate,
+        occasion: Occasion,
+    ) -> BoxFuture<'a, Result<Option<MissingPointer>, RunError>> {
+        Box::pin(async move {
+            let Registration { lookup, .. } = self;
+            let Some(header) = estate.read_header().await?.filter(EstateHeader::has_history) else {
+                return Ok(None);
+            };
+            let recorded = recorded_repository(&header.origin());
+            let mut header = lookup.record_owner(estate, header, recorded).await?;
+            lookup.ownership(&header.origin(), Claim::Named)?;
+            let mut missing = None;
+            if self.needs_pointer(&header, occasion).await {
+                missing = match self.leave_pointer(estate, &header, occasion).await {
+                    Err(HandoverError::Records(error)) => return Err(error),
+                    Err(HandoverError::Backend(error))
+                        if is_locked(&error) && occasion == Occasion::FirstApply =>
+                    {
+                        return Err(StateSourceError::Locked { problem: error.to_string() }.into());
+                    }
+                    left => left.err().as_ref().map(MissingPointer::of),
+                };
+                header = estate.read_header().await?.unwrap_or(header);
+            }
+            if !lookup.resolution.location.is_next_to_state() {
+                // Readers complete the index themselves, and this identity may have only its estate.
+                let _ = lookup.caller.owners().record(estate.name(), &header.origin()).await;
+            }
+            Ok(missing)
+        })
+    }
+
+    async fn needs_pointer(&self, header: &EstateHeader, occasion: Occasion) -> bool {
+        let module = &self.lookup.resolution.module;
+        let recorded = header.origin().backend.unwrap_or_default();
+        let is_local = module.backend.kind == BackendSettings::LOCAL;
+        // Settings that were left out, or a block that was removed, lead to another place.
+        let is_other_place = self.terraform.missing_setting(&recorded).is_some()
+            || is_local && recorded.0.contains_key("type");
+        let is_settled = header.has_written_pointer() && occasion != Occasion::Migration;
+        if is_settled
+            || is_other_place
+            || module.shares_state_file()
+            || module.has_lost_default_file(&Disk::new(&module.directory))
+        {
+            return false;
+        }
+        // The check of the state has already warned if it cannot be read.
+        let Ok(state) = self.terraform.read().await else { return false };
+        let file = state.file.unwrap_or_default();
+        let is_done = is_current(header, &file) && (is_local || header.has_written_pointer());
+        is_empty(&file) && !is_done
+    }
+
+    /// All processes of an estate use one lock ID, and the pointer counts as written only after the
+    /// lock is released. The next apply therefore releases a lock that a dead process has left.
+    async fn leave_pointer(
+        &self,
+        estate: &Estate,
+        header: &EstateHeader,
+        occasion: Occasion,
+    ) -> Result<(), HandoverError> {
+        let Lookup { resolver, resolution, caller } = self.lookup;
+        let digest = Sha256::digest(&*header.lineage.0);
+        let id = std::array::from_fn(|index| digest[index]);
+        let holder =
+            LockHolder::with_id(id, "plumbline", "pointer to the records", &*resolver.clock);
+        let own_id = holder.id.clone();
+        let backend = if resolution.module.backend.kind == BackendSettings::LOCAL {
+            let Some(file) = caller.local_state() else { return Ok(()) };
+            file
+        } else {
+            self.terraform.open(holder).await?
+        };
+        let mut retries = 0..LOCK_RETRIES;
+        loop {
+            match backend.lock().await {
+                Err(error) if is_locked(&error) && retries.next().is_some() => {
+                    tokio::time::sleep(RETRY_AFTER).await
+                }
+                Err(BackendError::Locked { id, .. }) if id == own_id => break,
+                locked => break locked?,
+            }
+        }
+        let written = self.write_locked(&*backend, estate, occasion).await;
+        let released = backend.unlock().await;
+        let has_pointer = written?;
+        released?;
+        // Each checkout has its own local file, so every apply looks at that.
+        if has_pointer && !backend.is_local() {
+            estate.confirm_handover().await?;
+        }
+        Ok(())
+    }
+
+    /// Returns whether the state now has the pointer.
+    async fn write_locked(
+        &self,
+        backend: &dyn StateBackend,
+        estate: &Estate,
+        occasion: Occasion,
+    ) -> Result<bool, HandoverError> {
+        let held = backend.read().await?;
+        let file = held.as_ref().map(|held| held.content.clone()).unwrap_or_default();
+        let header = estate.read_header().await?.ok_or(HandoverError::NoRecords)?;
+        if occasion != Occasion::Migration || !self.lookup.is_dangling(&file).await {
+            require_own_pointer(Some(&header), &backend.place(), &file).map_err(RunError::from)?;
+        }
+        if is_current(&header, &file) || !is_empty(&file) {
+            return Ok(is_current(&header, &file));
+        }
+        let store = self.lookup.resolution.store_in_pointer(estate);
+        create_pointer(backend, held, estate, &store).await.map(|()| true)
+    }
+}
+
+impl Lookup<'_> {
+    /// Makes the caller's repository and estate the owner of the records, whichever it was.
+    pub async fn transfer(&self, estate: &Estate) -> Result<(), RunError> {
+        let Some(header) = estate.read_header().await? else { return Ok(()) };
+        self.record_owner(estate, header, Repository::default()).await.map(drop)
+    }
+
+    /// Names this estate in the header, and adds the caller's evidence to the `recorded` repository.
+    async fn record_owner(
+        &self,
+        estate: &Estate,
+        header: EstateHeader,
+        recorded: Repository,
+    ) -> Result<EstateHeader, RunError> {
+        let module = &self.resolution.module;
+        let (own, former) = (module.owner()?, header.origin().recorded_owner());
+        let owner =
+            Owner { name: own.name.or(former.name), directory: own.directory.or(former.directory) };
+        // No other repository leads to a store that `plumb.toml` does not name.
+        let is_private = self.resolution.is_in_checkout() && !module.names_store;
+        let evidence =
+            if is_private { Repository::default() } else { self.caller.repository(&recorded) };
+        let details = OwnerDetails {
+            repository: repository::after_apply(evidence, recorded),
+            environment: module.environment().map(str::to_owned),
+            server: module.backend.server(&module.checkout).digest(),
+        };
+        Ok(estate.describe_owner(header, &owner, &details).await?)
+    }
+}
+
+impl Resolution {
+    /// The store as a pointer names it. A directory has its full path.
+    pub fn store_in_pointer(&self, estate: &Estate) -> String {
+        if self.location.directory().is_some() { estate.location() } else { self.store() }
+    }
+}
+
+/// Whether the state has the pointer and the lineage of these records.
+fn is_current(header: &EstateHeader, file: &[u8]) -> bool {
+    Pointer::find(file).is_some_and(|it| header.handover() == Some(&*it.id))
+        && has_lineage_of(header, file)
+}
+
+fn is_locked(error: &BackendError) -> bool {
+    matches!(error, BackendError::Locked { .. } | BackendError::InUse { .. })
+}
