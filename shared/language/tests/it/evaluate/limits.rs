@@ -165,3 +165,15 @@ fn patterns_of_files_end() {
     let choices = format!("fileset(\".\", \"{}x{}\")", "{*".repeat(30), "}".repeat(30));
     assert!(scope.evaluate(&choices).1.is_empty());
 }
+
+#[test]
+fn yaml_is_refused_only_if_a_byte_order_mark_can_make_terraform_drop_characters() {
+    let can = |text: &str| format!("can(yamldecode(\"{text}\"))");
+    let at = |offset: usize| format!(r"{}\uFEFF\nbb: 1\n", "#".repeat(offset));
+    for text in [at(510).as_str(), at(1024).as_str(), r"\uFEFF\uFEFF\naa: 1", r"- \uFEFF\na"] {
+        assert!(refused(&can(text)).contains("U+FEFF"), "{text}");
+    }
+    for text in [at(0).as_str(), at(100).as_str(), at(513).as_str(), r"\uFEFF\uFEFFaa: 1\n"] {
+        assert_eq!(Constants::new().evaluate(&can(text)).0.as_bool(), Some(true), "{text}");
+    }
+}

@@ -17,6 +17,8 @@ class Difference:
 
     def is_listed(self) -> bool:
         """Whether Plumbline reported one of the limits in compatibility.md."""
+        if isinstance(self.plumb, Stopped) and "(U+FEFF)" in self.plumb.message:
+            return True
         is_refused = isinstance(self.plumb, Stopped) and "limit" in self.plumb.message
         return self.case.exceeds_limit and is_refused
 

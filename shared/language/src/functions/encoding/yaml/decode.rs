@@ -8,7 +8,7 @@
 
 use super::block_scalar;
 use super::builder::{Builder, Collection, Entries, Node, Properties};
-use super::cursor::{Context, Cursor, is_name, is_separator, is_white};
+use super::cursor::{Context, Cursor, is_break, is_name, is_separator, is_white};
 use super::resolve::resolve;
 use super::scalars::{self, Scalar};
 use super::tags::Directives;
@@ -18,11 +18,14 @@ use values::Value;
 /// YAML's limit on the characters of a key that has no `?`.
 const LONGEST_IMPLICIT_KEY: usize = 1024;
 const BYTE_ORDER_MARK: char = '\u{feff}';
+/// Terraform reads a document in blocks of whole characters, with at most this many bytes.
+const BLOCK: usize = 512;
 
 /// Parses a text that contains exactly one YAML document.
 pub(in super::super) fn decode(text: &str) -> Result<Value, Failure> {
     let mut cursor = Cursor::new(text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text));
     check_characters(cursor)?;
+    check_stray_marks(text)?;
     // Terraform reads a second byte order mark as indentation.
     cursor.eat(BYTE_ORDER_MARK);
     cursor.in_margin = true;
@@ -38,6 +41,30 @@ fn check_characters(mut cursor: Cursor) -> Result<(), Failure> {
         Some(_) => Err(cursor.error("an unprintable character must be escaped, in double quotes")),
         None => Ok(()),
     }
+}
+
+/// Refuses a byte order mark after which Terraform may drop the first character of each line. That
+/// is a second one at the start, or one within three characters of the end of a block.
+fn check_stray_marks(text: &str) -> Result<(), Failure> {
+    let Some(last_break) = text.trim_end_matches(is_break).rfind(is_break) else { return Ok(()) };
+    let block_ends = std::iter::successors(Some(0), |end: &usize| {
+        (*end < text.len()).then(|| text.floor_char_boundary(end + BLOCK))
+    });
+    let near_ends = block_ends
+        .flat_map(|end| text[..end].char_indices().rev().take(3).map(|(at, _)| at).chain([end]));
+    let second = text.starts_with(BYTE_ORDER_MARK).then_some(BYTE_ORDER_MARK.len_utf8());
+    let stray = second.into_iter().chain(near_ends).find(|&at| {
+        at > 0
+            && text[at..].starts_with(BYTE_ORDER_MARK)
+            && (at < last_break || text[..at].ends_with(is_break))
+    });
+    let Some(at) = stray else { return Ok(()) };
+    let mut cursor = Cursor::new(&text[..at]);
+    cursor.take_while(|_| true);
+    Err(cursor.locate(Failure::limit(
+        "Terraform may drop characters after this stray byte order mark (U+FEFF); remove it, for \
+         example with replace(TEXT, \"\\uFEFF\", \"\")",
+    )))
 }
 
 struct Parser<'t> {
