@@ -4,7 +4,7 @@
 //! the people and teams that it mentions.
 
 use crate::actions::opens_invocation;
-use crate::diff::{DiffRow, Mark, RowValue, fold_context};
+use crate::diff::{DiffRow, Mark, RowValue, fold_context, fold_long_lines};
 use crate::refusal::{Cause, Refusal, Subject, warnings};
 use crate::run_report::{
     ChangeReport, ChangeStanding, Danger, PlanReport, RunReport, standing_line, summary_line,
@@ -337,7 +337,8 @@ fn difference(change: &ChangeReport, limits: Limits) -> String {
 }
 
 fn push_rows(rows: &[DiffRow], limits: Limits, out: &mut String) {
-    let rows = fold_context(rows, limits.lines);
+    let mut rows = fold_context(rows, limits.lines).into_owned();
+    fold_long_lines(&mut rows, limits.value);
     for row in rows.iter().take(limits.lines) {
         // Repository hosts colour diff lines by these prefixes. They recognize only `!` for a
         // modification.

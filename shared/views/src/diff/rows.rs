@@ -1,6 +1,7 @@
 //! Converts differences to rows, which pages and comments lay out differently from a terminal.
 
 use super::folding::fold_context;
+use super::long_lines::fold_long_lines;
 use super::render::{Style, attribute_name, quoted};
 use super::render_collection::is_important;
 use super::render_string::{Text, json_difference};
@@ -55,6 +56,14 @@ impl Diff {
                 rows.block_parts(attributes, blocks, None, &place)
             }
             _ => rows.value(self, place),
+        }
+        fold_long_lines(&mut rows.rows, LONGEST);
+        for row in &mut rows.rows {
+            match &mut row.value {
+                RowValue::Change(old, new) => [old, new].into_iter().for_each(shorten),
+                RowValue::Text(text) | RowValue::Line(text) => shorten(text),
+                _ => {}
+            }
         }
         let mut rows = fold_context(&rows.rows, MOST).into_owned();
         if rows.len() > MOST {
@@ -168,7 +177,6 @@ impl Rows {
     }
 
     fn simple(&mut self, diff: &Diff, place: &Place, before: String, after: String) {
-        let (before, after) = (shortened(before), shortened(after));
         let value = match diff.action {
             Action::Create => RowValue::Text(after),
             Action::Delete | Action::NoOp => RowValue::Text(before),
@@ -240,21 +248,21 @@ impl Rows {
             let tail = if same == rest.len() { 0 } else { CONTEXT };
             if same > head + tail + 1 {
                 for (mark, line) in &rest[..head] {
-                    self.nameless(depth, *mark, RowValue::Line(shortened((*line).to_owned())));
+                    self.nameless(depth, *mark, RowValue::Line((*line).to_owned()));
                 }
                 self.hidden(depth, same - head - tail, Part::Line);
                 rest = &rest[same - tail..];
                 for (mark, line) in &rest[..tail] {
-                    self.nameless(depth, *mark, RowValue::Line(shortened((*line).to_owned())));
+                    self.nameless(depth, *mark, RowValue::Line((*line).to_owned()));
                 }
                 rest = &rest[tail..];
             } else {
                 for (mark, line) in &rest[..same] {
-                    self.nameless(depth, *mark, RowValue::Line(shortened((*line).to_owned())));
+                    self.nameless(depth, *mark, RowValue::Line((*line).to_owned()));
                 }
                 rest = &rest[same..];
                 if same == 0 {
-                    self.nameless(depth, *line_mark, RowValue::Line(shortened((*line).to_owned())));
+                    self.nameless(depth, *line_mark, RowValue::Line((*line).to_owned()));
                     rest = &rest[1..];
                 }
             }
@@ -437,7 +445,7 @@ fn one_line(diff: &Diff) -> Option<String> {
     match &diff.kind {
         DiffKind::Scalar { before, .. } => Some(scalar(before)),
         DiffKind::Text { before, .. } => match Text::of(before) {
-            text @ (Text::Line(_) | Text::Null) => Some(shortened(text_line(&text))),
+            text @ (Text::Line(_) | Text::Null) => Some(text_line(&text)),
             Text::Json(_) | Text::Lines(_) => None,
         },
         DiffKind::Sensitive { .. } => Some(SENSITIVE.to_owned()),
@@ -473,12 +481,9 @@ fn text_lines<'t>(text: &Text<'t>) -> Vec<&'t str> {
     }
 }
 
-fn shortened(text: String) -> String {
-    match text.char_indices().nth(LONGEST) {
-        Some((end, _)) => {
-            let left_out = text[end..].chars().count();
-            format!("{}… ({left_out} more characters)", &text[..end])
-        }
-        None => text,
+fn shorten(text: &mut String) {
+    if let Some((end, _)) = text.char_indices().nth(LONGEST) {
+        let left_out = text[end..].chars().count();
+        *text = format!("{}… ({left_out} more characters)", &text[..end]);
     }
 }

@@ -101,13 +101,37 @@ fn context_does_not_push_changed_lines_out_of_comments_and_pages() {
         json!({"list": [old, lines.join("\n")]}),
         json!({"echo": true}),
     );
-    let plan = Some(PlanReport::new(&PlanView::new(&plan)));
+    assert_edits_shown(&plan, 13);
+}
+
+#[test]
+fn comments_and_pages_show_the_changes_within_a_long_line() {
+    let shapes: [fn(&str) -> Json; 4] = [
+        |line| json!({"text": line}),
+        |line| json!({"text": format!("first\n{line}\nlast")}),
+        |line| json!({"list": [line]}),
+        |line| json!({"set": [line]}),
+    ];
+    for count in [600, 6_000] {
+        let mut words = items(0..count);
+        let old = words.join("é");
+        for at in [0, count / 2, count - 1] {
+            words[at].push_str("-edited");
+        }
+        for shape in shapes {
+            assert_edits_shown(&update(shape(&old), shape(&words.join("é")), json!({})), 3);
+        }
+    }
+}
+
+fn assert_edits_shown(plan: &Plan, count: usize) {
+    let plan = Some(PlanReport::new(&PlanView::new(plan)));
     let (report, mut page) = (RunReport { plan, ..RunReport::default() }, Vec::new());
-    write_run_page(&report, PageOptions::default(), &mut page).unwrap();
+    write_run_page(&report, PageOptions::default(), &mut page).expect("a page");
     let options =
         CommentOptions { marker: "", mode: "plan", commit: None, link: None, room: 65_000 };
-    for shown in [String::from_utf8(page).unwrap(), comment(&report, options)] {
-        assert_eq!(shown.matches("-edited").count(), 13, "{shown}");
+    for shown in [String::from_utf8(page).expect("UTF-8"), comment(&report, options)] {
+        assert_eq!(shown.matches("-edited").count(), count, "{shown}");
     }
 }
 
