@@ -11,6 +11,10 @@ use tokio::signal::unix::{Signal as Listener, SignalKind, signal};
 /// How long changes in flight may go on after SIGTERM. Docker kills a process after 10 seconds, and Kubernetes after 30.
 const GRACE: Duration = Duration::from_secs(5);
 
+/// How long cancelled calls may go on after SIGHUP, which no kill or second signal follows. It is
+/// long because a create that ignores cancellation can still finish and be recorded.
+const UNATTENDED: Duration = Duration::from_secs(3600);
+
 /// SIGINT, SIGTERM and SIGHUP.
 pub(crate) struct Signals {
     interrupt: Listener,
@@ -22,6 +26,7 @@ pub(crate) struct Signals {
 pub(crate) enum Received {
     Interrupt,
     Terminate,
+    Hangup,
 }
 
 impl Signals {
@@ -37,9 +42,9 @@ impl Signals {
             biased;
             _ = self.interrupt.recv() => Received::Interrupt,
             _ = self.terminate.recv() => Received::Terminate,
-            Some(()) = async { self.hangup.as_mut()?.recv().await } => Received::Terminate,
+            Some(()) = async { self.hangup.as_mut()?.recv().await } => Received::Hangup,
         };
-        if received == Received::Terminate {
+        if received != Received::Interrupt {
             // Both the shell and the system report one hang-up, and systemd sends SIGHUP right
             // after SIGTERM. Neither is a second request. The signal's handler stays installed.
             self.hangup = None;
@@ -47,15 +52,31 @@ impl Signals {
         received
     }
 
-    /// Waits for the signal after `first`. If that was SIGTERM and its grace period ends before, calls `cancel`.
+    /// Waits for the signal after `first`, or for the time limit after a hang-up. Calls `cancel` if
+    /// the grace period ends before.
     pub(crate) async fn next_after(&mut self, first: Received, cancel: impl FnOnce()) {
-        if first == Received::Terminate {
-            if tokio::time::timeout(GRACE, self.next()).await.is_ok() {
-                return;
-            }
-            cancel();
+        tokio::select! {
+            biased;
+            _ = self.next() => {}
+            () = escalate(first, cancel, tokio::time::sleep) => {}
         }
-        self.next().await;
+    }
+}
+
+/// Takes the steps that follow a single signal. Returns when the calls are to be abandoned.
+async fn escalate<F: Future<Output = ()>>(
+    first: Received,
+    cancel: impl FnOnce(),
+    mut sleep: impl FnMut(Duration) -> F,
+) {
+    if first != Received::Interrupt {
+        sleep(GRACE).await;
+        cancel();
+    }
+    if first == Received::Hangup {
+        sleep(UNATTENDED).await;
+    } else {
+        std::future::pending::<()>().await;
     }
 }
 
@@ -148,4 +169,24 @@ fn exit_at_second(stop: Stop, messages: [&'static str; 2]) {
         #[expect(clippy::exit, reason = "the command may be waiting for a request")]
         std::process::exit(1);
     });
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Received, escalate};
+    use futures::FutureExt;
+
+    #[test]
+    fn only_a_hangup_abandons_calls_without_a_second_signal() {
+        for (first, cancels, abandons) in [
+            (Received::Interrupt, false, false),
+            (Received::Terminate, true, false),
+            (Received::Hangup, true, true),
+        ] {
+            let mut cancelled = false;
+            let steps = escalate(first, || cancelled = true, |_| std::future::ready(()));
+            assert_eq!(steps.now_or_never().is_some(), abandons);
+            assert_eq!(cancelled, cancels);
+        }
+    }
 }
