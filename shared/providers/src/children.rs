@@ -25,12 +25,22 @@ pub enum Parent {
 impl Parent {
     /// The process group for a child that starts now.
     pub fn placement(self) -> Placement {
-        if self == Parent::Cli && File::open(TERMINAL).is_ok() {
+        if self == Parent::Cli && can_use_terminal() {
             Placement::Terminal
         } else {
             Placement::OwnGroup
         }
     }
+}
+
+/// Whether our process group is in the terminal's foreground, or is our own job, which `fg` can
+/// bring there. In the background group of a wrapper such as `timeout`, children could not ask
+/// questions, and the wrapper's SIGTERM would kill them.
+fn can_use_terminal() -> bool {
+    let Ok(terminal) = File::open(TERMINAL) else { return false };
+    let Ok(foreground) = rustix::termios::tcgetpgrp(&terminal) else { return true };
+    let group = operating_system::own_process_group();
+    group == foreground.as_raw_nonzero().get() || group == std::process::id().cast_signed()
 }
 
 /// The process group of a child.

@@ -223,6 +223,17 @@ def sigterm_to_a_group_without_a_terminal_spares_the_provider(scene: Scene) -> N
     scene.assert_recorded("tainted")
 
 
+def sigterm_to_a_wrappers_background_group_spares_the_provider(scene: Scene) -> None:
+    scene.configure(ENDLESS)
+    in_background = "import subprocess, sys; subprocess.run(sys.argv[1:], process_group=0)"
+    wrapper = ["sh", "-c", 'echo $$ >group; trap : TERM; "$@"; exit', "sh"]
+    terminal = scene.start([sys.executable, "-c", in_background, *wrapper, *APPLY])
+    scene.await_create()
+    os.killpg(int(scene.read("group")), signal.SIGTERM)
+    terminal.finish()
+    scene.assert_recorded("tainted")
+
+
 def sigterm_to_the_terminals_group_leaves_the_create_in_doubt(scene: Scene) -> None:
     scene.configure(ENDLESS)
     terminal = scene.start(APPLY)
@@ -282,6 +293,7 @@ CHECKS = [
     a_hangup_cancels_and_records_a_create,
     an_ignored_hangup_changes_nothing,
     sigterm_to_a_group_without_a_terminal_spares_the_provider,
+    sigterm_to_a_wrappers_background_group_spares_the_provider,
     sigterm_to_the_terminals_group_leaves_the_create_in_doubt,
     a_killed_apply_leaves_no_provider_or_helper,
     a_killed_apply_without_a_terminal_leaves_no_helper,
