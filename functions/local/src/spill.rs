@@ -3,6 +3,7 @@
 use crate::whole_file::{self, Readers};
 use engine_model::record_format::key::{MAX_SEGMENT, encode};
 use engine_transaction::transaction::Spill;
+use language::files::own::UNRECORDED;
 use records::Key;
 use std::io;
 use std::path::PathBuf;
@@ -17,10 +18,10 @@ impl Spill for SpillFolder {
         // different keys never share a file.
         let name = if spelled.len() <= MAX_SEGMENT { spelled } else { encode(key.as_str()) };
         // An earlier file may be the only trace of another object.
-        let (mut path, mut number) = (self.0.join(format!("plumb-unrecorded-{name}.json")), 1);
+        let (mut path, mut number) = (self.0.join(format!("{UNRECORDED}{name}.json")), 1);
         while path.exists() {
             number += 1;
-            path = self.0.join(format!("plumb-unrecorded-{name}.{number}.json"));
+            path = self.0.join(format!("{UNRECORDED}{name}.{number}.json"));
         }
         whole_file::write(&path, body, Readers::Owner)?;
         Ok(path.display().to_string())

@@ -5,6 +5,7 @@ use crate::failure::Failure;
 use crate::terragrunt::WorkingCopy;
 use crate::whole_file::{self, Readers};
 use engine_model::record_format::key::EstateName;
+use language::files::own::{BACKEND_NOTES, STORE_NOTE};
 use language::files::{Disk, FileSystem, ProcessDirectories};
 use language::module::{ModuleManifest, is_query_file};
 use providers::install::{
@@ -144,7 +145,7 @@ impl WorkingDirectory {
     pub(crate) fn backend_note_file(&self, note: &BackendNote) -> PathBuf {
         match note {
             BackendNote::Terraform => self.data.join("terraform.tfstate"),
-            BackendNote::Plumb(estate) => self.data.join(format!("plumb-backend/{estate}.json")),
+            BackendNote::Plumb(estate) => self.data.join(format!("{BACKEND_NOTES}/{estate}.json")),
         }
     }
 
@@ -199,7 +200,7 @@ impl WorkingDirectory {
 
     /// The file that says which stores this directory was last used with.
     pub(crate) fn store_note_file(&self) -> PathBuf {
-        self.data.join("plumb-stores.json")
+        self.data.join(STORE_NOTE)
     }
 
     /// Keeps the default store out of version control.

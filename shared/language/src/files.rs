@@ -4,6 +4,8 @@
 mod confined;
 #[doc(hidden)]
 pub mod left_out;
+#[doc(hidden)]
+pub mod own;
 pub(crate) mod watched;
 
 pub use confined::ConfinedDisk;
@@ -97,7 +99,8 @@ impl Disk {
     pub fn new(directory: impl Into<PathBuf>) -> Disk {
         Disk { directory: directory.into(), process: None }
     }
-    /// Resolves relative paths against a command's working directory.
+    /// Resolves relative paths against a command's working directory. Listings omit Plumbline's
+    /// own files, so that `fileset` finds the same files as in Terraform.
     #[doc(hidden)]
     pub fn of_process(directories: ProcessDirectories) -> Disk {
         Disk { directory: directories.resolved.clone(), process: Some(directories) }
@@ -134,6 +137,9 @@ impl FileSystem for Disk {
         let mut entries = Vec::new();
         for entry in std::fs::read_dir(self.resolve(path))? {
             let entry = entry?;
+            if self.process.is_some() && own::is_own(&entry.path()) {
+                continue;
+            }
             let ty = entry.file_type()?;
             let kind = match ty.is_symlink() {
                 true => std::fs::metadata(entry.path())

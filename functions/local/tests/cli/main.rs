@@ -47,6 +47,7 @@ mod newer_deployment;
 mod opentofu;
 mod output_files;
 mod outputs;
+mod own_files;
 mod owners;
 mod plan_keys;
 mod policy;
