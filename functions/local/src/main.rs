@@ -13,6 +13,7 @@ mod git;
 mod handover;
 mod invocation;
 mod loading;
+mod local_records;
 mod local_server;
 mod local_state;
 mod logging;

@@ -11,7 +11,7 @@ use crate::reporter::OutputFormat;
 use crate::resolver::{CommandFacts, Purpose};
 use crate::session::Session;
 use crate::spill::SpillFolder;
-use crate::{mirror, plan_file, plan_keys, prompt, signals, variables};
+use crate::{local_records, mirror, plan_file, plan_keys, prompt, signals, variables};
 use backends::RunError;
 use backends::resolver::Registration;
 use engine_apply::context::Variables;
@@ -210,6 +210,7 @@ async fn saved(
     let Operation { new_estate, parallelism, .. } = *operation;
     let context = session.prepare_for(contents, new_estate, parallelism).await?;
     let key = plan_keys::for_verifying(session).await?;
+    session.reporter.report(Box::pin(local_records::warnings(session, &contents.plan)).await);
     let plan = PlanToApply::Saved { bytes: &bytes, verifier: &key };
     session.reporter.work_begins(Some(&contents.plan));
     let advice = session.reporter.advice.for_plan(path, contents, flags);
@@ -325,6 +326,7 @@ fn conclude(session: &Session, outcome: &ApplyOutcome, kind: Kind, flags: &Flags
         }
         diagnostics.extend(rejections(&outcome.verdicts));
     } else {
+        diagnostics.extend(local_records::warnings_after_apply(session, &outcome.plan.plan));
         diagnostics.extend(operation::tolerated_drift(&outcome.verdicts));
         if let Some(note) = operation::harmless_drift(&outcome.verdicts) {
             reporter.say(&note);

@@ -9,7 +9,7 @@ use crate::project::LocatedProject;
 use crate::reporter::OutputFormat;
 use crate::resolver::{PreparedEstate, Purpose};
 use crate::session::Session;
-use crate::{local_server, variables};
+use crate::{local_records, local_server, variables};
 use engine_model::plan::PlanMode;
 use engine_model::plan::clean::RefreshScope;
 use engine_model::plan::deferral::Deferral;
@@ -336,6 +336,7 @@ async fn load_and_plan(
         estate: located.estate.settings.as_ref(),
     };
     diagnostics.extend(settings.warnings(&configuration, outcome.plan()));
+    diagnostics.extend(Box::pin(local_records::warnings(session, outcome.plan())).await);
     if !outcome.plan().complete && !diagnostics.has_errors() {
         outcome.diagnostics.push(interrupted("Nothing was changed."));
         diagnostics.push(interrupted("Nothing was changed."));

@@ -52,7 +52,6 @@ pub(super) fn files(
             "" | "." => {}
             ".." if segments.pop().is_some() => {}
             ".." => start = parent(&start),
-            "**" => segments.push(Segment::Directories),
             name => segments.push(Segment::parse(name)?),
         }
     }
@@ -128,6 +127,9 @@ enum Item {
 
 impl Segment {
     fn parse(name: &str) -> Result<Segment, GlobError> {
+        if name == "**" {
+            return Ok(Segment::Directories);
+        }
         let chars: Vec<char> = name.chars().collect();
         let mut at = 0;
         let mut items = Vec::new();
@@ -253,6 +255,27 @@ fn match_lengths(items: &[Item], name: &[char], mut ends: Vec<usize>) -> Vec<usi
 fn matches(items: &[Item], name: &str) -> bool {
     let name: Vec<char> = name.chars().collect();
     match_lengths(items, &name, vec![0]).contains(&name.len())
+}
+
+/// Whether a pattern matches a relative path or a directory above it. `None` if it is malformed.
+pub fn pattern_covers(pattern: &str, path: &Path) -> Option<bool> {
+    let names: Vec<_> = path.iter().map(|name| name.to_string_lossy()).collect();
+    // Each number of names that the segments so far can match, in ascending order.
+    let mut ends: Vec<usize> = vec![0];
+    for segment in pattern.split('/') {
+        let Some(&shortest) = ends.first() else { break };
+        let one = |fits: &dyn Fn(&str) -> bool| -> Vec<usize> {
+            let fitting = ends.iter().filter(|end| names.get(**end).is_some_and(|it| fits(it)));
+            fitting.map(|end| end + 1).collect()
+        };
+        ends = match Segment::parse(segment).ok()? {
+            Segment::Directories => (shortest..=names.len()).collect(),
+            Segment::Literal(literal) => one(&|name| name == literal),
+            Segment::Pattern(items) => one(&|name| matches(&items, name)),
+            Segment::Malformed(_) => return None,
+        };
+    }
+    Some(!ends.is_empty())
 }
 
 /// Whether Terraform reports a syntax error that follows `items`. It does so only if the name

@@ -32,6 +32,8 @@ pub(crate) use call::check_arity;
 pub use call::{ArityError, Function, Parameter, ParameterType};
 pub use context::{FunctionContext, Random};
 pub use failure::CallError;
+#[doc(hidden)]
+pub use glob::pattern_covers;
 
 use crate::Dialect;
 use std::sync::LazyLock;
