@@ -24,9 +24,20 @@ pub fn time_since_boot() -> Duration {
     Duration::from_secs(seconds) + Duration::from_nanos(nanoseconds)
 }
 
-/// The type of an existing folder's file system, if it is known to be a network file system.
-pub fn network_file_system(folder: &Path) -> Option<String> {
-    native::network_file_system(folder)
+/// Whether other machines can share a file system.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum FileSystem {
+    /// It is known to be local.
+    Local,
+    /// A known network file system, with its name.
+    Network(String),
+    /// Any other file system, with its name.
+    Unknown(String),
+}
+
+/// The file system of a folder, or of its nearest ancestor that exists.
+pub fn file_system(folder: &Path) -> Option<FileSystem> {
+    std::path::absolute(folder).ok()?.ancestors().find_map(native::file_system)
 }
 
 /// The file name of the program that a process runs. It may be truncated to 15 bytes.
@@ -80,6 +91,15 @@ pub fn raise_open_file_limit() {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_folder_that_does_not_exist_is_judged_by_the_one_above_it() {
+        let temporary = std::env::temp_dir();
+        assert_eq!(
+            file_system(&temporary.join("no/such/folder")).unwrap(),
+            file_system(&temporary).unwrap()
+        );
+    }
 
     #[test]
     fn the_clock_advances() {

@@ -1,5 +1,6 @@
 //! The implementation for Linux.
 
+use crate::FileSystem;
 use rustix::fs::{Advice, fadvise, major, minor, stat, statfs};
 use rustix::time::ClockId;
 use std::fs::{self, File};
@@ -23,6 +24,24 @@ const REMOTE: [(i64, &str); 12] = [
     (0x7375_7245, "Coda"),
     (0x564c, "NCP"),
 ];
+
+/// Local file systems, by the type number that `statfs` reports.
+const LOCAL: [i64; 10] = [
+    0xef53,      // ext2, ext3 and ext4
+    0x5846_5342, // XFS
+    0x9123_683e, // Btrfs
+    0x2fc1_2fc1, // ZFS
+    0xf2f5_2010, // F2FS
+    0xca45_1a4e, // bcachefs
+    0x794c_7630, // overlayfs
+    0x0102_1994, // tmpfs
+    0x8584_58f6, // ramfs
+    0xf15f,      // eCryptfs
+];
+
+/// Further local file systems, by their names in the mount table.
+const LOCAL_NAMES: [&str; 7] =
+    ["fuse.fuse-overlayfs", "fuse.ntfs-3g", "fuseblk", "ntfs3", "exfat", "vfat", "jfs"];
 
 /// The type number of all FUSE file systems, local or remote.
 const FUSE: i64 = 0x6573_5546;
@@ -113,24 +132,30 @@ pub(crate) fn make_durable(file: &File) -> io::Result<()> {
 /// The default of 1 024 stays: child processes inherit the limit, and `select` fails above it.
 pub(crate) fn raise_open_file_limit() {}
 
-pub(crate) fn network_file_system(folder: &Path) -> Option<String> {
-    remote_kind(statfs(folder).ok()?.f_type, || mounted_as(folder))
+pub(crate) fn file_system(folder: &Path) -> Option<FileSystem> {
+    Some(classify(statfs(folder).ok()?.f_type, || mounted_as(folder)))
 }
 
-/// The file system's name if it is a network file system.
-fn remote_kind(
-    number: impl Into<i64>,
-    mounted_as: impl FnOnce() -> Option<String>,
-) -> Option<String> {
+fn classify(number: impl Into<i64>, mounted_as: impl FnOnce() -> Option<String>) -> FileSystem {
     // The number has 32 bits, and some platforms sign-extend it.
     let number = number.into() & 0xffff_ffff;
-    if number == FUSE {
-        let name = mounted_as()?;
-        let program = name.strip_prefix("fuse.")?;
-        return REMOTE_FUSE.contains(&program).then(|| format!("FUSE, {program}"));
+    if LOCAL.contains(&number) {
+        return FileSystem::Local;
     }
-    let known = REMOTE.iter().find(|(remote, _)| *remote == number);
-    known.map(|(_, name)| (*name).to_owned())
+    if let Some((_, name)) = REMOTE.iter().find(|(remote, _)| *remote == number) {
+        return FileSystem::Network((*name).to_owned());
+    }
+    let name = mounted_as().unwrap_or_else(|| format!("type {number:#x}"));
+    if number == FUSE
+        && let Some(program) = name.strip_prefix("fuse.")
+        && REMOTE_FUSE.contains(&program)
+    {
+        FileSystem::Network(format!("FUSE, {program}"))
+    } else if LOCAL_NAMES.contains(&name.as_str()) {
+        FileSystem::Local
+    } else {
+        FileSystem::Unknown(name)
+    }
 }
 
 /// The type of the folder's file system, according to the mount table.
@@ -161,13 +186,23 @@ mod tests {
 
     #[test]
     fn network_file_systems_are_distinguished_from_local_ones() {
-        let kind = |number, device: &str| remote_kind(number, || kind_of_device(MOUNTS, device));
-        assert_eq!(kind(0x6969, "").as_deref(), Some("NFS"));
-        assert_eq!(kind(0xff53_4d42, "").as_deref(), Some("SMB (CIFS)"));
-        assert_eq!(kind(i64::from(0xfe53_4d42_u32.cast_signed()), "").as_deref(), Some("SMB 2"));
-        assert_eq!(kind(FUSE, "0:34").as_deref(), Some("FUSE, sshfs"));
-        for (number, device) in [(FUSE, "0:35"), (FUSE, "9:9"), (0xef53, ""), (0x0102_1994, "")] {
-            assert_eq!(kind(number, device), None, "{number:x} {device}");
+        let kind = |number: i64, device: &str| classify(number, || kind_of_device(MOUNTS, device));
+        let network = |name: &str| FileSystem::Network(name.to_owned());
+        assert_eq!(kind(0x6969, ""), network("NFS"));
+        assert_eq!(kind(0xff53_4d42, ""), network("SMB (CIFS)"));
+        assert_eq!(kind(i64::from(0xfe53_4d42_u32.cast_signed()), ""), network("SMB 2"));
+        assert_eq!(kind(FUSE, "0:34"), network("FUSE, sshfs"));
+        for (number, device) in [(FUSE, "0:35"), (0xef53, ""), (0x0102_1994, "")] {
+            assert_eq!(kind(number, device), FileSystem::Local, "{number:x} {device}");
         }
+    }
+
+    #[test]
+    fn other_file_systems_are_unknown() {
+        for (number, name) in [(FUSE, "fuse.new"), (FUSE, "fuse"), (0x0102_1997, "9p")] {
+            let found = classify(number, || Some(name.to_owned()));
+            assert_eq!(found, FileSystem::Unknown(name.to_owned()));
+        }
+        assert_eq!(classify(FUSE, || None), FileSystem::Unknown("type 0x65735546".to_owned()));
     }
 }

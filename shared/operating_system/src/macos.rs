@@ -1,5 +1,6 @@
 //! The implementation for macOS.
 
+use crate::FileSystem;
 use rustix::fs::{fsync, statfs};
 use rustix::io::{Errno, retry_on_intr};
 use rustix::process::{Resource, getrlimit, setrlimit};
@@ -83,9 +84,16 @@ pub(crate) fn raise_open_file_limit() {
     }
 }
 
-pub(crate) fn network_file_system(folder: &Path) -> Option<String> {
+pub(crate) fn file_system(folder: &Path) -> Option<FileSystem> {
     let file_system = statfs(folder).ok()?;
     let name = file_system.f_fstypename.iter().take_while(|byte| **byte != 0);
-    let is_remote = file_system.f_flags & MNT_LOCAL == 0;
-    is_remote.then(|| name.map(|byte| char::from(byte.cast_unsigned())).collect())
+    let name: String = name.map(|byte| char::from(byte.cast_unsigned())).collect();
+    Some(if file_system.f_flags & MNT_LOCAL == 0 {
+        FileSystem::Network(name)
+    } else if name.contains("fuse") {
+        // Any FUSE mount can declare itself local.
+        FileSystem::Unknown(name)
+    } else {
+        FileSystem::Local
+    })
 }

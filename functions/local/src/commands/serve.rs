@@ -9,7 +9,7 @@ use crate::serve::{HttpServer, Job, LocalFunctions, Log, Responder, Scheduler, S
 use crate::session::Session;
 use crate::signals::Signals;
 use crate::working_directory::STORE;
-use crate::{WATCHDOG, local_server, project};
+use crate::{WATCHDOG, local_records, local_server, project};
 use project_settings::{DirectoryTable, FILE, Project, StoreTable};
 use providers::SchemaCache;
 use providers::plugin::watchdog::WatchdogCommand;
@@ -61,6 +61,10 @@ async fn serve(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             path.display()
         );
         return Err(Failure::error("plumb serve requires a shared directory store", detail));
+    }
+    if let StoreTable::Dir(table) = &project.store {
+        let store = table.path.as_ref().map_or_else(|| root.join(STORE), |it| root.join(it));
+        session.reporter.report(local_records::file_system_warning(&store));
     }
     let local = deployment(&root, project).map_err(not_set_up)?;
     let settings = settings(&local)?;

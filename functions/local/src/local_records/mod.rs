@@ -8,8 +8,9 @@ use engine_model::plan::Plan;
 use engine_model::plan::changes::Action;
 use language::diagnostics::Diagnostic;
 use language::syntax::quote;
+use operating_system::FileSystem;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use values::Value;
 use values::address::ResourceInstance;
 
@@ -19,7 +20,7 @@ const ARCHIVE: &str = "archive_file";
 pub(crate) async fn warnings(session: &Session, plan: &Plan) -> Vec<Diagnostic> {
     let (store, root) = (store_directory(session).await, &session.directory.path);
     let pending = pending_archives(plan);
-    let mut warnings = Vec::new();
+    let mut warnings = Vec::from_iter(store.as_deref().and_then(file_system_warning));
     for (address, instance) in &plan.refreshed {
         if &*address.resource.ty == ARCHIVE
             && !pending.contains_key(address)
@@ -51,6 +52,19 @@ pub(crate) fn warnings_after_apply(session: &Session, plan: &Plan) -> Vec<Diagno
         }
     }
     warnings
+}
+
+/// Warns if a store's file system is not known to be local.
+pub(crate) fn file_system_warning(store: &Path) -> Option<Diagnostic> {
+    let FileSystem::Unknown(name) = operating_system::file_system(store)? else { return None };
+    let detail = format!(
+        "{} is on a file system ({name}) whose locks and renames may not be visible to other \
+         machines. If several machines use it, concurrent applies could overwrite each other's \
+         records. Use a directory on a local disk, or an S3 or Kubernetes store (see `store` in \
+         plumb.toml).",
+        store.display()
+    );
+    Some(Diagnostic::warning("The records are on an unknown file system", detail))
 }
 
 async fn store_directory(session: &Session) -> Option<PathBuf> {

@@ -62,8 +62,8 @@ pub enum Opening {
 /// `~` are written as `%hh`. A segment whose file name would exceed 255 bytes is refused.
 ///
 /// Clones are the same store, and their concurrent writes share syncs. Operations run on the blocking threads of the caller's
-/// Tokio runtime. The directory must be on one file system with advisory locks and atomic renames; network file systems are
-/// refused.
+/// Tokio runtime. The directory must be on one file system with advisory locks and atomic renames.
+/// Known network file systems are refused.
 #[derive(Clone, Debug)]
 pub struct DirectoryStore {
     tree: Tree,
