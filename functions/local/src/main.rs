@@ -20,6 +20,7 @@ mod logging;
 mod mirror;
 mod pager;
 mod parallelism;
+mod parent_channel;
 mod plan_file;
 mod plan_keys;
 mod project;

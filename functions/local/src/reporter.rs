@@ -4,6 +4,7 @@ use crate::advice::Advice;
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::UsageError;
+use crate::parent_channel::ParentChannel;
 use crate::terminal::{self, Channel};
 use engine_model::environment::clock::Clock;
 use engine_model::environment::hooks::Hook;
@@ -12,7 +13,7 @@ use jiff::Timestamp;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::source::Sources;
 use std::io::{self, BufWriter, IsTerminal, Write};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 use tokio::time::MissedTickBehavior;
 use views::Colour;
@@ -46,6 +47,8 @@ pub(crate) struct Reporter {
     pub(crate) messages: Channel,
     /// The live progress lines, if output goes to an interactive terminal.
     live: Option<(Arc<Board>, LiveTerminal)>,
+    /// Receives the warnings instead, if another `plumb` process collects them.
+    pub(crate) parent: OnceLock<ParentChannel>,
 }
 
 /// The options that select a command's output format.
@@ -97,7 +100,16 @@ impl Reporter {
         let text =
             TextOptions { colour, width: width(), in_automation: environment.in_automation() };
         let OutputOptions { compact_warnings, messages, .. } = output_options;
-        Reporter { output_format, text, advice, out, compact_warnings, messages, live }
+        Reporter {
+            output_format,
+            text,
+            advice,
+            out,
+            compact_warnings,
+            messages,
+            live,
+            parent: OnceLock::new(),
+        }
     }
 
     /// The hook that prints the engine's progress.
@@ -198,8 +210,11 @@ impl Reporter {
         if let OutputFormat::Json(stream) = &self.output_format {
             return stream.diagnostics(&diagnostics.clone().sorted(sources), sources);
         }
-        let (errors, warnings): (Vec<Diagnostic>, Vec<Diagnostic>) =
+        let (errors, mut warnings): (Vec<Diagnostic>, Vec<Diagnostic>) =
             diagnostics.iter().cloned().partition(Diagnostic::is_error);
+        if let Some(parent) = self.parent.get() {
+            warnings.retain(|warning| parent.warn(warning, sources).is_err());
+        }
         let warnings = grouped(warnings.into_iter().collect(), sources);
         match self.compact_warnings && errors.is_empty() && !warnings.is_empty() {
             true => self.say(&compact(&warnings, sources)),

@@ -119,11 +119,11 @@ pub(super) const COMMANDS: &[Command] = &[
                 NO_COLOR,
                 FlagEntry::switch(
                     "all",
-                    "Initialize and migrate every estate of plumb.toml. Continues after an estate that fails, and then exits with 1.",
+                    "Initialize and migrate every estate of plumb.toml. Continues after an estate that fails, and then exits with 1. With -back, returns every estate after those that it depends on.",
                 ),
-                FlagEntry::hidden(Flag::Switch("identify")),
-                FlagEntry::hidden(Flag::Switch("one-estate")),
-                FlagEntry::hidden(Flag::Value("related")),
+                FlagEntry::hidden(Flag::Value("report-to")),
+                FlagEntry::hidden(Flag::Value("rival")),
+                FlagEntry::hidden(Flag::Value("step")),
                 FlagEntry::switch(
                     "back",
                     "Write the records to the backend as a Terraform state, verify it, and remove the records.",
@@ -133,6 +133,10 @@ pub(super) const COMMANDS: &[Command] = &[
                     "FILE",
                     "Migrate this state file instead of the state in the configured backend.",
                     Candidates::Files,
+                ),
+                FlagEntry::switch(
+                    "transfer",
+                    "Make this repository the owner of the estate's records, after the estate has moved here from another repository.",
                 ),
             ],
         ],
@@ -146,6 +150,7 @@ pub(super) const COMMANDS: &[Command] = &[
         about: "Copies an estate's records from the store given with -from to the store set in plumb.toml, verifies the copy, and seals the old store against further use. It is safe to run again after an interruption.",
         flags: &[&[
             FlagEntry::switch("abandon", "Abandon an unfinished copy and unseal the old store."),
+            FlagEntry::hidden(Flag::Value("report-to")),
             FlagEntry::value(
                 "from",
                 "PLACE",

@@ -67,6 +67,7 @@ use crate::failure::Failure;
 use crate::flags::Flags;
 use crate::invocation::Invocation;
 use crate::mirror;
+use crate::parent_channel::{self, ParentChannel};
 use crate::reporter::{self, OutputOptions};
 use crate::resolver::saved_answer;
 use crate::session::Session;
@@ -247,6 +248,9 @@ fn begin(invocation: &Invocation, environment: ProcessEnvironment) -> Result<(Se
     let directory = estate_directory.as_deref().or(invocation.directory.as_deref());
     match Session::begin(invocation, directory, environment, output_options) {
         Ok(mut session) => {
+            if let Some(file) = flags.value(parent_channel::FLAG) {
+                session.reporter.parent.get_or_init(|| ParentChannel(file.into()));
+            }
             session.variable_arguments = crate::variables::arguments(&flags);
             session.serves_dependency = matches!(&*name, "init" | "output");
             session.names_saved_plan = flags.value("plan").is_some() && name == "validate"

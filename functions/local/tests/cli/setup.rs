@@ -2,6 +2,7 @@
 
 mod guesses;
 mod layouts;
+mod migrate_all;
 pub(crate) mod next_steps;
 mod programs;
 

@@ -41,7 +41,7 @@ pub(super) async fn check_states(
         let pointer =
             unmigrated_state::missing_pointer(session, project, name, estate, backend_config);
         if let Some(command) = Box::pin(pointer).await {
-            let message = "The Terraform states of these estates do not point to their records, so another checkout could migrate them a second time.";
+            let message = "The backends of these estates do not point to their records, so a checkout with another store could create their objects a second time.";
             findings.add_estate(name, Area::Store.cause(Outcome::Warned, message, RUN), command);
         }
         let migration = unmigrated_state::migration(session, project, name, estate);

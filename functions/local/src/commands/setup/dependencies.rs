@@ -5,12 +5,13 @@ use super::estates::EstateSurvey;
 use crate::working_directory::STATE_FILE;
 use backends::terraform::BackendSettings;
 use engine_model::state::existing_state::DEFAULT_WORKSPACE;
+use project_settings::Project;
 use project_settings::paths::normalize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 /// The upstream estates of each estate. There are no cycles.
-pub(super) type Dependencies = BTreeMap<String, BTreeSet<String>>;
+pub(crate) type Dependencies = BTreeMap<String, BTreeSet<String>>;
 
 /// The settings that identify a state.
 type StateId = BTreeMap<String, String>;
@@ -44,6 +45,23 @@ pub(super) fn with_same_state(estates: &BTreeMap<String, EstateSurvey>) -> Vec<V
 /// Matches each `terraform_remote_state` with the one estate that has its state, and each Terragrunt dependency with its unit. The
 /// notes explain the others.
 pub(super) fn find(estates: &BTreeMap<String, EstateSurvey>) -> (Dependencies, Notes) {
+    add_to(Dependencies::new(), estates)
+}
+
+/// The `depends_on` of each estate, and the further dependencies that its files show.
+pub(crate) fn of_project(root: &Path, project: &Project) -> Dependencies {
+    let (mut declared, mut estates) = (Dependencies::new(), BTreeMap::new());
+    for (name, table) in &project.estates {
+        declared.insert(name.clone(), table.depends_on.iter().cloned().collect());
+        estates.insert(name.clone(), EstateSurvey::read(root, table, project.language.dialect));
+    }
+    add_to(declared, &estates).0
+}
+
+fn add_to(
+    mut dependencies: Dependencies,
+    estates: &BTreeMap<String, EstateSurvey>,
+) -> (Dependencies, Notes) {
     let owners = owners(estates);
     let units = estates.iter().filter(|(_, estate)| estate.is_unit());
     let units: BTreeMap<&Path, &str> =
@@ -52,7 +70,6 @@ pub(super) fn find(estates: &BTreeMap<String, EstateSurvey>) -> (Dependencies, N
     let mut note = |directory: &Path, text: String| {
         notes.entry(directory.to_owned()).or_default().push(text);
     };
-    let mut dependencies = Dependencies::new();
     // The environments of a directory usually share one note.
     let mut readers = BTreeMap::<(&Path, Vec<String>), Vec<&str>>::new();
     for (name, estate) in estates {

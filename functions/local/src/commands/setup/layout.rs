@@ -7,6 +7,7 @@ use super::environments::{self, Environments, EstateSettings, Root};
 use super::estates::EstateSurvey;
 use super::files::{explanation, relative};
 use super::root_modules::{self, Found};
+use super::state_files::Content;
 use super::store::Store;
 use super::{NOT_GENERATED, dependencies, repository_key, terragrunt, unique_names};
 use crate::failure::Failure;
@@ -52,12 +53,12 @@ impl Layout {
 }
 
 /// A directory of the repository, for a message.
-fn shown(path: &Path) -> String {
+pub(super) fn shown(path: &Path) -> String {
     shell_word(&relative(path).unwrap_or_else(|| ".".to_owned()))
 }
 
 /// The files that git knows or would add, except hidden ones.
-fn listed_files(root: &Path) -> Result<Vec<String>, Failure> {
+pub(super) fn listed_files(root: &Path) -> Result<Vec<String>, Failure> {
     let listed = git::run(root, &["ls-files", "-z", "--cached", "--others", "--exclude-standard"]);
     let listed = listed.map_err(|error| Failure::of("Failed to list the files", &error))?;
     let is_hidden = |file: &str| file.split('/').any(|part| part.starts_with('.'));
@@ -219,22 +220,22 @@ async fn workspaces(
     if !environments::can_be_listed(backend) {
         return Ok(None);
     }
-    let mut names = Box::pin(backends.workspaces(backend)).await?;
-    names.remove(DEFAULT_WORKSPACE);
+    let listed = Box::pin(backends.workspaces(backend)).await?;
+    let mut names = BTreeSet::new();
+    for name in listed.into_iter().filter(|name| name != DEFAULT_WORKSPACE) {
+        // A workspace whose state cannot be read still gets an estate.
+        let file = Box::pin(backends.read(backend, &name)).await.ok().and_then(|it| it.file);
+        if file.is_none_or(|file| Content::of(&file) != Content::Absent) {
+            names.insert(name);
+        }
+    }
     // HCP Terraform has no default workspace. Elsewhere, `terraform init` may have left an empty state in it.
     if !backend.is_hcp() {
         let file = Box::pin(backends.read(backend, DEFAULT_WORKSPACE)).await?.file;
-        let file = file.filter(|file| !is_empty_state(file));
+        let file = file.filter(|file| Content::of(file) != Content::Absent);
         names.extend(file.map(|_| DEFAULT_WORKSPACE.to_owned()));
     }
     Ok((!names.is_empty()).then_some(names))
-}
-
-fn is_empty_state(file: &[u8]) -> bool {
-    serde_json::from_slice::<serde_json::Value>(file).is_ok_and(|state| {
-        state["resources"].as_array().is_some_and(Vec::is_empty)
-            && state["outputs"].as_object().is_none_or(serde_json::Map::is_empty)
-    })
 }
 
 fn skipped_notes(found: &Found, listed: &[&str]) -> Vec<String> {

@@ -1,7 +1,7 @@
 //! `plumb setup`: writes `plumb.toml` and `deployment.toml` from what a repository holds.
 
 mod backup;
-mod dependencies;
+pub(super) mod dependencies;
 mod doubt;
 mod entries;
 mod enumeration;
@@ -9,10 +9,12 @@ mod environments;
 mod estates;
 mod files;
 mod layout;
+pub(super) mod left_behind;
 mod names;
 mod next_steps;
 mod provider_sources;
 mod root_modules;
+mod state_files;
 mod store;
 mod summary;
 mod terragrunt;
@@ -31,6 +33,7 @@ use crate::whole_file::Readers;
 use crate::working_directory::{self, STORE};
 use crate::{git, local_server};
 use files::DeploymentSettings;
+use left_behind::LeftBehind;
 use next_steps::NextSteps;
 use project_settings::StoreTable;
 use run_model::deployment::Deployment;
@@ -108,6 +111,11 @@ async fn set_up(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     };
 
     session.reporter.print(&summary::text(&layout));
+    let mut left = LeftBehind::new(&root, &layout.project);
+    left.add_local_workspaces(&layout);
+    Box::pin(left.add_local_records(session)).await;
+    left.add_local_modules(&left.modules_without_estate());
+    session.reporter.print(&left.text());
     save(session, &root, &project_file, layout.new_text.as_deref())?;
     if let Some(text) = &settings
         && let Some(message) = backup::keep(&root, &settings_file, text)?

@@ -1,6 +1,8 @@
 //! Finds the root modules and Terragrunt units of a repository.
 
+use super::state_files::Content;
 use super::terragrunt::{self, Unit};
+use crate::working_directory::STATE_FILE;
 use backends::terraform::BackendSettings;
 use language::Dialect;
 use language::files::Disk;
@@ -109,9 +111,11 @@ impl Folder<'_> {
         let Folder { path, module, .. } = self;
         let files =
             || self.names.iter().filter(|it| is_module_file(it)).map(|it| self.directory.join(it));
-        let is_used_here =
-            self.names.iter().any(|it| is_loaded_automatically(it) || it.ends_with(".tfstate"))
-                || self.directory.join("terraform.tfstate").exists();
+        let is_state = |name: &str| {
+            name.ends_with(".tfstate") && Content::at(&self.directory.join(name)) != Content::Absent
+        };
+        let is_used_here = self.names.iter().any(|it| is_loaded_automatically(it) || is_state(it))
+            || is_state(STATE_FILE);
         let backend = BackendSettings::of_storage(module.settings.storage.as_ref());
         if is_never_deployed(path) {
             Some(TEMPLATE)

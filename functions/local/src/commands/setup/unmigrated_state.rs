@@ -2,6 +2,7 @@
 //! so a run would not see it and would plan to create everything again.
 
 use super::estates::EstateSurvey;
+use super::state_files::{self, Content};
 use crate::session::Session;
 use crate::terragrunt;
 use crate::working_directory::{STATE_FILE, STORE};
@@ -13,7 +14,7 @@ use engine_model::state::existing_state::WORKSPACES_BESIDE;
 use language::files::{ConfinedDisk, Disk};
 use project_settings::paths::normalize;
 use project_settings::workspace::WorkspaceName;
-use project_settings::{Project, StoreTable};
+use project_settings::{EstateTable, Project, StoreTable};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
@@ -36,9 +37,9 @@ pub(crate) async fn migration(
 ) -> Option<String> {
     let command = match find(session, (root, project), estate, survey).await? {
         Unmigrated::State => "migrate".to_owned(),
-        Unmigrated::Records(from) => format!("migrate-store -from={}", shell_word(&from)),
+        Unmigrated::Records(from) => migrate_store(&from),
     };
-    Some(command_line(&project.estates.get(estate)?.directory, estate, survey, &command))
+    Some(command_line(project.estates.get(estate)?, &command))
 }
 
 /// An estate's local state. `None` if there is none, or the store already has records of the estate.
@@ -48,36 +49,55 @@ pub(crate) async fn find(
     estate: &str,
     survey: &EstateSurvey,
 ) -> Option<Unmigrated> {
-    let EstateSurvey { backend, workspace, .. } = survey;
+    let EstateSurvey { backend, workspace, directory, .. } = survey;
     let relative = &project.estates.get(estate)?.directory;
-    let directory = normalize(&root.join(relative));
     let own_store = directory.join(STORE);
-    let is_project_store = matches!(&project.store, StoreTable::Dir(table)
-        if table.path.as_ref().is_none_or(|path| normalize(&root.join(path)) == own_store));
-    let is_local = backend.kind == BackendSettings::LOCAL;
-    let file = backend.string("path").unwrap_or(STATE_FILE);
-    let next_to_file = format!("{file}{NEXT_TO_STATE}");
-    let workspaces = backend.string("workspace_dir").unwrap_or(WORKSPACES_BESIDE);
-    // The user may mean another workspace's state, unless other estates cover those workspaces.
-    let may_mean_others = || workspace.is_default() && !project.shares_directory(relative);
-    let has_state = directory.join(workspace.state_file(file, workspaces)).exists()
-        || directory.join(WORKSPACES_BESIDE).exists() && may_mean_others()
-        || survey.is_unit() && has_state_below(&directory.join(terragrunt::CACHE));
-    let found = if !is_project_store && holds_records(session, &own_store).await {
-        Unmigrated::Records(STORE.to_owned())
-    } else if is_local && holds_records(session, &directory.join(&next_to_file)).await {
-        Unmigrated::Records(next_to_file)
-    } else if is_local && has_state {
-        Unmigrated::State
-    } else {
+    let in_store = || has_records(session, (root, project), (estate, workspace), &own_store);
+    for from in local_stores(root, project, survey) {
+        if holds_records(session, &directory.join(&from)).await {
+            return (in_store().await != Some(true)).then_some(Unmigrated::Records(from));
+        }
+    }
+    if backend.kind != BackendSettings::LOCAL {
         return None;
+    }
+    let file = backend.string("path").unwrap_or(STATE_FILE);
+    let workspaces = backend.string("workspace_dir").unwrap_or(WORKSPACES_BESIDE);
+    let own = Content::at(&directory.join(workspace.state_file(file, workspaces)));
+    // The user may mean another workspace's state, unless other estates cover those workspaces.
+    let may_mean_other = || {
+        workspace.is_default()
+            && state_files::workspaces(directory, backend).into_values().any(Content::is_filled)
+            && !project.shares_directory(relative)
     };
-    let has_records = has_records(session, (root, project), (estate, workspace), &own_store).await;
-    (has_records != Some(true)).then_some(found)
+    let has_state = own.is_filled()
+        || may_mean_other()
+        || survey.is_unit() && has_state_below(&directory.join(terragrunt::CACHE));
+    let is_unmigrated = if has_state {
+        in_store().await != Some(true)
+    } else {
+        // The pointer then names records in another store, which a run would not see either.
+        own == Content::OnlyPointer && in_store().await == Some(false)
+    };
+    is_unmigrated.then_some(Unmigrated::State)
 }
 
-/// The command that adds the pointer to a shared state that was migrated without one. `None` unless
-/// the pointer is known to be missing. `backend_config` is the deployment's.
+/// The directories in which an estate may have records from before the project had its store. They
+/// are relative to the estate's.
+pub(super) fn local_stores(root: &Path, project: &Project, survey: &EstateSurvey) -> Vec<String> {
+    let own_store = survey.directory.join(STORE);
+    let is_project_store = matches!(&project.store, StoreTable::Dir(table)
+        if table.path.as_ref().is_none_or(|path| normalize(&root.join(path)) == own_store));
+    let mut stores = Vec::from_iter((!is_project_store).then(|| STORE.to_owned()));
+    if survey.backend.kind == BackendSettings::LOCAL {
+        let file = survey.backend.string("path").unwrap_or(STATE_FILE);
+        stores.push(format!("{file}{NEXT_TO_STATE}"));
+    }
+    stores
+}
+
+/// The command that adds the pointer to the shared backend of an estate with records. `None` unless
+/// the pointer, or the whole state, is known to be missing. `backend_config` is the deployment's.
 pub(crate) async fn missing_pointer(
     session: &Session,
     (root, project): (&Path, &Project),
@@ -86,8 +106,8 @@ pub(crate) async fn missing_pointer(
     backend_config: BTreeMap<String, String>,
 ) -> Option<String> {
     let backend = &survey.backend;
-    let relative = &project.estates.get(estate)?.directory;
-    let own_store = normalize(&root.join(relative)).join(STORE);
+    let table = project.estates.get(estate)?;
+    let own_store = survey.directory.join(STORE);
     let is_writable = BackendReader::supports(&backend.kind);
     if !is_writable
         || !has_records(session, (root, project), (estate, &survey.workspace), &own_store).await?
@@ -99,26 +119,33 @@ pub(crate) async fn missing_pointer(
     if backends.may_run_program(backend) {
         return None;
     }
-    let file = backends.read(backend, survey.workspace.as_str()).await.ok()?.file?;
-    Pointer::find(&file).is_none().then(|| command_line(relative, estate, survey, "migrate"))
+    let file = backends.read(backend, survey.workspace.as_str()).await.ok()?.file;
+    file.is_none_or(|file| Pointer::find(&file).is_none()).then(|| command_line(table, "migrate"))
 }
 
-/// Whether a copy in Terragrunt's cache has a state file.
+/// Whether a copy in Terragrunt's cache has a state file that is not empty.
 fn has_state_below(folder: &Path) -> bool {
     std::fs::read_dir(folder).into_iter().flatten().flatten().any(|entry| {
         let is_folder = entry.file_type().is_ok_and(|kind| kind.is_dir());
         let name = entry.file_name();
-        name == STATE_FILE || is_folder && name != ".terraform" && has_state_below(&entry.path())
+        name == STATE_FILE && Content::at(&entry.path()).is_filled()
+            || is_folder && name != ".terraform" && has_state_below(&entry.path())
     })
 }
 
 /// A command for an estate, to be run at the top of the repository.
-fn command_line(directory: &Path, estate: &str, survey: &EstateSurvey, command: &str) -> String {
-    let (directory, estate) = (shell_word(&directory.to_string_lossy()), shell_word(estate));
-    match survey.is_unit() {
-        true => format!("terragrunt run --tf-path plumb --working-dir {directory} -- {command}"),
-        false => format!("plumb -chdir={directory} -estate={estate} {command}"),
+pub(crate) fn command_line(table: &EstateTable, command: &str) -> String {
+    let directory = shell_word(&table.directory.to_string_lossy());
+    if table.terragrunt {
+        format!("terragrunt run --tf-path plumb --working-dir {directory} -- {command}")
+    } else {
+        format!("plumb -chdir={directory} -estate={} {command}", shell_word(&table.name))
     }
+}
+
+/// The arguments that move records from a directory into the project's store, quoted for a shell.
+pub(crate) fn migrate_store(from: &str) -> String {
+    format!("migrate-store -from={}", shell_word(from))
 }
 
 /// Whether a directory store may hold records. An estate that `init` has only created does not
@@ -143,7 +170,9 @@ async fn has_records(
     default: &Path,
 ) -> Option<bool> {
     let location = location((root, project), (estate, workspace), default)?;
-    Some(Box::pin(session.resolver().origin(&location)).await.ok()??.has_history)
+    Some(
+        Box::pin(session.resolver().origin(&location)).await.ok()?.is_some_and(|it| it.has_history),
+    )
 }
 
 /// Where an estate's records are in the project's store. `default` is the store of a project that sets none.

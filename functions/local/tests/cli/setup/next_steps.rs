@@ -80,7 +80,7 @@ fn an_estate_that_fails_does_not_stop_the_others_and_a_repetition_finishes() {
     scene.write(MODULE.0, MODULE.1.as_bytes());
     assert_has(&scene.succeed(&["migrate", "-all"]).stdout, &["3 migrated"]);
     assert_eq!(output(&scene, "c"), "c");
-    scene.run(&["migrate", "-all", "-back"]).assert_refused("-back applies to one estate");
+    scene.run(&["migrate", "-all", "-state=x"]).assert_refused("-state applies to one estate");
     scene.run(&["-estate=b", "migrate", "-all"]).assert_refused("-estate applies to one estate");
 }
 
@@ -99,6 +99,7 @@ fn what_the_store_lacks_is_reported_once_and_a_forgotten_workspace_is_named() {
     let ran = scene.run(&["migrate", "-all"]);
     assert_has(&ran.stdout, &["1 migrated, 0 without a Terraform state, 1 failed"]);
     assert_has(&ran.stderr, &["prod", "They are for: net."]);
+    assert_has(&ran.stdout, &["TF_WORKSPACE=prod plumb -chdir=net -estate=net migrate"]);
 }
 
 #[test]

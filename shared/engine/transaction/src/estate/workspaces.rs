@@ -1,8 +1,13 @@
 //! The list of an estate's workspaces, which are other estates of the same root module.
+//!
+//! The list never needs an entry for the default workspace, so that entry marks an estate that has
+//! gone back to Terraform. The list is the only part of an estate that every release keeps when it
+//! removes the records, and accepts in the target of a migration or a copy.
 
 use super::{Estate, EstateError, Swapped, swap};
 use engine_model::environment::identifiers::WriteId;
 use engine_model::record_format::body::{FORMAT, UnknownFields, WorkspaceBody, decode, encode};
+use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use records::Version;
 use std::collections::BTreeSet;
 
@@ -16,10 +21,24 @@ impl Estate {
     /// If the store fails or a name cannot be read.
     pub async fn workspaces(&self) -> Result<BTreeSet<String>, EstateError> {
         let records = self.store.get_all(&self.keys.workspaces()).await?;
-        let name = |(key, record): (records::Key, records::Record)| {
-            Ok(decode::<WorkspaceBody>(&key, &record.body)?.name)
-        };
-        records.into_iter().map(name).collect()
+        let mut names = BTreeSet::new();
+        for (key, record) in records {
+            names.insert(decode::<WorkspaceBody>(&key, &record.body)?.name);
+        }
+        names.remove(DEFAULT_WORKSPACE);
+        Ok(names)
+    }
+
+    /// Whether the estate has ever gone back to Terraform. It may have been migrated again since.
+    ///
+    /// # Errors
+    /// If the store fails.
+    pub async fn was_retired(&self) -> Result<bool, EstateError> {
+        Ok(self.store.get(&self.keys.workspace(DEFAULT_WORKSPACE)?).await?.is_some())
+    }
+
+    pub(super) async fn note_retirement(&self) -> Result<(), EstateError> {
+        self.note_workspace(DEFAULT_WORKSPACE).await.map(drop)
     }
 
     /// Adds a workspace to the list. Returns `false` if it is already listed.

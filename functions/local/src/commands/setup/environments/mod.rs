@@ -9,10 +9,10 @@ use super::doubt::Doubt;
 use super::enumeration::enumeration;
 use super::files::list;
 use super::root_modules::Found;
-use crate::working_directory::STATE_FILE;
+use super::state_files;
 use backends::terraform::BackendSettings;
 use candidates::{Candidate, Kind, Role, is_part_of};
-use engine_model::state::existing_state::{DEFAULT_WORKSPACE, WORKSPACES_BESIDE};
+use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use language::files::Disk;
 use language::module::Module;
 use language::source::Sources;
@@ -288,15 +288,8 @@ impl Root<'_> {
             return self.listed_workspaces.clone();
         }
         let directory = self.repository.join(self.directory);
-        let folders = std::fs::read_dir(
-            directory.join(block.string("workspace_dir").unwrap_or(WORKSPACES_BESIDE)),
-        );
-        let folders = folders.into_iter().flatten().flatten();
-        let states = folders.filter(|folder| folder.path().join(STATE_FILE).is_file());
-        let names = states.filter_map(|folder| folder.file_name().into_string().ok());
-        let has_default = directory.join(block.string("path").unwrap_or(STATE_FILE)).is_file();
         let all: BTreeSet<String> =
-            names.chain(has_default.then(|| DEFAULT_WORKSPACE.to_owned())).collect();
+            state_files::workspaces(&directory, block).into_keys().collect();
         (!all.is_empty()).then_some(all)
     }
 

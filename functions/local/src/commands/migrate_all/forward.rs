@@ -1,0 +1,95 @@
+//! Migrates the state of every estate, and names the states that stay with Terraform.
+
+use super::child::{Moved, RIVAL, Records, Step};
+use super::estates::{Estates, Failed};
+use super::inventory::{Entry, StateKey};
+use crate::commands::setup::left_behind::LeftBehind;
+use crate::commands::setup::unmigrated_state::command_line;
+use crate::failure::Failure;
+use std::collections::{BTreeMap, BTreeSet};
+
+pub(super) async fn run(all: &mut Estates<'_>, entries: &[Entry<'_>]) -> Result<u8, Failure> {
+    let session = all.session;
+    let mut claimants = BTreeMap::<&str, Vec<&str>>::new();
+    for entry in entries {
+        if let Some(digest) = claimed_state(entry) {
+            claimants.entry(digest).or_default().push(&entry.table.name);
+        }
+    }
+    let (returned, pending): (Vec<&Entry<'_>>, Vec<&Entry<'_>>) =
+        entries.iter().partition(|it| it.own.records == Records::Returned);
+    let (total, mut migrated, mut failed) = (pending.len(), 0, Vec::new());
+    for (number, entry) in (1..).zip(pending) {
+        let name = entry.table.name.as_str();
+        session.reporter.print(&format!("[{number}/{total}] Migrating {name}\n"));
+        let group = claimed_state(entry).and_then(|digest| claimants.get(digest));
+        let rivals: Vec<&str> =
+            group.into_iter().flatten().copied().filter(|it| *it != name).collect();
+        match migrate(all, entry, &rivals).await {
+            Ok((moved, output)) => {
+                migrated += usize::from(moved == Moved::State);
+                all.show(&output);
+            }
+            Err(failure) => {
+                failed.push(name);
+                failure.show();
+            }
+        }
+    }
+    all.report_warnings();
+    session.reporter.print(&left_behind(all, entries).await);
+    if !returned.is_empty() {
+        let mut text = "Skipped, because they have gone back to Terraform. To migrate one again, run its command:\n".to_owned();
+        for Entry { table, .. } in returned {
+            text += &format!("  {}: {}\n", table.name, command_line(table, "migrate"));
+        }
+        session.reporter.print(&(text + "\n"));
+    }
+    session.reporter.print(&format!(
+        "Estates: {migrated} migrated, {} without a Terraform state, {} failed.\n",
+        total - migrated - failed.len(),
+        failed.len()
+    ));
+    Failed::conclude("Some estates were not migrated", &failed)
+}
+
+/// The digest of the estate's state, unless the estate has records.
+fn claimed_state<'e>(entry: &'e Entry<'_>) -> Option<&'e str> {
+    let lacks_records = entry.own.records != Records::Present && entry.local_records.is_none();
+    entry.own.digest.as_deref().filter(|_| lacks_records)
+}
+
+async fn migrate(
+    all: &mut Estates<'_>,
+    entry: &Entry<'_>,
+    rivals: &[&str],
+) -> Result<(Moved, String), Failed> {
+    if let Some(failure) = &entry.failure {
+        return Err(failure.clone());
+    }
+    if let Some(from) = &entry.local_records {
+        return Ok((Moved::State, all.migrate_store(entry.table, from).await?));
+    }
+    let mut flags: Vec<String> = rivals.iter().map(|name| format!("-{RIVAL}={name}")).collect();
+    flags.extend(all.transfers.then(|| "-transfer".to_owned()));
+    all.step(entry.table, None, Step::Migrate, &flags).await
+}
+
+async fn left_behind(all: &Estates<'_>, entries: &[Entry<'_>]) -> String {
+    let others = entries.iter().flat_map(|it| it.others.iter().map(move |other| (it.table, other)));
+    let (migrated, unmigrated): (Vec<_>, Vec<_>) =
+        others.partition(|(_, other)| other.records == Records::Present);
+    let mut seen: BTreeSet<_> =
+        migrated.into_iter().map(|(table, other)| StateKey::of(table, other)).collect();
+    let mut left = LeftBehind::new(all.root, all.project);
+    for (table, other) in unmigrated {
+        if seen.insert(StateKey::of(table, other)) {
+            left.add_workspace(table, &other.name);
+        }
+    }
+    Box::pin(left.add_local_records(all.session)).await;
+    let modules = left.modules_without_estate();
+    left.add_local_modules(&modules);
+    left.add_shared_modules(&modules);
+    left.text()
+}

@@ -1,0 +1,74 @@
+//! Initializes all estates and finds their workspaces, before any state is moved.
+
+use super::child::{Records, Step, Workspace, Workspaces};
+use super::estates::{Estates, Failed};
+use crate::commands::setup::unmigrated_state::Unmigrated;
+use crate::resolver::rivals;
+use project_settings::EstateTable;
+use project_settings::workspace::WorkspaceName;
+use std::collections::BTreeSet;
+use std::path::Path;
+
+/// One estate of `plumb.toml`.
+pub(super) struct Entry<'a> {
+    pub(super) table: &'a EstateTable,
+    pub(super) own: Workspace,
+    /// The other workspaces, except those that are another estate's own.
+    pub(super) others: Vec<Workspace>,
+    /// The directory of its records, if they have yet to move to the project's store.
+    pub(super) local_records: Option<String>,
+    /// Why it could not be initialized or identified.
+    pub(super) failure: Option<Failed>,
+}
+
+/// Identifies a state among those of all estates.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum StateKey<'a> {
+    Digest(String),
+    Workspace(&'a Path, String),
+}
+
+impl<'a> StateKey<'a> {
+    pub(super) fn of(table: &'a EstateTable, workspace: &Workspace) -> StateKey<'a> {
+        match &workspace.digest {
+            Some(digest) => StateKey::Digest(digest.clone()),
+            None => StateKey::Workspace(&table.directory, workspace.name.clone()),
+        }
+    }
+}
+
+pub(super) async fn take<'a>(all: &mut Estates<'a>) -> Vec<Entry<'a>> {
+    let (session, root, project) = (all.session, all.root, all.project);
+    let (total, mut entries, mut listed) = (project.estates.len(), Vec::new(), BTreeSet::new());
+    for (number, (name, table)) in (1..).zip(&project.estates) {
+        session.reporter.print(&format!("[{number}/{total}] Initializing {name}\n"));
+        let mut failure = all.initialize(table).await.err();
+        let digest = |it: &WorkspaceName| rivals::state_of(session, root, project, table, it);
+        // A backend with an estate for each workspace is listed only once.
+        let lists = table.workspace.is_none()
+            || listed.insert((&table.directory, digest(&WorkspaceName::default())));
+        let step = if lists { Step::List } else { Step::Identify };
+        let Workspaces { own, others } = match all.step(table, None, step, &[]).await {
+            Ok((workspaces, _)) => workspaces,
+            Err(failed) => {
+                failure = failure.or(Some(failed));
+                // Another estate must not get this one's state meanwhile.
+                let workspace = table.workspace.clone().unwrap_or_default();
+                let (name, digest) = (workspace.to_string(), digest(&workspace));
+                let own = Workspace { name, digest, records: Records::Unknown };
+                Workspaces { own, others: Vec::new() }
+            }
+        };
+        let local_records = match all.local(table).await {
+            Some(Unmigrated::Records(from)) if own.records == Records::Absent => Some(from),
+            _ => None,
+        };
+        entries.push(Entry { table, own, others, local_records, failure });
+    }
+    let owned: BTreeSet<_> = entries.iter().map(|it| StateKey::of(it.table, &it.own)).collect();
+    for entry in &mut entries {
+        let table = entry.table;
+        entry.others.retain(|other| !owned.contains(&StateKey::of(table, other)));
+    }
+    entries
+}

@@ -1,0 +1,214 @@
+//! Names the states that `migrate -all` does not migrate, each with the lines of `plumb.toml` or
+//! the command that takes it along.
+
+use super::estates::EstateSurvey;
+use super::layout::{Layout, listed_files, shown};
+use super::state_files::{self, Content};
+use super::unmigrated_state::{command_line, local_stores, migrate_store};
+use super::{names, root_modules};
+use crate::session::Session;
+use backends::resolver::{Location, estates_in};
+use backends::terraform::BackendSettings;
+use engine_model::record_format::key::{Decoded, EstateName, decode};
+use engine_model::state::existing_state::DEFAULT_WORKSPACE;
+use project_settings::paths::normalize;
+use project_settings::workspace::WorkspaceName;
+use project_settings::{EstateTable, Project, StoreTable};
+use serde_json::json;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use views::product::shell_word;
+
+pub(crate) struct LeftBehind<'a> {
+    /// The directory of `plumb.toml`.
+    root: &'a Path,
+    project: &'a Project,
+    /// The advice for each state, by the state's description.
+    advice: BTreeMap<String, String>,
+    /// The names of the estates that exist or were proposed.
+    names: BTreeSet<String>,
+}
+
+/// A directory with a configuration and no estate.
+pub(crate) struct UnlistedModule {
+    table: EstateTable,
+    backend: BackendSettings,
+    /// Whether setup takes it for a root module or a unit.
+    is_root: bool,
+}
+
+impl<'a> LeftBehind<'a> {
+    pub(crate) fn new(root: &'a Path, project: &'a Project) -> LeftBehind<'a> {
+        let names = project.estates.keys().cloned().collect();
+        LeftBehind { root, project, advice: BTreeMap::new(), names }
+    }
+
+    /// The list, which is empty if nothing is left behind.
+    pub(crate) fn text(&self) -> String {
+        if self.advice.is_empty() {
+            return String::new();
+        }
+        let mut text = "These states are left behind:\n".to_owned();
+        text.extend(self.advice.iter().map(|(state, advice)| format!("  {state}. {advice}\n")));
+        text + "\n"
+    }
+
+    /// Adds a Terraform state in another workspace of an estate's backend.
+    pub(crate) fn add_workspace(&mut self, table: &EstateTable, workspace: &str) {
+        self.add_for_command(table, workspace, "migrate");
+    }
+
+    fn add_for_command(&mut self, table: &EstateTable, workspace: &str, command: &str) {
+        let advice = if let Err(error) = WorkspaceName::new(workspace) {
+            format!("Move it to another workspace with Terraform: {error}.")
+        } else if table.workspace.is_none() {
+            format!(
+                "Run:\n    TF_WORKSPACE={} {}",
+                shell_word(workspace),
+                command_line(table, command)
+            )
+        } else {
+            self.new_estate(table, Some(workspace))
+        };
+        self.advice.insert(format!("The workspace {workspace:?} next to {}", table.name), advice);
+    }
+
+    /// The advice to define an estate with the directory and the backend of `like`.
+    fn new_estate(&mut self, like: &EstateTable, workspace: Option<&str>) -> String {
+        let suffix = workspace.filter(|it| *it != DEFAULT_WORKSPACE).map(|it| format!("-{it}"));
+        let module = names::short(&normalize(&like.directory));
+        let wanted = names::plain_name(&(module + &suffix.unwrap_or_default()));
+        let (mut name, mut number) = (wanted.clone(), 1);
+        while !self.names.insert(name.clone()) {
+            number += 1;
+            name = format!("{wanted}-{number}");
+        }
+        let directory = like.directory.to_string_lossy();
+        let directory = if directory.is_empty() { "." } else { &*directory };
+        let mut lines = vec![
+            "Add this to plumb.toml with its var_files, and run \"plumb migrate -all\":".to_owned(),
+            format!("[estates.{}]", json!(name)),
+            format!("directory = {}", json!(directory)),
+        ];
+        lines.extend(workspace.map(|it| format!("workspace = {}", json!(it))));
+        if like.terragrunt {
+            lines.push("terragrunt = true".to_owned());
+        }
+        // The values may be secret.
+        if like.configures_backend() {
+            lines.push(format!("# Copy backend_config and backend_files from {}.", like.name));
+        }
+        lines.join("\n    ")
+    }
+
+    /// Adds the state files of the workspaces that have no estate.
+    pub(super) fn add_local_workspaces(&mut self, layout: &Layout) {
+        let local =
+            || layout.surveyed().filter(|(_, it)| it.backend.kind == BackendSettings::LOCAL);
+        let digest = |survey: &EstateSurvey, workspace: &WorkspaceName| {
+            survey.backend.state_digest(workspace, &survey.directory)
+        };
+        let mut seen: BTreeSet<_> = local().map(|(_, it)| digest(it, &it.workspace)).collect();
+        let mut listed = BTreeSet::new();
+        for (table, survey) in local() {
+            if !listed.insert(digest(survey, &WorkspaceName::default())) {
+                continue;
+            }
+            for (name, content) in state_files::workspaces(&survey.directory, &survey.backend) {
+                let workspace = WorkspaceName::new(&name).ok();
+                if content == Content::Unmigrated
+                    && workspace.is_none_or(|it| seen.insert(digest(survey, &it)))
+                {
+                    self.add_workspace(table, &name);
+                }
+            }
+        }
+    }
+
+    /// Adds the workspaces that have no estate, and records outside the project's shared store.
+    pub(crate) async fn add_local_records(&mut self, session: &Session) {
+        let (root, project) = (self.root, self.project);
+        if matches!(&project.store, StoreTable::Dir(table) if table.path.is_none()) {
+            return;
+        }
+        let mut directories = BTreeMap::<&Path, (&EstateTable, BTreeSet<WorkspaceName>)>::new();
+        for table in project.estates.values() {
+            let entry = directories.entry(table.directory.as_path());
+            let (_, defined) = entry.or_insert((table, BTreeSet::new()));
+            defined.insert(table.workspace.clone().unwrap_or_default());
+        }
+        for (table, defined) in directories.into_values() {
+            let survey = EstateSurvey::read(root, table, project.language.dialect);
+            for from in local_stores(root, project, &survey) {
+                let found = workspaces_with_records(session, &survey.directory.join(&from)).await;
+                for workspace in found.difference(&defined) {
+                    self.add_for_command(table, workspace.as_str(), &migrate_store(&from));
+                }
+            }
+        }
+    }
+
+    /// The directories that have a configuration and no estate. Empty outside a git repository.
+    pub(crate) fn modules_without_estate(&self) -> Vec<UnlistedModule> {
+        let real = |path: &Path| self.root.join(path).canonicalize().ok();
+        let known: BTreeSet<_> =
+            self.project.estates.values().map(|it| real(&it.directory)).collect();
+        let files = listed_files(self.root).unwrap_or_default();
+        let files: Vec<&str> = files.iter().map(String::as_str).collect();
+        let found = root_modules::find(self.root, &files);
+        let module = |path: &PathBuf| {
+            let terragrunt = found.units.contains_key(path);
+            let table =
+                EstateTable { directory: path.clone(), terragrunt, ..EstateTable::default() };
+            let backend =
+                EstateSurvey::read(self.root, &table, self.project.language.dialect).backend;
+            UnlistedModule { table, backend, is_root: terragrunt || found.roots.contains_key(path) }
+        };
+        found
+            .directories
+            .iter()
+            .filter(|it| !known.contains(&real(it.as_path())))
+            .map(module)
+            .collect()
+    }
+
+    /// Adds the state files of modules without an estate.
+    pub(crate) fn add_local_modules(&mut self, modules: &[UnlistedModule]) {
+        let local = modules.iter().filter(|it| it.backend.kind == BackendSettings::LOCAL);
+        for UnlistedModule { table, backend, .. } in local {
+            let states = state_files::workspaces(&self.root.join(&table.directory), backend);
+            let has_named = states.keys().any(|name| name != DEFAULT_WORKSPACE);
+            for name in states.keys() {
+                let advice = self.new_estate(table, has_named.then_some(name.as_str()));
+                let state = format!("The workspace {name:?} in {}", shown(&table.directory));
+                self.advice.insert(state, advice);
+            }
+        }
+    }
+
+    /// Adds the root modules without an estate that have a shared backend, which is not contacted.
+    pub(crate) fn add_shared_modules(&mut self, modules: &[UnlistedModule]) {
+        for UnlistedModule { table, backend, is_root } in modules {
+            if *is_root && backend.kind != BackendSettings::LOCAL {
+                let (advice, directory) = (self.new_estate(table, None), shown(&table.directory));
+                let state = format!("Any state in the {} backend of {directory}", backend.kind);
+                self.advice.insert(state, advice);
+            }
+        }
+    }
+}
+
+/// The workspaces that have records in a root module's own directory store.
+async fn workspaces_with_records(session: &Session, store: &Path) -> BTreeSet<WorkspaceName> {
+    let mut found = BTreeSet::new();
+    for folder in estates_in(store) {
+        let Some(Decoded::Text(name)) = decode(&folder) else { continue };
+        let Ok(estate) = EstateName::new(&name) else { continue };
+        let location = Location::in_directory(store.to_owned(), estate);
+        if matches!(session.resolver().records(&location).await, Ok(Some(_))) {
+            let workspace = name.split_once("..").map_or(DEFAULT_WORKSPACE, |(_, it)| it);
+            found.extend(WorkspaceName::new(workspace).ok());
+        }
+    }
+    found
+}

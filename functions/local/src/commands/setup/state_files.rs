@@ -1,0 +1,58 @@
+//! Classifies Terraform's state files, and finds those of a `local` backend.
+
+use crate::working_directory::STATE_FILE;
+use backends::pointer::Pointer;
+use backends::state_content::is_empty;
+use backends::terraform::BackendSettings;
+use engine_model::state::existing_state::{DEFAULT_WORKSPACE, WORKSPACES_BESIDE};
+use std::collections::BTreeMap;
+use std::path::Path;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Content {
+    /// No state, or an empty one without a pointer.
+    Absent,
+    /// Only a pointer, as for an estate that began in Plumbline.
+    OnlyPointer,
+    /// A pointer, and objects or outputs.
+    Migrated,
+    /// Anything else, including a file that cannot be read.
+    Unmigrated,
+}
+
+impl Content {
+    pub(super) fn of(file: &[u8]) -> Content {
+        match Pointer::find(file) {
+            None if is_empty(file) => Content::Absent,
+            None => Content::Unmigrated,
+            Some(_) if is_empty(file) => Content::OnlyPointer,
+            Some(_) => Content::Migrated,
+        }
+    }
+
+    pub(super) fn at(path: &Path) -> Content {
+        if !path.is_file() {
+            return Content::Absent;
+        }
+        std::fs::read(path).map_or(Content::Unmigrated, |file| Content::of(&file))
+    }
+
+    /// Whether the state may have objects or outputs.
+    pub(super) fn is_filled(self) -> bool {
+        matches!(self, Content::Migrated | Content::Unmigrated)
+    }
+}
+
+/// The workspaces that have a state in the `local` backend of the module in `directory`.
+pub(super) fn workspaces(directory: &Path, backend: &BackendSettings) -> BTreeMap<String, Content> {
+    let folder = directory.join(backend.string("workspace_dir").unwrap_or(WORKSPACES_BESIDE));
+    let folders = std::fs::read_dir(folder).into_iter().flatten().flatten();
+    let named = folders
+        .filter_map(|it| Some((it.file_name().into_string().ok()?, it.path().join(STATE_FILE))));
+    let default = directory.join(backend.string("path").unwrap_or(STATE_FILE));
+    named
+        .chain([(DEFAULT_WORKSPACE.to_owned(), default)])
+        .map(|(name, path)| (name, Content::at(&path)))
+        .filter(|(_, content)| *content != Content::Absent)
+        .collect()
+}
