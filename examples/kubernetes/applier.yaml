@@ -13,10 +13,10 @@ rules:
     resources: ["namespaces"]
     resourceNames: ["infrastructure"]
     verbs: ["get"]
-  # What the admission policy asks for: one name for each estate that is applied.
+  # What the admission policy asks for: one name for each estate that is applied, and one for the index of owners.
   - apiGroups: ["plumbline.dev"]
     resources: ["estates"]
-    resourceNames: ["production"]
+    resourceNames: ["production", "plumbline-owners"]
     verbs: ["use"]
   # Whether everybody who is logged in may read the records.
   - apiGroups: ["authorization.k8s.io"]

@@ -35,6 +35,7 @@ mod signals;
 mod spill;
 mod stored_token;
 mod stores;
+mod survey;
 mod terminal;
 mod terragrunt;
 mod tested_modules;

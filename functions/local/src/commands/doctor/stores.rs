@@ -2,8 +2,9 @@
 
 use super::findings::{Area, Findings, Outcome};
 use super::target::Target;
-use crate::commands::setup::{EstateSurvey, unmigrated_state};
+use crate::commands::setup::unmigrated_state;
 use crate::session::Session;
+use crate::survey::EstateSurvey;
 use crate::working_directory::STORE;
 use backends::stores::{StoreDirectories, Stores, StoresError};
 use project_settings::unnamed_estate;

@@ -2,12 +2,12 @@
 
 use super::child::{STEP, Step};
 use super::warnings::Warnings;
-use crate::commands::setup::EstateSurvey;
 use crate::commands::setup::unmigrated_state::{self, Unmigrated};
 use crate::failure::Failure;
 use crate::parent_channel::{self, Message};
 use crate::reporter::to_stderr;
 use crate::session::Session;
+use crate::survey::EstateSurvey;
 use crate::working_directory::STORE;
 use engine_transaction::estate::EstateError;
 use project_settings::{EstateTable, Project};

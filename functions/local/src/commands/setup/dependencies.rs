@@ -1,7 +1,7 @@
 //! Works out which estates read the state of which others.
 
 use super::enumeration::{enumeration, first_few};
-use super::estates::EstateSurvey;
+use crate::survey::EstateSurvey;
 use crate::working_directory::STATE_FILE;
 use backends::terraform::BackendSettings;
 use engine_model::state::existing_state::DEFAULT_WORKSPACE;

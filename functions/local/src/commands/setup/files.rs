@@ -1,7 +1,7 @@
 //! The text of a new `deployment.toml`, and how TOML values and comments are written.
 
-use super::estates::EstateSurvey;
 use super::provider_sources::Source;
+use crate::survey::EstateSurvey;
 use project_settings::paths::normalize;
 use project_settings::{EstateTable, Project};
 use std::collections::{BTreeMap, BTreeSet};

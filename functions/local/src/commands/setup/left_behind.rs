@@ -1,12 +1,12 @@
 //! Names the states that `migrate -all` does not migrate, each with the lines of `plumb.toml` or
 //! the command that takes it along.
 
-use super::estates::EstateSurvey;
 use super::layout::{Layout, listed_files, shown};
 use super::state_files::{self, Content};
 use super::unmigrated_state::{command_line, local_stores, migrate_store};
 use super::{names, root_modules};
 use crate::session::Session;
+use crate::survey::EstateSurvey;
 use backends::resolver::{Location, estates_in};
 use backends::terraform::BackendSettings;
 use engine_model::record_format::key::{Decoded, EstateName, decode};

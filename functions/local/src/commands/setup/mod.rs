@@ -6,7 +6,6 @@ mod doubt;
 mod entries;
 mod enumeration;
 mod environments;
-mod estates;
 mod files;
 mod layout;
 pub(super) mod left_behind;
@@ -17,11 +16,8 @@ mod root_modules;
 mod state_files;
 mod store;
 mod summary;
-mod terragrunt;
 mod unique_names;
 pub(super) mod unmigrated_state;
-
-pub(crate) use estates::EstateSurvey;
 
 use super::serve;
 use crate::environment::ProcessEnvironment;

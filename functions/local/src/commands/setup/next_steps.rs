@@ -2,10 +2,10 @@
 //! before any command can work, the steps end there.
 
 use super::enumeration::first_few;
-use super::estates::EstateSurvey;
 use super::files::{TOKEN_SECRET, WEBHOOK_SECRET};
 use super::layout::Layout;
 use crate::flags::Flags;
+use crate::survey::EstateSurvey;
 use backends::terraform::BackendSettings;
 use project_settings::StoreTable;
 use providers::install::Locks;

@@ -1,6 +1,6 @@
 //! Chooses the `[[provider_sources]]` of a new deployment: the namespaces that the repository uses, from where the CLI gets them.
 
-use super::estates::EstateSurvey;
+use crate::survey::EstateSurvey;
 use providers::install::{CliConfig, InstallationKind, InstallationMethod};
 use std::collections::BTreeSet;
 use values::address::ProviderAddress;

@@ -1,7 +1,7 @@
 //! Finds the root modules and Terragrunt units of a repository.
 
 use super::state_files::Content;
-use super::terragrunt::{self, Unit};
+use crate::survey::terragrunt::{self, Unit};
 use crate::working_directory::STATE_FILE;
 use backends::terraform::BackendSettings;
 use language::Dialect;

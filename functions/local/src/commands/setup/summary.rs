@@ -1,8 +1,8 @@
 //! The summary of the estates that `plumb setup` prints. Its length does not depend on their number; `plumb.toml` has the details.
 
 use super::enumeration::first_few;
-use super::estates::EstateSurvey;
 use super::layout::Layout;
+use crate::survey::EstateSurvey;
 use project_settings::EstateTable;
 use views::product::shell_word;
 

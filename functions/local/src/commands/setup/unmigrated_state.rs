@@ -1,9 +1,9 @@
 //! Detects state that is stored next to a root module on this machine. It is usually not committed,
 //! so a run would not see it and would plan to create everything again.
 
-use super::estates::EstateSurvey;
 use super::state_files::{self, Content};
 use crate::session::Session;
+use crate::survey::EstateSurvey;
 use crate::terragrunt;
 use crate::working_directory::{STATE_FILE, STORE};
 use backends::pointer::Pointer;

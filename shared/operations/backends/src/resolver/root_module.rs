@@ -57,16 +57,16 @@ impl RootModule {
     /// The estate's table in `plumb.toml`. An unlisted directory has none, even if an estate there has its name, `default`.
     pub fn table(&self) -> Option<&EstateTable> {
         let table = self.project.estates.get(self.estate.as_str())?;
-        (self.directory_of(table) == normalize(&self.checkout)).then_some(table)
+        let (directory, checkout) =
+            (normalize(&self.root.join(&table.directory)), normalize(&self.checkout));
+        // The table may name a link to the directory.
+        (directory == checkout || directory.canonicalize().is_ok_and(|it| it == checkout))
+            .then_some(table)
     }
 
     /// The environment in `plumb.toml` that the estate stands for.
     pub(super) fn environment(&self) -> Option<&str> {
         self.table()?.environment.as_deref()
-    }
-
-    pub(super) fn directory_of(&self, table: &EstateTable) -> PathBuf {
-        normalize(&self.root.join(&table.directory))
     }
 
     /// This estate, as its records name it.

@@ -15,7 +15,7 @@ use crate::state_source::{Examined, StateSource, TerraformState};
 use crate::terraform::{Absence, BackendSettings, BackendState};
 use engine_model::record_format::key::EstateName;
 use engine_transaction::estate::{Estate, EstateOrigin};
-use futures::future::BoxFuture;
+use futures::future::LocalBoxFuture;
 use language::diagnostics::Diagnostic;
 use project_settings::paths::normalize;
 use std::path::Path;
@@ -55,7 +55,7 @@ impl<'a> Lookup<'a> {
         terraform: &'a TerraformState,
         own: Option<&'a Estate>,
         intent: Intent,
-    ) -> BoxFuture<'a, Result<Selection, RunError>> {
+    ) -> LocalBoxFuture<'a, Result<Selection, RunError>> {
         Box::pin(async move {
             let (mut facts, state) = match terraform.examine(own, intent).await {
                 Ok(Examined::Records(warning)) => return Ok(Selection::Records { warning }),

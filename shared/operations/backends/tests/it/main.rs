@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "tests may panic")]
 
+mod repositories;
 mod credential_endpoint;
 mod eks;
 mod error;

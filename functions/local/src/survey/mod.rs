@@ -1,6 +1,7 @@
 //! What the configuration of an estate says about its backend, its providers and the states that it reads.
 
-use super::terragrunt::Unit;
+pub(crate) mod terragrunt;
+
 use backends::terraform::{BackendSettings, estate_backend};
 use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use language::Dialect;
@@ -17,35 +18,36 @@ use run_step::programs;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use terragrunt::Unit;
 use values::address::{ProviderAddress, ResourceMode};
 use values::{Type, Value};
 
 /// A root module as it is in the working tree. Modules from other repositories and registries are not read.
 pub(crate) struct EstateSurvey {
     /// The absolute path of the root module, or of the Terragrunt unit.
-    pub(in crate::commands) directory: PathBuf,
-    pub(in crate::commands) dialect: Dialect,
+    pub(crate) directory: PathBuf,
+    pub(crate) dialect: Dialect,
     /// Includes the settings in `plumb.toml`.
     pub(crate) backend: BackendSettings,
     pub(crate) workspace: WorkspaceName,
     /// The providers that it requires, without the built-in one.
-    pub(in crate::commands) providers: BTreeSet<ProviderAddress>,
+    pub(crate) providers: BTreeSet<ProviderAddress>,
     /// Each `terraform_remote_state` by its name, with its state if that is known before a plan.
-    pub(super) remote_states: Vec<(String, Option<RemoteState>)>,
-    pub(super) unit: Option<Unit>,
+    pub(crate) remote_states: Vec<(String, Option<RemoteState>)>,
+    pub(crate) unit: Option<Unit>,
     /// Whether it runs a program, which may read any file of the repository.
-    pub(super) runs_program: bool,
+    pub(crate) runs_program: bool,
 }
 
 /// The state that a `terraform_remote_state` reads.
-pub(super) struct RemoteState {
-    pub(super) backend: BackendSettings,
-    pub(super) workspace: String,
+pub(crate) struct RemoteState {
+    pub(crate) backend: BackendSettings,
+    pub(crate) workspace: String,
 }
 
 impl EstateSurvey {
     /// Reads an estate of the `plumb.toml` in `repository`. Errors are left to the first plan, which shows them in full.
-    pub(in crate::commands) fn read(
+    pub(crate) fn read(
         repository: &Path,
         table: &EstateTable,
         dialect: Option<Dialect>,
@@ -54,7 +56,7 @@ impl EstateSurvey {
     }
 
     /// Like [`EstateSurvey::read`], but registers the files in `sources`, which other estates may share.
-    pub(in crate::commands) fn read_into(
+    pub(crate) fn read_into(
         sources: Arc<Sources>,
         repository: &Path,
         table: &EstateTable,
@@ -99,7 +101,7 @@ impl EstateSurvey {
     ///
     /// # Errors
     /// If it is invalid.
-    pub(in crate::commands) fn locks(&self) -> Result<Option<Locks>, String> {
+    pub(crate) fn locks(&self) -> Result<Option<Locks>, String> {
         let text = std::fs::read(self.directory.join(Locks::FILE)).ok();
         let locks = text.map(|text| Locks::parse(Locks::FILE, &text));
         locks.transpose().map_err(|error| error.to_string())

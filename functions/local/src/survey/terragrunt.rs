@@ -10,34 +10,34 @@ use values::Value;
 
 const JSON_FILE: &str = "terragrunt.hcl.json";
 /// The file that generates units, which are usually not committed.
-pub(super) const STACK_FILE: &str = "terragrunt.stack.hcl";
+pub(crate) const STACK_FILE: &str = "terragrunt.stack.hcl";
 /// The type of a backend that only Terragrunt can determine.
 const UNKNOWN_BACKEND: &str = "unknown";
 
 /// A unit's settings, read from its files without running Terragrunt. All paths are absolute.
 #[derive(Default)]
-pub(super) struct Unit {
+pub(crate) struct Unit {
     /// The module that it copies, if that is in the repository.
-    pub(super) source: Option<PathBuf>,
+    pub(crate) source: Option<PathBuf>,
     /// The directories of the units that it depends on.
-    pub(super) dependencies: BTreeSet<PathBuf>,
+    pub(crate) dependencies: BTreeSet<PathBuf>,
     /// The backend that Terragrunt supplies, with the settings that are known.
-    pub(super) backend: Option<BackendSettings>,
+    pub(crate) backend: Option<BackendSettings>,
     /// The parts that could not be evaluated, and may name dependencies.
-    pub(super) unread: Vec<String>,
+    pub(crate) unread: Vec<String>,
     includes: Vec<PathBuf>,
     /// Whether Terragrunt copies or generates its configuration, or may do so.
     has_source: bool,
 }
 
 /// Whether a file of this name configures a unit, or is included by units.
-pub(super) fn is_configuration(name: &str) -> bool {
+pub(crate) fn is_configuration(name: &str) -> bool {
     [FILE, JSON_FILE].contains(&name)
 }
 
 /// The units among the `directories` that have a Terragrunt file. Both are relative to `repository`. A file that others include, or
 /// that has nothing to apply, is not a unit.
-pub(super) fn find(repository: &Path, directories: BTreeSet<&Path>) -> BTreeMap<PathBuf, Unit> {
+pub(crate) fn find(repository: &Path, directories: BTreeSet<&Path>) -> BTreeMap<PathBuf, Unit> {
     let read = |path: &&Path| {
         (path.to_path_buf(), Unit::read(repository, &normalize(&repository.join(path))))
     };
@@ -53,7 +53,7 @@ pub(super) fn find(repository: &Path, directories: BTreeSet<&Path>) -> BTreeMap<
 }
 
 impl Unit {
-    pub(super) fn read(repository: &Path, directory: &Path) -> Unit {
+    pub(crate) fn read(repository: &Path, directory: &Path) -> Unit {
         let parsed = terragrunt::Unit::read(repository, directory, &Environment::default());
         let mut unit = Unit {
             includes: parsed.includes.iter().flatten().cloned().collect(),

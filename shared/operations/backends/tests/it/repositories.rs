@@ -1,0 +1,25 @@
+//! Which checkouts count as the repository that records belong to.
+
+use backends::repository::{Relation, Repository, relation};
+
+fn repository(name: &str, root: &str, commit: &str) -> Repository {
+    let all = |text: &str| text.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
+    Repository { names: all(name).into_iter().collect(), roots: all(root).into_iter().collect(), commits: all(commit) }
+}
+
+#[test]
+fn an_address_or_an_applied_commit_proves_a_repository_and_a_common_root_does_not() {
+    let recorded = repository("github.com/acme/shop", "root", "applied");
+    for (story, name, root, commit, expected) in [
+        ("a shallow clone through an alias", "work/Acme/shop", "", "new", Relation::Same),
+        ("a rewritten history", "github.com/acme/shop", "other", "new", Relation::Same),
+        ("a rename", "github.com/acme/store", "root", "new applied", Relation::Same),
+        ("a clone of a local path", "", "root", "new", Relation::Same),
+        ("a copy without .git", "", "", "", Relation::Unknown),
+        ("a shallow clone of another", "github.com/acme/blog", "", "new", Relation::OtherAddress),
+        ("a clone of one template", "github.com/acme/blog", "root", "new", Relation::OtherAddress),
+        ("another repository", "", "other", "new", Relation::Unrelated),
+    ] {
+        assert_eq!(relation(&repository(name, root, commit), &recorded), expected, "{story}");
+    }
+}
