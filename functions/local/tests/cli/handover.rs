@@ -1,7 +1,5 @@
 //! Migrating a shared state to records and back: the pointer, Terraform's locks, and workspaces.
 
-mod model;
-mod service;
 pub(crate) mod team;
 
 use crate::scene::{Scene, flat};

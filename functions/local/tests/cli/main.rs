@@ -68,6 +68,7 @@ mod setup;
 mod snapshot;
 mod state_history;
 mod state_mirror;
+mod states;
 mod stores;
 mod terraform_states;
 mod terragrunt;

@@ -1,8 +1,6 @@
 //! Each state has one estate: copies are refused, renames work, and a migrated local state names its records.
 
-mod backends;
 mod first_records;
-mod model;
 
 use crate::handover::team::{NEXT_TO_STATE, Team};
 use crate::scene::{Scene, flat};

@@ -59,8 +59,10 @@ impl Scene {
     }
 
     /// A `plumb` command with a clean environment and piped standard streams.
+    /// `PLUMB_TEST_PROGRAM` selects another build.
     pub(crate) fn command(&self, arguments: &[&str]) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_plumb"));
+        let program = std::env::var("PLUMB_TEST_PROGRAM");
+        let mut command = Command::new(program.as_deref().unwrap_or(env!("CARGO_BIN_EXE_plumb")));
         command
             .args(arguments)
             .current_dir(self.path())

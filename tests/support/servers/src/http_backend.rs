@@ -44,6 +44,11 @@ impl HttpBackend {
         self.content.lock().unwrap().state = Some(state.into());
     }
 
+    /// Removes the state, even if it is locked.
+    pub fn remove(&self) {
+        self.content.lock().unwrap().state = None;
+    }
+
     /// Replaces the lock, and returns whether there was one.
     pub fn set_lock(&self, lock: Option<&'static str>) -> bool {
         let mut content = self.content.lock().unwrap();

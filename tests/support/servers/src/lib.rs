@@ -9,6 +9,7 @@
 
 mod bucket;
 mod cluster;
+mod gcs;
 mod http_backend;
 mod provider_registry;
 mod proxy;
@@ -17,6 +18,7 @@ mod wire;
 
 pub use bucket::{BucketServer, Received};
 pub use cluster::{ClusterRequest, ClusterServer, Fault, Phase, World};
+pub use gcs::GcsServer;
 pub use http_backend::HttpBackend;
 pub use provider_registry::{AuthorKey, ProviderRegistry, Release, package, sha256};
 pub use proxy::{ProxyServer, ProxyVisit};

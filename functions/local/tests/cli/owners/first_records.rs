@@ -1,9 +1,9 @@
 //! Which estate gets a state that none has yet, and what finding that out costs.
 
-use super::backends::Backend;
 use super::{APPLY, OUTPUT, STATE, apply_in, local, project};
 use crate::handover::team::Team;
 use crate::scene::{Scene, flat};
+use crate::states::backends::Backend;
 use crate::stores::bucket;
 use test_servers::{BucketServer, ClusterServer};
 
@@ -96,8 +96,10 @@ fn states_on_different_servers_may_have_the_same_name() {
     }
 
     let scene = dev_and_prod(&main(&buckets[0]), &main(&buckets[1]));
-    buckets[0].put(&scene, 0, STATE.to_owned());
-    buckets[1].put(&scene, 0, STATE.replace("\"l\"", "\"other\""));
+    for (bucket, lineage) in buckets.iter().zip(["\"l\"", "\"other\""]) {
+        let Backend::S3(server) = bucket else { unreachable!() };
+        server.put(&bucket.setting(0).1, STATE.replace("\"l\"", lineage));
+    }
     scene.succeed(&["-chdir=dev", "migrate"]);
     scene.succeed(&["-chdir=prod", "migrate"]);
 }

@@ -107,6 +107,11 @@ impl BucketServer {
         self.state().objects.get(key).map(|object| object.body.clone())
     }
 
+    /// Removes an object, without a request.
+    pub fn remove(&self, key: &str) {
+        self.state().objects.remove(key);
+    }
+
     /// The keys of all objects.
     pub fn keys(&self) -> Vec<String> {
         self.state().objects.keys().cloned().collect()
