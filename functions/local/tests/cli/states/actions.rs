@@ -28,9 +28,9 @@ pub(super) enum Action {
     MoveToAnotherRepository,
 }
 
-/// The seeds take these in turn as their first action, so that the gate's few seeds cover them
-/// all. The length has no factor in common with the cycle of backends.
-const ACTIONS: [Action; 23] = [
+/// The seeds take these in turn as their first action, so that the gate's few seeds differ.
+/// The length has no factor in common with the cycle of backends.
+const ACTIONS: [Action; 27] = [
     Action::Run,
     Action::Run,
     Action::Run,
@@ -42,24 +42,28 @@ const ACTIONS: [Action; 23] = [
     Action::Apply,
     Action::Read,
     Action::GoBack,
-    Action::DeleteWorkspace,
     Action::MigrateAll,
+    Action::DeleteWorkspace,
     Action::RenameDirectory,
     Action::CopySettings,
+    Action::Run,
     Action::TerraformApply,
-    Action::MoveToAnotherRepository,
-    Action::CopySettings,
-    Action::Migrate,
     Action::CopyDirectory,
-    Action::Apply,
+    Action::MoveToAnotherRepository,
+    Action::CopyDirectory,
+    Action::Migrate,
     Action::SecondRepository,
     Action::ChangeStore,
+    Action::MoveState,
+    Action::Apply,
+    Action::DeleteWorkspace,
+    Action::GoBack,
 ];
 
 impl Story {
     pub(super) fn play(&mut self, seed: u64) -> Verdict {
-        self.begin()?;
         let mut action = ACTIONS[usize::try_from(seed).unwrap() % ACTIONS.len()];
+        self.begin(action)?;
         while self.step() < LENGTH {
             self.current = self.dice.below(self.estates.len());
             if self.allows(action) {
@@ -82,7 +86,7 @@ impl Story {
         Ok(())
     }
 
-    fn begin(&mut self) -> Verdict {
+    fn begin(&mut self, first: Action) -> Verdict {
         let kind = if matches!(self.backend, Backend::Absent) {
             "absent"
         } else {
@@ -103,9 +107,9 @@ impl Story {
         if !is_old && self.dice.one_in(2) {
             self.leave_empty_state();
         }
-        if self.dice.one_in(2) {
+        if self.dice.one_in(2) || matches!(first, Action::Run | Action::TerraformApply) {
             self.terraform_apply()?;
-            // If records are next to a state in S3, the backend alone selects them, as in Terraform.
+            // Next to a state in S3, the backend alone selects the records, as in Terraform.
             let is_unchecked =
                 matches!((&self.backend, self.repository().store), (Backend::S3(_), Store::Unset));
             if self.must_select_workspace() && !is_unchecked {

@@ -1,6 +1,6 @@
 //! Follows the first advice of a refusal that applies to the story.
 //!
-//! Advice is a command in double quotes or backticks, or an edit from [`PHRASES`]. The reader skips
+//! Advice is a command in double quotes or backticks, or an edit from [`PHRASES`]. The team skips
 //! a command whose sentence has a false condition, and an edit that would change nothing.
 
 use super::backends::Backend;
@@ -17,6 +17,7 @@ enum Meaning {
     OwnName,
     /// Set the store, name or key back.
     Undo,
+    OldName,
     /// Work in the checkout that has the records.
     GoHome,
     IfNew,
@@ -25,7 +26,9 @@ enum Meaning {
     IfTransferred,
 }
 
-use Meaning::{GoHome, IfChanged, IfNew, IfSameObjects, IfTransferred, OwnName, OwnState, Undo};
+use Meaning::{
+    GoHome, IfChanged, IfNew, IfSameObjects, IfTransferred, OldName, OwnName, OwnState, Undo,
+};
 
 /// The wording of all edits and conditions, in lower case.
 const PHRASES: &[(&str, Meaning)] = &[
@@ -34,15 +37,18 @@ const PHRASES: &[(&str, Meaning)] = &[
     ("name or key", OwnState),
     ("delete the copy", OwnState),
     ("own name", OwnName),
+    ("one estate per state", OwnName),
     ("another name", OwnName),
     ("set that store", Undo),
     ("set the store back", Undo),
-    ("restore that name", Undo),
+    ("restore that name", OldName),
+    ("restore the old name", OldName),
     ("is a mistake", Undo),
     ("work there", GoHome),
     ("no infrastructure", IfNew),
     ("same resources", IfSameObjects),
     ("same infrastructure", IfSameObjects),
+    ("to use one", IfSameObjects),
     ("was renamed", IfChanged),
     ("state has moved", IfChanged),
     ("-transfer", IfTransferred),
@@ -86,7 +92,7 @@ impl Story {
             }
             self.note(format!("advice: {sentence}"));
             match edit {
-                Some(Undo) => {
+                Some(Undo | OldName) => {
                     self.undo();
                     if self.applies(GoHome) && phrases(&refusal).iter().any(|(_, it)| *it == GoHome)
                     {
@@ -113,6 +119,7 @@ impl Story {
                 matches!(self.former, Some(Former::Name(_) | Former::Key(_) | Former::Store(_)))
             }
             GoHome => !is_new && self.has_private_records() && self.checkout != Checkout::Home,
+            OldName => matches!(self.former, Some(Former::Name(_))),
             IfNew => is_new,
             IfSameObjects => !is_new,
             IfTransferred => matches!(self.former, Some(Former::Repository)),

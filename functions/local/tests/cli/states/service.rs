@@ -93,7 +93,7 @@ impl Story {
             require(self.said("plumb -estate=net migrate"), Fault::WrongMessage)?;
             self.migrate()?;
         }
-        let run = self.submit();
+        let mut run = self.submit();
         require(self.said(ONE_MORE) || !self.said(" to add, "), Fault::CreatedTwice)?;
         if self.has_private_records() {
             return require(
@@ -105,11 +105,13 @@ impl Story {
         if is_read_only {
             return require(self.said("This plan is read-only"), Fault::WrongMessage);
         }
-        if self.estate().phase == Phase::Migrated && self.dice.one_in(2) {
+        if self.estate().phase == Phase::Migrated {
             self.terraform_apply()?;
             require(!self.approve(&run), Fault::CreatedTwice)?;
             require(self.said("state push -force"), Fault::WrongMessage)?;
-            return self.reconcile();
+            self.reconcile()?;
+            run = self.submit();
+            require(self.said(ONE_MORE), Fault::WrongObjects)?;
         }
         require(self.approve(&run), Fault::OrdinaryWorkRefused)?;
         self.cloud.create(self.current, self.cloud.count(self.current))?;

@@ -9,7 +9,7 @@ use crate::scene::{Ran, flat};
 const REFUSALS: usize = 4;
 
 impl Story {
-    /// Runs exactly these arguments in the estate's directory, and lets the cloud judge the effects.
+    /// Runs exactly these arguments in the estate's directory, and lets the cloud judge.
     pub(super) fn run_as_printed(&mut self, arguments: &[&str]) -> Verdict<Ran> {
         let mut command = self.scene.command(arguments);
         if !self.backend.certificate().is_empty() {
