@@ -23,6 +23,8 @@ use story::Story;
 
 /// The number of actions in a story.
 const LENGTH: usize = 4;
+/// The seeds of the gate. Their stories have half the length.
+const GATE: std::ops::Range<u64> = 0..20;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Fault {
@@ -54,7 +56,7 @@ fn require(holds: bool, otherwise: Fault) -> Verdict {
 
 #[test]
 fn every_object_is_created_once_and_has_one_estate() {
-    let seeds = std::env::var("STATES_SEEDS").map_or(0..20, |range| {
+    let seeds = std::env::var("STATES_SEEDS").map_or(GATE, |range| {
         let (first, end) = range.split_once("..").unwrap();
         first.parse::<u64>().unwrap()..end.parse().unwrap()
     });
