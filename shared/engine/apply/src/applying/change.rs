@@ -6,7 +6,7 @@ use super::members::{Part, Place};
 use super::settling::Settling;
 use super::target::{FinalPlan, Target};
 use super::visit_permit::VisitPermit;
-use super::{ApplyWalk, Pass, request_token};
+use super::{ApplyWalk, Pass, late_keys, request_token};
 use engine_evaluate::evaluation::report_unread_data;
 use engine_evaluate::graph::Walked;
 use engine_evaluate::graph::vertex::Vertex;
@@ -360,6 +360,12 @@ impl Target {
         let Some(schemas) = self.walk.context.pool.schema(&change.provider.provider) else {
             return false;
         };
+        if plan.creates()
+            && let Err(error) = Box::pin(late_keys::check(&self.walk, change, &plan.planned)).await
+        {
+            self.fail(&error.summary, error.detail);
+            return false;
+        }
         let (call, search) = match self.described(change, &plan, planned, &schemas, token).await {
             Ok(described) => described,
             Err(failure) => {

@@ -8,6 +8,7 @@ mod call_groups;
 mod change;
 mod check_results;
 mod commit;
+mod data_results;
 mod deletion;
 mod deletion_order;
 mod destination;
@@ -15,12 +16,14 @@ mod drift;
 pub mod drift_log;
 mod graph;
 mod instance_records;
+mod late_keys;
 mod leftovers;
 mod lookup;
 mod lost_inputs;
 mod members;
 mod module_outputs;
 mod object_keys;
+mod options;
 mod outputs;
 mod parents;
 mod pausing;
@@ -43,6 +46,7 @@ mod target;
 mod turns;
 mod validated_updates;
 mod visit_permit;
+mod visiting;
 
 pub(crate) use adoption::complete_adopted;
 use engine_evaluate::removed::RemovedProvisioners;
@@ -50,6 +54,7 @@ use engine_model::applied::{Applied, Ending};
 pub(crate) use graph::rehearse;
 pub use lookup::aws::{LookupKey, lookup_keys};
 pub(crate) use object_keys::record_object_keys;
+pub use options::{ApplyOptions, PollConfig};
 pub(crate) use parents::Parents;
 pub use placement::{TimeBudget, long_calls};
 pub(crate) use settling::Settling;
@@ -61,17 +66,15 @@ use actions::Invoked;
 use check_results::Unchecked;
 use destination::Destinations;
 use drift::NextToDeletes;
-use engine_evaluate::ephemeral;
+use engine_evaluate::evaluation::EvalContext;
 use engine_evaluate::evaluation::cycles::has_cycles;
-use engine_evaluate::evaluation::named_values::named_value;
-use engine_evaluate::evaluation::{EvalContext, declared_action, evaluating};
 use engine_evaluate::graph::lifetimes::end_after_use;
 use engine_evaluate::graph::vertex::Vertex;
-use engine_evaluate::graph::{Visit, Walked, walk};
+use engine_evaluate::graph::walk;
 use engine_model::checks::CheckResults;
 use engine_model::durations::{CallSchedule, PlanFacts};
 use engine_model::environment::in_flight::InFlightCalls;
-use engine_model::environment::stop::{Deadline, StopCause, StopLevel};
+use engine_model::environment::stop::{StopCause, StopLevel};
 use engine_model::hashing::HashMap;
 use engine_model::object::{DeposedKey, Object};
 use engine_model::plan::changes::{Action, ResourceInstanceChange, Summary};
@@ -82,9 +85,10 @@ use engine_model::target::Target;
 use engine_model::waiver::Waiver;
 use engine_plan::planner::fresh_inputs::{FreshInputs, ProviderInputs};
 use engine_transaction::recorder::{RecordError, Recorder, Step};
-use engine_transaction::transaction::{Progress, StoredImpureValues, TransactionError, Turns};
+use engine_transaction::transaction::{StoredImpureValues, TransactionError, Turns};
 use instance_records::{InstanceRecords, put, stored};
 use language::diagnostics::{Diagnostic, Diagnostics};
+use late_keys::LateKeys;
 use leftovers::Creates;
 use lookup::{Facts, SharedKeys};
 use lost_inputs::LostInputs;
@@ -96,54 +100,8 @@ use relocation::Relocation;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
 use turns::{VisitTurns, most_waiting};
-use values::address::{ConfigResource, ResourceInstance, ResourceMode};
-
-/// The options of an apply.
-#[derive(Clone, Debug, Default)]
-pub struct ApplyOptions {
-    /// When this invocation must return. Work that cannot start in time is left to the next one.
-    pub deadline: Option<Deadline>,
-    /// The progress of earlier invocations with this plan. `None` in the first.
-    pub resumed: Option<Progress>,
-    /// Has no effect: interrupted calls are not polled.
-    pub progressless_attempts: u32,
-    /// For each earlier attempt, the time in seconds since the epoch until which its requests may
-    /// still take effect. Its calls in flight are not settled before then.
-    pub settle_not_before: BTreeMap<u32, i64>,
-    /// Instances that may have an unrecorded object.
-    pub in_doubt: BTreeSet<ResourceInstance>,
-    /// The drift that the user has accepted.
-    pub waivers: Vec<Waiver>,
-    /// Has no effect: interrupted calls are not polled.
-    pub patience: PollConfig,
-}
-
-/// Polling intervals. They have no effect, and remain for programs that set them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct PollConfig {
-    /// The interval between the first two reads.
-    pub shortest_pause: Duration,
-    /// The longest interval between two reads.
-    pub longest_pause: Duration,
-    /// How long an object had to stay unchanged before its missing work was requested again.
-    pub quiet: Duration,
-    /// The number of calls without progress, each at least `quiet` long, after which an object was
-    /// in doubt.
-    pub attempts: u32,
-}
-
-impl Default for PollConfig {
-    fn default() -> PollConfig {
-        PollConfig {
-            shortest_pause: Duration::from_millis(500),
-            longest_pause: Duration::from_secs(10),
-            quiet: Duration::from_secs(30),
-            attempts: 5,
-        }
-    }
-}
+use values::address::{ConfigResource, ResourceInstance};
 
 /// Which walk of the apply graph this is. An invocation walks it a second time to recover from a provider's crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -211,6 +169,7 @@ pub(crate) struct ApplyWalk {
     pass: Pass,
     facts: Facts,
     keys: SharedKeys,
+    late_keys: LateKeys,
     destinations: Destinations,
     creates: Creates,
     /// Whether a provider died during a create whose object can be looked up.
@@ -463,6 +422,7 @@ pub(crate) async fn apply(
         pass,
         facts: Facts::default(),
         keys: SharedKeys::default(),
+        late_keys: LateKeys::default(),
         destinations: Destinations::default(),
         creates: Creates::default(),
         needs_recovery: AtomicBool::new(false),
@@ -472,7 +432,7 @@ pub(crate) async fn apply(
     if !has_cycles(&walk_state.context, &graph) {
         end_after_use(&mut graph, walk_state.context.environment.parallelism);
         let width = walk_state.context.width().and_waiting(most_waiting(&walk_state.plan));
-        walk(graph, &walk_state, width, visit, Vertex::role).await;
+        walk(graph, &walk_state, width, visiting::visit, Vertex::role).await;
     }
     walk_state.context.report(walk_state.lost.errors());
     walk_state.report_failures_and_doubts();
@@ -537,82 +497,4 @@ fn incomplete() -> Diagnostic {
             "The plan was created with the -target or -exclude option in effect, so some changes requested in the configuration may have been ignored and the output values may not be fully updated. Run the following command to verify that no other changes are pending:\n    {PLUMB} plan\n\nNote that the -target option is not suitable for routine use, and is provided only for exceptional situations such as recovering from errors or mistakes, or when Plumbline specifically suggests to use it as part of an error message."
         ),
     )
-}
-
-fn visit(walk: Arc<ApplyWalk>, vertex: Vertex) -> Visit {
-    Box::pin(async move {
-        let walked = visit_vertex(walk.clone(), vertex.clone()).await;
-        let walked = if walk.store_impure_inputs().await { walked } else { Walked::Failed };
-        if let Some(pausing) = &walk.pausing {
-            pausing.ended(&vertex, walked);
-        }
-        walked
-    })
-}
-
-async fn visit_vertex(walk: Arc<ApplyWalk>, vertex: Vertex) -> Walked {
-    match vertex {
-        Vertex::Done(..) | Vertex::Keyed(..) | Vertex::Settled | Vertex::SplitGroupsEnded => {
-            Walked::Done
-        }
-        Vertex::Retire(address) => {
-            if let Some(parents) = &walk.parents {
-                Box::pin(parents.read_again(&walk)).await;
-                parents.provider_stops(&address);
-            }
-            walk.context.pool.retire(&address).await;
-            Walked::Done
-        }
-        Vertex::Close(resource) => {
-            if let Some(parents) = &walk.parents {
-                Box::pin(parents.read_again(&walk)).await;
-            }
-            ephemeral::close(&walk.context, &resource).await
-        }
-        _ if !walk.may_begin() => Walked::Failed,
-        Vertex::Change(address) | Vertex::Destroy(address, _) if walk.is_unmoved(&address) => {
-            Walked::Failed
-        }
-        Vertex::Provider(address) => {
-            let walked = match &walk.fresh_inputs {
-                Some(inputs) => Box::pin(inputs.configure(&walk.context, &address)).await,
-                None => {
-                    engine_evaluate::evaluation::provider_configuration::provider(
-                        &walk.context,
-                        &address,
-                    )
-                    .await
-                }
-            };
-            if let Some(parents) = walk.parents.as_ref().filter(|_| walked == Walked::Done) {
-                parents.provider_started(&address);
-            }
-            // Keep the apply resumable: a provider failure here must not abandon work that an
-            // earlier invocation started.
-            if matches!(walked, Walked::Failed) && walk.members.resumed().is_some() {
-                walk.leave();
-            }
-            walked
-        }
-        Vertex::Action(action) => declared_action::visit(&walk.context, &action).await,
-        Vertex::InvokedAfter(resource) => Box::pin(actions::visit_after(walk, resource)).await,
-        Vertex::Invoked(action) => Box::pin(actions::visit(walk, action)).await,
-        Vertex::Expansion(resource) => resource::expand(walk, resource).await,
-        Vertex::Resource(resource) if resource.resource.mode == ResourceMode::Ephemeral => {
-            let walked = match &walk.fresh_inputs {
-                Some(inputs) => Box::pin(inputs.open(&walk.context, &resource)).await,
-                None => ephemeral::open(&walk.context, &resource).await,
-            };
-            // Keep the apply resumable: a failure here must not abandon work that an earlier invocation started.
-            if matches!(walked, Walked::Failed) && walk.members.resumed().is_some() {
-                walk.leave();
-            }
-            walked
-        }
-        Vertex::Resource(resource) => resource::finish(walk, resource).await,
-        Vertex::Change(address) if Box::pin(walk.has_lost_file(&address)).await => Walked::Failed,
-        Vertex::Change(address) => change::visit(walk, address).await,
-        Vertex::Destroy(address, deposed) => deletion::visit(walk, address, deposed).await,
-        vertex => evaluating(move || named_value(&walk.context, &vertex)).await,
-    }
 }

@@ -24,7 +24,7 @@ const CONTENTS: [&str; 7] =
     ["comment", "content", "content_base64", "data_json", "description", "policy", "source"];
 
 /// The values of a key, by JSON pointer.
-type Key = BTreeMap<String, Json>;
+pub(super) type Key = BTreeMap<String, Json>;
 
 /// Adds the keys to the inputs that planning has recorded.
 pub(crate) fn record_object_keys(context: &EvalContext, plan: &Plan) {
@@ -61,7 +61,11 @@ pub(crate) fn record_object_keys(context: &EvalContext, plan: &Plan) {
 }
 
 /// `None` if the object has no key, or the key is not known yet.
-fn key_of(context: &EvalContext, change: &ResourceInstanceChange, object: &Value) -> Option<Key> {
+pub(super) fn key_of(
+    context: &EvalContext,
+    change: &ResourceInstanceChange,
+    object: &Value,
+) -> Option<Key> {
     let (resource, provider) = (&change.address.resource, &change.provider.provider);
     if object.is_null() || resource.mode != ResourceMode::Managed || !has_remote_effects(provider) {
         return None;

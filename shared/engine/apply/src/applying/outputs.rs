@@ -6,26 +6,24 @@
 //!
 //! A run can evaluate only its own definition of an output. If another run has redefined it since, that run's value stays.
 
+use super::data_results::{LostResults, Newest, newest};
 use super::graph::value_graph;
-use super::resource::{planned_expansion, value_of};
+use super::resource::{decoded, planned_expansion, value_of};
 use super::{ApplyWalk, module_outputs};
 use engine_evaluate::change_rules::without_unknowns;
 use engine_evaluate::evaluation::named_values::named_value;
 use engine_evaluate::evaluation::{EvalContext, Expansion, Named, Working, evaluating};
 use engine_evaluate::graph::vertex::{ConfigurationEdges, Vertex};
 use engine_evaluate::graph::{Graph, Walked, walk};
-use engine_evaluate::objects::codec::mark_by_schema;
-use engine_evaluate::provider::schemas::resource_schema;
 use engine_model::applied::Ending;
 use engine_model::hashing::HashMap;
-use engine_model::object::concealment::{keep_marks, mark_stored};
+use engine_model::object::concealment::keep_marks;
 use engine_model::plan::PlanMode;
 use engine_model::plan::changes::{Action, is_change};
 use engine_model::saved_plan::inputs::OutputDefinition;
-use engine_model::state::{InstanceState, OutputState, State};
+use engine_model::state::{OutputState, State};
 use engine_transaction::recorder::{OutputsWritten, RecordError};
 use language::diagnostics::Diagnostic;
-use providers::TypedSchema;
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -91,8 +89,12 @@ async fn derive_and_write(
     ending: Ending,
     parents: &[(ResourceInstance, Value)],
 ) -> Result<Outputs, RecordError> {
+    let mut lost = LostResults::default();
     for _ in 0..ROUNDS {
         let now = walk.recorder.records_now().await?;
+        if Box::pin(lost.write_again(walk, &now.state)).await? {
+            continue;
+        }
         let moved = moved(walk, &now.state);
         let derived = match moved.is_empty() || walk.plan.mode == PlanMode::Destroy {
             true => None,
@@ -143,8 +145,9 @@ fn merge(
     let assumptions = walk.context.inputs.planned.as_ref().and_then(|it| it.assumptions.as_ref());
     let latest = derived.and_then(|working| collect(walk, working, ending));
     let affected = OnceCell::new();
-    let is_affected =
-        |name: &Arc<str>| affected.get_or_init(|| affected_outputs(walk, parents)).contains(name);
+    let is_affected = |name: &Arc<str>| {
+        affected.get_or_init(|| affected_outputs(walk, now, parents)).contains(name)
+    };
     let mut merged = Merged::default();
     let names = own.keys().chain(previous.keys()).chain(latest.iter().flat_map(Outputs::keys));
     for name in BTreeSet::from_iter(names) {
@@ -189,16 +192,35 @@ fn merge(
     merged
 }
 
-/// The root outputs that refer to a resource that the plan changes, directly or as a side effect.
-fn affected_outputs(walk: &ApplyWalk, parents: &[(ResourceInstance, Value)]) -> BTreeSet<Arc<str>> {
+/// The root outputs for which this run has newer inputs than other runs. They refer to a resource
+/// that the plan changes, directly or as a side effect, or to one that it has read a new value of.
+/// A read does not count if the output has another data source whose newest result is unknown.
+fn affected_outputs(
+    walk: &ApplyWalk,
+    now: &State,
+    parents: &[(ResourceInstance, Value)],
+) -> BTreeSet<Arc<str>> {
     let (configuration, mut graph) = (&*walk.context.configuration, Graph::new());
     ConfigurationEdges { configuration, graph: &mut graph }.add_named_values();
     let changes = walk.plan.changes.resources.iter().filter(|change| is_change(change));
     let changed = changes.map(|change| &change.address).chain(parents.iter().map(|(at, _)| at));
-    let changed = changed.filter_map(|address| graph.id(&Vertex::Resource(address.config())));
-    let affected = graph.depending(changed.collect());
+    let mut read = Vec::from_iter(walk.plan.drift.iter().map(|change| &change.address));
+    let mut unclear = Vec::new();
+    for address in walk.plan.refreshed.keys() {
+        match newest(walk, address, now) {
+            Some(Newest::Planned | Newest::Both) => read.push(address),
+            Some(Newest::Unknown) => unclear.push(address),
+            Some(Newest::Recorded) | None => {}
+        }
+    }
+    let [changed, read, unclear] =
+        [changed.collect(), read, unclear].map(|addresses: Vec<&ResourceInstance>| {
+            let ids = addresses.iter().filter_map(|at| graph.id(&Vertex::Resource(at.config())));
+            graph.depending(ids.collect())
+        });
+    let is_affected = |index: usize| changed[index] || read[index] && !unclear[index];
     let outputs =
-        graph.ids().filter(|id| affected[id.index()]).filter_map(|id| match graph.vertex(id) {
+        graph.ids().filter(|id| is_affected(id.index())).filter_map(|id| match graph.vertex(id) {
             Vertex::Output(module, name) if module.is_root() => Some(name.clone()),
             _ => None,
         });
@@ -284,49 +306,18 @@ fn moved(walk: &ApplyWalk, now: &State) -> Moved {
         let counts = walk.context.configuration.resource(&resource).is_some()
             && !walk.records.is_touched(address)
             && (address.resource.mode == ResourceMode::Managed
-                || instance.is_some() && was_read_as_recorded(walk, address));
-        if counts && let Some(value) = value(walk, address, instance) {
+                || instance.is_some() && newest(walk, address, now) == Some(Newest::Recorded));
+        if !counts {
+            continue;
+        }
+        let stored = instance.and_then(|instance| instance.current.as_ref());
+        let value = stored.and_then(|stored| decoded(walk, address, stored));
+        // An object that cannot be decoded keeps the plan's value.
+        if value.is_some() || stored.is_none() {
             moved.entry(resource).or_default().push((address.clone(), value));
         }
     }
     moved
-}
-
-/// Whether the plan's read of a data source gave the recorded result, so that a result which was recorded since is newer.
-fn was_read_as_recorded(walk: &ApplyWalk, address: &ResourceInstance) -> bool {
-    let recorded = walk.plan.previous.instances.get(address).map(|instance| &**instance);
-    let both = value(walk, address, recorded).flatten().zip(value_of(walk, address));
-    both.is_some_and(|(recorded, read)| recorded.unmark_deep() == read.unmark_deep())
-}
-
-/// The value of a record. `Some(None)` if it has no current object. `None` if the available schema
-/// cannot decode it, in which case the plan's value is used.
-fn value(
-    walk: &ApplyWalk,
-    address: &ResourceInstance,
-    instance: Option<&InstanceState>,
-) -> Option<Option<Value>> {
-    let Some(stored) = instance.and_then(|instance| instance.current.as_ref()) else {
-        return Some(None);
-    };
-    let (provider, ty) = (&stored.provider.provider, &address.resource.ty);
-    let running = walk.context.pool.schema(provider);
-    let running = running
-        .as_ref()
-        .and_then(|schemas| resource_schema(schemas, address.resource.mode, ty).cloned());
-    let schema = match running {
-        Some(schema) => schema,
-        None => {
-            let schema = walk.plan.schemas.get(provider, address.resource.mode, ty)?;
-            TypedSchema::from((**schema).clone())
-        }
-    };
-    if stored.schema_version != schema.version {
-        return None;
-    }
-    let value = values::json::from_json(stored.attributes.as_bytes(), schema.ty()).ok()?;
-    let value = mark_stored(&value, &stored.sensitive_paths);
-    Some(Some(mark_by_schema(&schema, &value)))
 }
 
 /// Evaluates the outputs again, with other runs' changes in place of the plan's values. Errors are

@@ -7,7 +7,10 @@ use engine_evaluate::evaluation::{
 };
 use engine_evaluate::graph::Walked;
 use engine_evaluate::graph::vertex::Vertex;
+use engine_evaluate::objects::codec::mark_by_schema;
 use engine_evaluate::provider::schemas::resource_schema;
+use engine_model::object::StoredObject;
+use engine_model::object::concealment::mark_stored;
 use engine_model::plan::changes::Action;
 use engine_plan::planner::leading_instance;
 use std::sync::Arc;
@@ -152,4 +155,18 @@ pub(super) fn schema(
     // A provider that this apply did not need: the plan carries the schema.
     let schema = walk.plan.schemas.get(provider, address.resource.mode, &address.resource.ty)?;
     Some(providers::TypedSchema::from((**schema).clone()))
+}
+
+/// The value of a stored object. `None` if the available schema cannot decode it.
+pub(super) fn decoded(
+    walk: &ApplyWalk,
+    address: &ResourceInstance,
+    stored: &StoredObject,
+) -> Option<Value> {
+    let schema = schema(walk, address, &stored.provider.provider)?;
+    if stored.schema_version != schema.version {
+        return None;
+    }
+    let value = values::json::from_json(stored.attributes.as_bytes(), schema.ty()).ok()?;
+    Some(mark_by_schema(&schema, &mark_stored(&value, &stored.sensitive_paths)))
 }

@@ -85,6 +85,12 @@ impl ApplyWalk {
         Box::pin(self.take_turns(change, all, permit)).await
     }
 
+    /// Whether it is certain that no other apply has run since planning began.
+    pub(super) async fn is_alone_since_planning(&self) -> bool {
+        let Some(turns) = &self.turns.turns else { return true };
+        turns.is_alone_since_planning(&self.plan).await.unwrap_or(false)
+    }
+
     fn may_edit(&self, change: &ResourceInstanceChange, part: Part<'_>) -> bool {
         change.address.resource.mode == ResourceMode::Managed
             && !matches!(change.action, Action::NoOp | Action::Forget)

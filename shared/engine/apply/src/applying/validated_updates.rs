@@ -66,7 +66,7 @@ impl Target {
             match read.await {
                 Ok((now, _)) => reading = now.or(reading),
                 Err(failure) => {
-                    if has_turn && !self.is_only_apply_since_planning().await {
+                    if has_turn && !self.walk.is_alone_since_planning().await {
                         self.report_failure(failure);
                         return Err(Reported);
                     }
@@ -77,12 +77,6 @@ impl Target {
             context.environment.hook(|hook| hook.object_known(&reading.value));
             self.reading.get_or_init(|| reading)
         }))
-    }
-
-    async fn is_only_apply_since_planning(&self) -> bool {
-        // This transaction has itself raised the serial once.
-        let own = self.walk.plan.previous.serial + 1;
-        self.walk.recorder.records_now().await.is_ok_and(|now| now.alone && now.state.serial == own)
     }
 
     /// Logs the outside changes that recording the object after an update would copy. `found` is a read that was just made. Returns

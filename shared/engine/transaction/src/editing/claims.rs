@@ -44,15 +44,19 @@ impl Edits {
     }
 
     /// A bundle that has only the footprints of a move.
-    fn bundle(&self) -> Bundle {
+    fn bundle(&self, reading: &EstateReading) -> Bundle {
+        let mut footprints = BTreeMap::<String, Footprint>::new();
+        for (source, edit) in &self.by_instance {
+            let (Edit::Move(target), Some(facts)) = (edit, reading.records.get(source)) else {
+                continue;
+            };
+            footprints.entry(source.to_string()).or_default().vacates.clone_from(&self.vacated);
+            footprints.entry(target.to_string()).or_default().uses =
+                facts.footprint().recorded_uses(&facts.revision.0);
+        }
+        footprints.retain(|_, footprint| *footprint != Footprint::default());
         let mut bundle = Bundle::default();
-        if self.vacated.is_some() {
-            let footprint = Footprint { vacates: self.vacated.clone(), ..Footprint::default() };
-            let footprints = self
-                .by_instance
-                .keys()
-                .map(|source| (source.to_string(), footprint.clone()))
-                .collect();
+        if !footprints.is_empty() {
             let assumptions = Some(Assumptions { footprints, ..Assumptions::default() });
             PlanInputs { assumptions, ..PlanInputs::default() }.store(&mut bundle);
         }
@@ -75,7 +79,7 @@ impl Edits {
             estate: estate.name.clone(),
             lineage: reading.header.as_ref().map(|header| header.lineage.clone()),
             serial: reading.state.serial,
-            bundle: self.bundle(),
+            bundle: self.bundle(reading),
             providers: BTreeMap::new(),
             write_set: self.members(reading).into_keys().map(member).collect(),
             read_set: BTreeMap::new(),

@@ -64,6 +64,12 @@ impl EstateHeader {
         DURATIONS.write(&mut self.unknown, Some(&durations));
     }
 
+    /// Whether no transaction but this one has been active since the estate had `serial`. Another
+    /// would have raised the serial when it began or ended, or would still be on the list.
+    pub(crate) fn has_only(&self, transaction: &PlanId, serial: u64) -> bool {
+        self.serial == serial && self.under_way == std::slice::from_ref(transaction)
+    }
+
     /// The definitions of the root outputs, by name.
     pub fn output_definitions(&self) -> BTreeMap<String, RecordedDefinition> {
         OUTPUT_DEFINITIONS.read(&self.unknown).unwrap_or_default()

@@ -65,7 +65,7 @@ impl ClaimNotes {
                 | ClaimedAction::CreateThenDelete
                 | ClaimedAction::DeleteThenCreate
         );
-        let recorded = old.recorded_uses(&body.revision).clone();
+        let recorded = old.recorded_uses(&body.revision);
         let uses = if sets_arguments { new.uses } else { recorded.clone() };
         let earlier = (uses != recorded)
             .then(|| EarlierUses { revision: body.revision.clone(), uses: recorded });

@@ -37,7 +37,7 @@ impl Transaction {
         });
         let mut header = header.await?;
         let mut conflicts = redefinitions.conflicts(Some(&header));
-        let is_alone = header.serial == self.header.serial && header.under_way.len() == 1;
+        let is_alone = header.has_only(&self.plan, self.header.serial);
         if let Some(assumptions) = assumptions.filter(|_| conflicts.is_empty() && !is_alone) {
             conflicts = Box::pin(self.verify_output_uses(plan, assumptions)).await?;
             if !conflicts.is_empty() {

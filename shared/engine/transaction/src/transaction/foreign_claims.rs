@@ -3,7 +3,7 @@
 use super::destroy_scope::DestroyScope;
 use super::namesakes::namesakes;
 use super::overlap::Overlap;
-use super::reads::is_spared;
+use super::reads::{is_spared, with_new_result};
 use super::{prefixes, uses};
 use crate::estate::{EstateReading, RecordFacts};
 use engine_model::hashing::HashSet;
@@ -23,6 +23,7 @@ pub(crate) fn foreign_claims<'r>(
     let namesakes = namesakes(plan, assumptions.as_ref(), reading).into_iter();
     let mut contested: HashSet<_> = namesakes.map(|namesake| namesake.address).collect();
     contested.extend(overlaps(plan, assumptions.as_ref(), reading).iter().map(|it| it.address));
+    contested.extend(with_new_result(plan));
     let existence = LookedAt::Paths(Vec::new());
     let destroyed = DestroyScope::of(plan);
     let in_the_way = |(address, facts): (&'r ResourceInstance, &'r RecordFacts)| {

@@ -2,12 +2,14 @@
 
 use crate::estate::RecordFacts;
 use engine_model::object::StoredObject;
+use engine_model::plan::changes::Action;
 use engine_model::plan::reads::LookedAt;
 use engine_model::record_format::body::Claim;
 use engine_model::record_format::body::fields::UPDATING;
 use engine_model::saved_plan::SavedPlan;
 use engine_model::state::InstanceState;
-use values::address::ResourceInstance;
+use std::collections::BTreeSet;
+use values::address::{ResourceInstance, ResourceMode};
 use values::{Path, Value};
 
 /// How a record with another revision differs from what the plan read of it.
@@ -51,6 +53,26 @@ pub(super) fn is_spared(looked_at: &LookedAt, facts: &RecordFacts, claim: &Claim
     let updating = UPDATING.read(&facts.unknown).filter(|it| it.transaction == claim.transaction);
     let both = updating.zip(paths(looked_at));
     both.is_some_and(|(updating, paths)| !paths.into_iter().any(|path| updating.may_change(path)))
+}
+
+/// The data sources that the plan's changes may have given a new result, if it changes an output.
+/// A run that has claimed one reads it with the old arguments, and would write outputs from that.
+pub(super) fn with_new_result(saved: &SavedPlan) -> Vec<&ResourceInstance> {
+    let plan = &saved.plan;
+    if plan.changes.outputs.values().all(|change| change.action == Action::NoOp) {
+        return Vec::new();
+    }
+    let written = BTreeSet::from_iter(saved.write_set.keys().map(ResourceInstance::config));
+    let data = plan.refreshed.iter().filter(|(at, _)| at.resource.mode == ResourceMode::Data);
+    let new = data.filter_map(|(address, read)| {
+        let read = read.current.as_ref()?;
+        let mut inputs = read.dependencies.iter();
+        inputs.find(|on| written.contains(*on) || on.resource.mode == ResourceMode::Data)?;
+        let recorded = plan.previous.instances.get(address)?.current.as_ref()?;
+        let recorded = decoded(saved, address, recorded)?;
+        (recorded.unmark_deep() != read.value.unmark_deep()).then_some(address)
+    });
+    new.collect()
 }
 
 /// `None` if the whole object was read.

@@ -59,7 +59,7 @@ pub(super) fn users_of_deleted<'r>(
         .filter(|it| !deleted.is_empty() && !plan.write_set.contains_key(it.0));
     let overlaps = others.filter_map(|(address, facts)| {
         let footprint = facts.footprint();
-        let [recorded, claimed] = [footprint.recorded_uses(&facts.revision.0), &footprint.uses]
+        let [recorded, claimed] = [footprint.recorded_uses(&facts.revision.0), footprint.uses]
             .map(|uses| uses.iter().find_map(|used| deleted.get(used).copied()));
         let used = recorded.or(claimed)?;
         let reason = format!("has the ID of {used}, which the plan deletes");
@@ -78,32 +78,35 @@ pub(super) fn deleted_by_others<'r>(
     assumptions: &Assumptions,
     reading: &'r EstateReading,
 ) -> Vec<Overlap<'r>> {
-    let mut users = HashMap::<&AddressPrefix, Vec<(String, Reliance)>>::default();
-    for (user, footprint) in &assumptions.footprints {
-        for used in &footprint.uses {
-            users.entry(used).or_default().push((user.clone(), Reliance::Object));
-        }
-    }
-    for (name, uses) in &assumptions.output_uses {
-        for (used, reliance) in uses {
-            users.entry(used).or_default().push((format!("output.{name}"), *reliance));
-        }
-    }
+    let of_changes = assumptions.footprints.iter().flat_map(|(user, footprint)| {
+        footprint.uses.iter().map(move |used| (used, (Reliance::Object, user.clone())))
+    });
+    let of_outputs = assumptions.output_uses.iter().flat_map(|(name, uses)| {
+        uses.iter().map(move |(used, reliance)| (used, (*reliance, format!("output.{name}"))))
+    });
+    let mut users = Vec::from_iter(of_changes.chain(of_outputs));
+    // The map keeps the last user of each prefix, which relies on it most.
+    users.sort_by_key(|(_, (reliance, _))| *reliance);
+    let users: HashMap<_, _> = users.into_iter().collect();
     if users.is_empty() {
         return Vec::new();
     }
     let (renames, recorded) = (reading.renames(), &reading.state.instances);
     let resources: HashSet<_> = recorded.keys().map(ResourceInstance::containing).collect();
-    let others = reading.records.keys().filter(|address| !plan.write_set.contains_key(*address));
+    let others = reading.records.keys().filter(|address| {
+        address.resource.mode == ResourceMode::Managed && !plan.write_set.contains_key(*address)
+    });
     let overlaps = others.filter_map(|address| {
-        let users = users.get(&AddressPrefix::instance(address))?;
-        let (user, reliance) = users.iter().max_by_key(|(_, reliance)| *reliance)?;
+        let prefixes = [AddressPrefix::default(), AddressPrefix::instance(address)];
+        let (reliance, user) = prefixes.iter().filter_map(|it| users.get(it)).max()?;
         let then = plan.plan.previous.instances.get(address)?;
         let now = recorded.get(renames.get(address).unwrap_or(address));
         let holds = match reliance {
             Reliance::Resource => now.is_some() || resources.contains(&address.containing()),
             Reliance::Instance => now.is_some(),
-            Reliance::Object => now.is_some_and(|now| has_same_id(then, now)),
+            Reliance::Object => {
+                now.is_some_and(|now| then.revision == now.revision || has_same_id(then, now))
+            }
         };
         let claim = reading.records.get(address)?.claim.as_ref();
         let target = claim.and_then(|it| it.moves_to.as_ref()?.parse::<ResourceInstance>().ok());

@@ -43,10 +43,6 @@ pub(super) async fn take(
         let verdict = Verdict::reject(Stage::Records, RejectCode::Busy, reason);
         return Ok(EstateTurn::Refused(Box::new(verdict.remedy(Remedy::AwaitOtherRun))));
     }
-    // Planning takes no turn, so another apply may have ended during it. This transaction has
-    // itself raised the serial once.
-    let header = context.estate.read_header().await?;
-    let is_alone =
-        header.is_some_and(|it| it.serial == saved.serial + 1 && it.under_way.len() == 1);
+    let is_alone = turns.is_alone_since_planning(&saved.plan).await?;
     Ok(if is_alone && !has_waited { EstateTurn::AtOnce } else { EstateTurn::AfterAnother })
 }

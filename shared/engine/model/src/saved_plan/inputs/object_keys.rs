@@ -19,12 +19,17 @@ pub struct ObjectKeys {
 impl ObjectKeys {
     /// The planned instance that has the key of a recorded object of the same type.
     pub fn instance_like(&self, object: &StoredObject) -> Option<&String> {
+        self.instances.get(&self.digest(object)?)
+    }
+
+    /// The digest of a recorded object's key. `None` under another provider configuration.
+    pub fn digest(&self, object: &StoredObject) -> Option<String> {
         if object.provider.to_string() != self.provider {
             return None;
         }
         let json = crate::stored_json::parse(&object.attributes).ok()?;
         let parts = self.attributes.iter().filter_map(|at| Some((at.as_str(), json.pointer(at)?)));
-        self.instances.get(&key_digest(parts))
+        Some(key_digest(parts))
     }
 }
 

@@ -92,7 +92,8 @@ pub(super) fn reads(walk: &PlanWalk, plan: &Plan) -> (Reads, Assumptions) {
     if walk.context.inputs.recording.is_some() {
         let mentions = &Mentions::new(&walk.context.configuration, plan);
         assumptions.footprints = footprints::of_changes(&walk.context, plan, mentions);
-        assumptions.output_uses = search.outputs(plan, mentions);
+        assumptions.output_uses = search.output_uses(plan, mentions);
+        search.data_sources_of_outputs(plan);
     }
     // The sets that only a `for_each` reads are left out: another module instance changes none of
     // the instances that the plan has.

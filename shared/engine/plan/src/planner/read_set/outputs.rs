@@ -11,28 +11,47 @@ use engine_model::plan::Plan;
 use engine_model::plan::changes::Action;
 use engine_model::saved_plan::inputs::Reliance;
 use language::reads::Extent;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use values::Value;
 use values::address::{ModuleInstance, ResourceInstance, ResourceMode};
 
+/// The searches for single outputs may together cost this many searches of the whole estate.
+const MOST_SEARCHES: usize = 32;
+
+/// The changed outputs of an estate that has records.
+fn changed(plan: &Plan) -> impl Iterator<Item = (&Arc<str>, &Value)> {
+    let outputs = plan.changes.outputs.iter().filter(|(_, change)| {
+        !matches!(change.action, Action::NoOp | Action::Delete) && !plan.previous.is_empty()
+    });
+    outputs.map(|(name, change)| (name, &change.after))
+}
+
+fn reader(output: &Arc<str>) -> Reader {
+    Reader::Named(ModuleInstance::root(), Named::Output(output.clone()))
+}
+
 impl Search<'_> {
-    /// Returns the objects that each changed output uses. An apply evaluates outputs from the
-    /// latest records, but does not read their data sources again. So the arguments of those that
-    /// have a new result join the read set.
-    pub(super) fn outputs(
-        &mut self,
+    /// The objects that each changed output uses. Many outputs can share many objects, so the work
+    /// has a limit. The outputs beyond it count as using every object.
+    pub(super) fn output_uses(
+        &self,
         plan: &Plan,
         mentions: &Mentions<'_>,
     ) -> BTreeMap<String, BTreeMap<AddressPrefix, Reliance>> {
-        let (mut all, mut data_sources) = (BTreeMap::new(), BTreeSet::new());
-        for (name, change) in &plan.changes.outputs {
-            if matches!(change.action, Action::NoOp | Action::Delete) || plan.previous.is_empty() {
+        let mut budget =
+            MOST_SEARCHES * (self.logs.len() + plan.refreshed.len() + plan.changes.outputs.len());
+        let mut all = BTreeMap::new();
+        for (name, value) in changed(plan) {
+            if budget == 0 {
+                all.insert(name.to_string(), [(AddressPrefix::default(), Reliance::Object)].into());
                 continue;
             }
-            let output = Reader::Named(ModuleInstance::root(), Named::Output(name.clone()));
-            let Search { found: read, key_sets, .. } = self.separately([output]);
-            let data = Vec::from_iter(read.keys().filter(|it| is_data(it)).cloned());
-            let behind_data = self.separately(data.iter().cloned().map(Reader::Instance)).found;
-            let mentioned = mentions.in_values(vec![change.after.clone()]);
+            let Search { found: read, key_sets, visited, .. } = self.separately([reader(name)]);
+            budget = budget.saturating_sub(visited.len() + read.len());
+            let data = read.keys().filter(|it| is_data(it)).cloned();
+            let behind_data = self.separately(data.map(Reader::Instance)).found;
+            let mentioned = mentions.in_values(vec![value.clone()]);
             let used = read.keys().chain(mentioned);
             let used = used.filter(|it| !is_data(it) && plan.previous.instances.contains_key(*it));
             let used = used.map(|address| {
@@ -46,11 +65,18 @@ impl Search<'_> {
                 (AddressPrefix::instance(address), reliance)
             });
             all.insert(name.to_string(), used.collect());
-            data_sources.extend(data);
         }
-        data_sources.retain(|address| !is_as_recorded(self.walk, plan, address));
+        all
+    }
+
+    /// An apply evaluates outputs from the latest records, but does not read their data sources
+    /// again. So the arguments of those that have a new result join the read set.
+    pub(super) fn data_sources_of_outputs(&mut self, plan: &Plan) {
+        let read = self.separately(changed(plan).map(|(name, _)| reader(name))).found;
+        let data_sources =
+            read.into_keys().filter(|it| is_data(it) && !is_as_recorded(self.walk, plan, it));
         let Search { found, key_sets, module_sets, .. } =
-            self.separately(data_sources.into_iter().map(Reader::Instance));
+            self.separately(data_sources.map(Reader::Instance));
         for (address, found) in found.into_iter().filter(|(address, _)| !is_data(address)) {
             let known = self.found.entry(address).or_default();
             known.planned.extend(found.planned);
@@ -58,7 +84,6 @@ impl Search<'_> {
         }
         self.key_sets.extend(key_sets);
         self.module_sets.extend(module_sets);
-        all
     }
 
     fn separately(&self, readers: impl IntoIterator<Item = Reader>) -> Self {

@@ -9,6 +9,7 @@ mod stored;
 use super::lease::Lease;
 use crate::estate::{Estate, EstateError, TransactionConfig};
 use engine_model::environment::stop::{Stop, StopLevel};
+use engine_model::plan::Plan;
 use engine_model::record_format::body::{Claim, FORMAT, TransactionBody, TurnBody, decode};
 use engine_model::turns::{TakenTurn, Turn};
 use records::{Key, Version};
@@ -107,6 +108,16 @@ impl Turns {
     /// Whether the estate's whole applies take turns.
     pub fn includes_estate(&self) -> bool {
         self.stored.estate.takes_turns
+    }
+
+    /// Whether no other transaction has been active since planning began. Planning takes no turn.
+    ///
+    /// # Errors
+    /// If the estate's record cannot be read.
+    pub async fn is_alone_since_planning(&self, plan: &Plan) -> Result<bool, EstateError> {
+        let header = self.stored.estate.read_header().await?;
+        // This transaction has itself raised the serial once.
+        Ok(header.is_some_and(|it| it.has_only(&self.stored.own.plan, plan.previous.serial + 1)))
     }
 
     /// Whether an earlier attempt of this transaction has the turn.

@@ -5,8 +5,9 @@ use async_trait::async_trait;
 use providers::{
     ApplyResourceRequest, ApplyResourceResponse, ConfigureRequest, ImportResourceRequest,
     ImportResourceResponse, ImportedResource, PlanResourceRequest, PlanResourceResponse, Provider,
-    ProviderError, ProviderSchema, Providers, ReadDataSourceRequest, ReadDataSourceResponse,
-    ReadResourceRequest, ReadResourceResponse, Response, TypedSchema, UpgradeResourceStateRequest,
+    ProviderDiagnostic, ProviderError, ProviderSchema, Providers, ReadDataSourceRequest,
+    ReadDataSourceResponse, ReadResourceRequest, ReadResourceResponse, Response, TypedSchema,
+    UpgradeResourceStateRequest,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock, Mutex};
@@ -26,7 +27,24 @@ pub(super) struct Cloud {
     pub(super) objects: BTreeMap<String, Value>,
     /// The attachments that each parent lists.
     pub(super) attached: BTreeMap<String, BTreeSet<String>>,
+    /// How many updates each object has had, by ID.
+    pub(super) updates: BTreeMap<String, usize>,
+    /// The `version` that data sources return, whatever their arguments.
+    pub(super) version: u32,
+    pub(super) next_change: NextChange,
     created: usize,
+}
+
+/// The treatment of the next create, update or delete.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(super) enum NextChange {
+    #[default]
+    Passes,
+    WillWait,
+    /// It waits until this is reset. Later calls pass.
+    Waits,
+    /// It changes nothing, but returns the planned values with its error, as SDK providers do.
+    Fails,
 }
 
 /// `None` if the attribute is null or unknown, or there is no object.
@@ -34,7 +52,7 @@ pub(super) fn text(object: &Value, name: &str) -> Option<String> {
     object.attribute(name)?.as_str().map(str::to_owned)
 }
 
-fn with(object: &Value, name: &str, value: Value) -> Value {
+pub(super) fn with(object: &Value, name: &str, value: Value) -> Value {
     let mut attributes = object.as_map().unwrap().clone();
     attributes.insert(name.into(), value);
     Value::object(attributes)
@@ -60,7 +78,11 @@ static SCHEMA: LazyLock<Arc<ProviderSchema>> = LazyLock::new(|| {
             resource(Kind::Attachment, PARENT),
         ]
         .into(),
-        data_sources: [(Arc::from(Kind::Data.ty()), schema(&["tag", "a", "b"], &["json"]))].into(),
+        data_sources: [(
+            Arc::from(Kind::Data.ty()),
+            schema(&["tag", "a", "b"], &["json", "version"]),
+        )]
+        .into(),
         ..ProviderSchema::default()
     })
 });
@@ -87,10 +109,22 @@ impl Process {
         self.cloud.lock().unwrap().objects.get(id).cloned()
     }
 
+    async fn wait_if_asked(&self) {
+        if self.cloud.lock().unwrap().next_change == NextChange::WillWait {
+            self.cloud.lock().unwrap().next_change = NextChange::Waits;
+            while self.cloud.lock().unwrap().next_change == NextChange::Waits {
+                tokio::task::yield_now().await;
+            }
+        }
+    }
+
     /// Creates or updates an object.
     fn put(&self, ty: &str, planned: &Value) -> Value {
         let mut cloud = self.cloud.lock().unwrap();
         cloud.created += 1;
+        if let Some(id) = text(planned, "id") {
+            *cloud.updates.entry(id).or_default() += 1;
+        }
         let name = text(planned, "name").filter(|_| ty == Kind::Named.ty());
         let new = name.unwrap_or_else(|| format!("{:04}", cloud.created));
         let id = text(planned, "id").unwrap_or_else(|| format!("{ID_PREFIX}{new}"));
@@ -179,19 +213,25 @@ impl Provider for Process {
 
     async fn apply_resource(&self, request: ApplyResourceRequest) -> Reply<ApplyResourceResponse> {
         let (prior, mut state) = (request.prior_state, request.planned_state);
-        if state.is_null() {
+        self.wait_if_asked().await;
+        let mut diagnostics = Vec::new();
+        if self.cloud.lock().unwrap().next_change == NextChange::Fails {
+            self.cloud.lock().unwrap().next_change = NextChange::Passes;
+            diagnostics.push(ProviderDiagnostic::error("Access denied", ""));
+        } else if state.is_null() {
             self.cloud.lock().unwrap().objects.remove(&text(&prior, "id").unwrap());
             self.edit_parent(&prior).await;
         } else {
             state = self.put(&request.ty, &state);
             self.edit_parent(&state).await;
         }
-        Ok(Response::ok(ApplyResourceResponse {
+        let value = Some(ApplyResourceResponse {
             new_state: Some(state),
             identity: None,
             private: request.planned_private,
             legacy_type_system: false,
-        }))
+        });
+        Ok(Response { value, diagnostics })
     }
 
     async fn import_resource(
@@ -210,6 +250,8 @@ impl Provider for Process {
     ) -> Reply<ReadDataSourceResponse> {
         let result = ["a", "b"].map(|name| text(&request.config, name).unwrap_or_default());
         let state = with(&request.config, "json", Value::string(result.join(",")));
+        let version = self.cloud.lock().unwrap().version.to_string();
+        let state = with(&state, "version", Value::string(version));
         Ok(Response::ok(ReadDataSourceResponse { state, deferred: None }))
     }
 

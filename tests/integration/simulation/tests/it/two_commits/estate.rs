@@ -1,6 +1,6 @@
 //! An estate and its cloud in memory. Plans are made and applied through the handlers.
 
-use super::cloud::{Cloud, CloudProviders};
+use super::cloud::{Cloud, CloudProviders, NextChange};
 use super::files::Files;
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -14,14 +14,17 @@ use engine_model::record_format::key::EstateName;
 use engine_model::saved_plan::{DEFAULT_EXPIRY, HmacKey, SavedPlan};
 use engine_model::state::State;
 use engine_model::state::existing_state::NewEstate;
+use engine_model::target::Target;
 use engine_model::verdict::Verdict;
 use engine_plan::planner::PlanOptions;
-use engine_transaction::estate::{Estate, TransactionConfig};
+use engine_transaction::editing::relocate;
+use engine_transaction::estate::{Estate, EstateReading, TransactionConfig};
 use handlers::OperationContext;
-use handlers::apply::{ApplyRequest, PlanToApply};
+use handlers::apply::{ApplyOutcome, ApplyRequest, PlanToApply};
 use handlers::plan::PlanRequest;
 use handlers::refresh::{RefreshSettings, SuspectedDrift};
 use handlers::source::{self, Modules};
+use handlers::state_edits::edit::Editor;
 use language::files::Memory;
 use records::{BulkRead, Entry, Key, MemoryStore, Record, RecordStore, StoreError, Version};
 use simulation::dice::Dice;
@@ -165,6 +168,10 @@ impl MemoryEstate {
         self.cloud.lock().unwrap().clone()
     }
 
+    pub(super) fn change_cloud(&self, change: impl FnOnce(&mut Cloud)) {
+        change(&mut self.cloud.lock().unwrap());
+    }
+
     pub(super) fn delay_requests(&self) {
         self.store.delay.store(12, Ordering::Relaxed);
     }
@@ -180,6 +187,30 @@ impl MemoryEstate {
             self.apply(plan).await
         };
         tokio::join!(apply(&plans[0]), apply(&plans[1])).into()
+    }
+
+    /// Applies `inner` during the first change of `outer`. Returns the verdicts that refuse it.
+    pub(super) async fn apply_during(&self, outer: &SavedPlan, inner: &SavedPlan) -> Vec<Verdict> {
+        self.change_cloud(|cloud| cloud.next_change = NextChange::WillWait);
+        let inner = async {
+            while self.cloud.lock().unwrap().next_change != NextChange::Waits {
+                tokio::task::yield_now().await;
+            }
+            let refusals = self.apply(inner).await;
+            self.change_cloud(|cloud| cloud.next_change = NextChange::Passes);
+            refusals
+        };
+        tokio::join!(async { assert_eq!(self.apply(outer).await, []) }, inner).1
+    }
+
+    /// Runs `state mv`.
+    pub(super) async fn move_instance(&self, from: &str, to: &str) {
+        let OperationContext { estate, terms, .. } = self.context(Memory::default());
+        let principal = Principal::from_stored("ada");
+        let editor = Editor { estate: &estate, contract: None, terms, principal };
+        let [from, to] = [from, to].map(|it| Target::Instance(it.parse().unwrap()));
+        let decide = |reading: &EstateReading| relocate(reading, &from, &to);
+        Box::pin(editor.edit(decide)).await.unwrap();
     }
 
     /// The keys of the successful writes, in the order in which they ended.
@@ -238,6 +269,12 @@ impl MemoryEstate {
 
     /// Saves and applies a plan. Returns the verdicts that refuse it.
     pub(super) async fn apply(&self, plan: &SavedPlan) -> Vec<Verdict> {
+        let outcome = self.try_apply(plan).await;
+        assert!(!outcome.diagnostics.has_errors(), "{:?}", outcome.diagnostics);
+        outcome.verdicts.into_iter().filter(Verdict::is_reject).collect()
+    }
+
+    pub(super) async fn try_apply(&self, plan: &SavedPlan) -> ApplyOutcome {
         let key = HmacKey::new([7; 32]);
         let bytes = plan.encode(&key).await.unwrap().bytes;
         let request = ApplyRequest {
@@ -252,8 +289,6 @@ impl MemoryEstate {
             timing: None,
         };
         let context = self.context(Memory::default());
-        let outcome = Box::pin(handlers::apply::apply(&context, request)).await.unwrap();
-        assert!(!outcome.diagnostics.has_errors(), "{:?}", outcome.diagnostics);
-        outcome.verdicts.into_iter().filter(Verdict::is_reject).collect()
+        Box::pin(handlers::apply::apply(&context, request)).await.unwrap()
     }
 }

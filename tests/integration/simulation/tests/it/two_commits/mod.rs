@@ -5,6 +5,7 @@
 
 mod cloud;
 mod commit;
+mod data_results;
 mod edit;
 mod estate;
 mod files;

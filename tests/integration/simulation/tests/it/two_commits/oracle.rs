@@ -136,6 +136,12 @@ impl Outcome<'_> {
         changes.sort_by_key(|change| may_change_nothing(change));
         let mut changed = BTreeSet::new();
         changes.retain(|it| changed.insert(text(&it.before, "id")) || !may_change_nothing(it));
+        for (id, calls) in &self.after.cloud.updates {
+            let is_shown = changes.iter().any(|it| {
+                it.action == Action::Update && text(&it.before, "id").as_ref() == Some(id)
+            });
+            require(*calls == 1 && is_shown, Fault::LostChange, format!("an update of {id}"))?;
+        }
         for change in changes.iter().filter(|change| !change.before.is_null()) {
             let id = records.remove(change.previous_address.as_ref().unwrap_or(&change.address));
             require(id == text(&change.before, "id"), Fault::LostChange, &change.address)?;

@@ -1,14 +1,16 @@
 //! Pairs of plans that the search cannot generate, or reaches too rarely for its few fixed seeds.
 
+use super::cloud::NextChange;
 use super::estate::MemoryEstate;
 use super::files::Files;
 use engine_model::saved_plan::SavedPlan;
 use engine_model::saved_plan::inputs::{Assumptions, OutputDefinition};
 use engine_model::verdict::RejectCode;
 use simulation::dice::Dice;
+use std::collections::BTreeMap;
 
 /// Writes out the types `PLAIN`, `NAMED` and `DOCUMENT`, and adds a module with one object.
-fn files(root: &str) -> Files {
+pub(super) fn files(root: &str) -> Files {
     let module = "resource PLAIN x {}\noutput id { value = PLAIN.x.id }";
     let expand = |text: &str| {
         text.replace("PLAIN", "aws_network_interface")
@@ -18,7 +20,7 @@ fn files(root: &str) -> Files {
     [("main.tf".into(), expand(root)), ("m/main.tf".into(), expand(module))].into()
 }
 
-fn block(header: &str, lines: &[&str]) -> String {
+pub(super) fn block(header: &str, lines: &[&str]) -> String {
     format!("{header} {{\n{}\n}}\n", lines.join("\n"))
 }
 
@@ -214,5 +216,69 @@ async fn a_refused_update_neither_hides_a_use_nor_adds_one() {
         assert_eq!(estate.apply(&estate.plan(&with(recorded, "1", 2)).await).await, []);
         assert!(!estate.apply(&update).await.is_empty());
         assert_eq!(estate.apply(&replacement).await.is_empty(), applies, "{recorded}");
+    }
+}
+
+#[tokio::test]
+async fn a_use_follows_its_record_through_state_mv() {
+    let key = |generation: u32| format!("resource PLAIN key {{ generation = {generation} }}\n");
+    let estate = MemoryEstate::new(Dice::new(0));
+    assert_eq!(estate.apply(&estate.plan(&files(&key(1))).await).await, []);
+    let replacement = estate.plan(&files(&key(2))).await;
+    let user = key(1) + "resource PLAIN user { a = \"object-0001\" }";
+    assert_eq!(estate.apply(&estate.plan(&files(&user)).await).await, []);
+    estate.move_instance("aws_network_interface.user", "aws_network_interface.moved").await;
+    let refused = Vec::from_iter(estate.apply(&replacement).await.into_iter().map(|it| it.address));
+    assert_eq!(refused, [Some("aws_network_interface.moved".into())]);
+}
+
+#[tokio::test]
+async fn a_key_that_was_unknown_is_compared_before_its_create() {
+    let named = |label: &str, name: &str| {
+        let after = format!("depends_on = [PLAIN.{label}]");
+        block(&format!("data DOCUMENT {label}"), &[&format!("a = {name:?}"), &after])
+            + &format!("resource PLAIN {label} {{}}\n")
+            + &format!("resource NAMED {label} {{ name = data.DOCUMENT.{label}.json }}\n")
+    };
+    for (name, is_taken) in [("x", true), ("y", false)] {
+        let estate = MemoryEstate::new(Dice::new(0));
+        let other = estate.plan(&files(&named("other", name))).await;
+        assert_eq!(estate.apply(&estate.plan(&files(&named("one", "x"))).await).await, []);
+        let errors = format!("{:?}", estate.try_apply(&other).await.diagnostics);
+        assert_eq!(errors.contains("aws_ecs_cluster.one"), is_taken, "{errors}");
+        let address = "aws_ecs_cluster.other".parse().unwrap();
+        assert_eq!(estate.state().await.instances.contains_key(&address), !is_taken);
+    }
+}
+
+#[tokio::test]
+async fn the_uses_of_many_wide_outputs_are_bounded_and_still_protect() {
+    const SIZE: usize = 150;
+    let with = |count: usize| format!("resource PLAIN x {{ count = {count} }}\n");
+    let outputs = (0..SIZE).map(|at| format!("output o{at} {{ value = local.ids[{at}] }}\n"));
+    let wide = with(SIZE) + "locals { ids = sort(PLAIN.x[*].id) }\n" + &String::from_iter(outputs);
+    let estate = MemoryEstate::new(Dice::new(0));
+    assert_eq!(estate.apply(&estate.plan(&files(&with(SIZE))).await).await, []);
+    let wide = estate.plan(&files(&wide)).await;
+    let uses: usize = wide.assumptions().unwrap().output_uses.values().map(BTreeMap::len).sum();
+    assert!(uses < SIZE * SIZE * 3 / 4, "{uses}");
+    assert_eq!(estate.copy(Dice::new(1)).await.apply(&wide).await, []);
+    assert_eq!(estate.apply(&estate.plan(&files(&with(SIZE - 1))).await).await, []);
+    assert_eq!(estate.apply(&wide).await[0].code, Some(RejectCode::Stale));
+}
+
+#[tokio::test]
+async fn only_a_successful_update_ends_a_use() {
+    let key = |generation: u32| format!("resource PLAIN key {{ generation = {generation} }}\n");
+    let with = |a: &str| files(&format!("{}resource PLAIN user {{ a = {a:?} }}", key(1)));
+    for (next, fails) in [(NextChange::Passes, false), (NextChange::Fails, true)] {
+        let estate = MemoryEstate::new(Dice::new(0));
+        assert_eq!(estate.apply(&estate.plan(&files(&key(1))).await).await, []);
+        let replacement = estate.plan(&files(&key(2))).await;
+        assert_eq!(estate.apply(&estate.plan(&with("object-0001")).await).await, []);
+        estate.change_cloud(|cloud| cloud.next_change = next);
+        let update = estate.try_apply(&estate.plan(&with("x")).await).await;
+        assert_eq!(update.diagnostics.has_errors(), fails);
+        assert_eq!(estate.apply(&replacement).await.len(), usize::from(fails));
     }
 }

@@ -1,6 +1,7 @@
 //! The facts about a change by which other plans recognise a conflict at another address.
 
 use crate::address_prefix::AddressPrefix;
+use crate::state::Revision;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -25,7 +26,7 @@ pub struct Footprint {
     pub vacates: Option<AddressPrefix>,
 }
 
-/// The uses that hold for as long as the record has this revision.
+/// The uses that the object had at this revision.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EarlierUses {
     pub revision: String,
@@ -33,9 +34,17 @@ pub struct EarlierUses {
 }
 
 impl Footprint {
-    /// The uses of the recorded object, given the record's current revision.
-    pub fn recorded_uses(&self, revision: &str) -> &BTreeSet<AddressPrefix> {
-        let earlier = self.earlier.as_ref().filter(|it| it.revision == revision);
-        earlier.map_or(&self.uses, |it| &it.uses)
+    /// The uses of the recorded object, given the record's current revision. Only a successful
+    /// update is known to have ended the earlier ones.
+    pub fn recorded_uses(&self, revision: &str) -> BTreeSet<AddressPrefix> {
+        let Some(earlier) = &self.earlier else { return self.uses.clone() };
+        let [then, now] = [earlier.revision.as_str(), revision].map(|it| Revision(it.into()));
+        if then == now {
+            earlier.uses.clone()
+        } else if then.is_of_same_object(&now) {
+            self.uses.clone()
+        } else {
+            &earlier.uses | &self.uses
+        }
     }
 }

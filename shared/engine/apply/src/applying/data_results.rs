@@ -1,0 +1,117 @@
+//! Chooses between a data source's result in the plan and the one in its record.
+//!
+//! A read during planning claims nothing, so another run may have recorded its own. Both results
+//! are compared with the one that was recorded when the plan was made. The one that differs more
+//! is newer.
+
+use super::ApplyWalk;
+use super::instance_records::stored;
+use super::resource::{decoded, schema};
+use engine_model::plan::PlanMode;
+use engine_model::state::{InstanceState, State};
+use engine_transaction::recorder::RecordError;
+use std::cmp::Ordering;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use values::Value;
+use values::address::{ResourceInstance, ResourceMode};
+
+/// The side that has the newest result of a data source.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Newest {
+    Planned,
+    Recorded,
+    /// The record has the plan's new result.
+    Both,
+    Unknown,
+}
+
+/// How a result differs from the one that was recorded when the plan was made.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Difference {
+    None,
+    Result,
+    Arguments,
+}
+
+/// `None` unless the instance is a data source that this run has read only while planning.
+pub(super) fn newest(walk: &ApplyWalk, address: &ResourceInstance, now: &State) -> Option<Newest> {
+    if address.resource.mode != ResourceMode::Data || walk.records.is_touched(address) {
+        return None;
+    }
+    let read = walk.plan.refreshed.get(address)?;
+    let planned = Some(read.current.as_ref()?.value.unmark_deep());
+    let [earlier, recorded] = [&*walk.plan.previous, now].map(|state| {
+        let object = state.instances.get(address)?.current.as_ref()?;
+        Some(decoded(walk, address, object)?.unmark_deep())
+    });
+    // Another configuration lacks the data source, or has another schema for it.
+    let recorded = recorded.or_else(|| earlier.clone());
+    let arguments = |result: Option<&Value>| {
+        let (result, configured) = result.zip(read.configuration.as_ref()?.as_map())?;
+        let set = configured.iter().filter(|(_, value)| !value.is_null());
+        Some(Vec::from_iter(set.map(|(name, _)| result.attribute(name))))
+    };
+    let [ours, theirs] = [&planned, &recorded].map(|result| {
+        if *result == earlier {
+            Difference::None
+        } else if arguments(result.as_ref()) == arguments(earlier.as_ref()) {
+            Difference::Result
+        } else {
+            Difference::Arguments
+        }
+    });
+    Some(match ours.cmp(&theirs) {
+        Ordering::Greater => Newest::Planned,
+        Ordering::Less => Newest::Recorded,
+        Ordering::Equal if ours == Difference::None => Newest::Recorded,
+        Ordering::Equal if planned == recorded => Newest::Both,
+        Ordering::Equal => Newest::Unknown,
+    })
+}
+
+/// The plan's results whose writes yielded to older ones, with the record that each last expected.
+#[derive(Default)]
+pub(super) struct LostResults(BTreeMap<ResourceInstance, Arc<InstanceState>>);
+
+impl LostResults {
+    /// Records them, so that other runs derive their outputs from them too. Returns whether it
+    /// tried a write, which outdates `now`.
+    pub(super) async fn write_again(
+        &mut self,
+        walk: &ApplyWalk,
+        now: &State,
+    ) -> Result<bool, RecordError> {
+        if walk.plan.mode == PlanMode::Destroy {
+            return Ok(false);
+        }
+        let mut has_tried = false;
+        for (address, record) in &now.instances {
+            let planned = walk.plan.previous.instances.get(address);
+            if self.0.get(address).or(planned).is_some_and(|tried| tried.version != record.version)
+                && newest(walk, address, now) == Some(Newest::Planned)
+                && let Some(state) = with_planned_result(walk, address, record)
+            {
+                walk.recorder.refresh(address, &state).await?;
+                self.0.insert(address.clone(), record.clone());
+                has_tried = true;
+            }
+        }
+        Ok(has_tried)
+    }
+}
+
+/// The record with the plan's result, and with the dependencies of both.
+fn with_planned_result(
+    walk: &ApplyWalk,
+    address: &ResourceInstance,
+    record: &InstanceState,
+) -> Option<InstanceState> {
+    let read = walk.plan.refreshed.get(address)?;
+    let schema = schema(walk, address, &read.provider.provider)?;
+    let mut object = stored(&read.provider, &schema, read.current.as_ref()?).ok()?;
+    let recorded = record.current.as_ref().filter(|it| it.schema_version <= schema.version)?;
+    let both = object.dependencies.iter().chain(recorded.dependencies.iter());
+    object.dependencies = BTreeSet::from_iter(both.cloned()).into_iter().collect();
+    Some(InstanceState { current: Some(object), ..record.clone() })
+}
