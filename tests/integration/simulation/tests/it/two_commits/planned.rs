@@ -54,6 +54,11 @@ impl<'a> Planned<'a> {
             let own = commit.blocks.entry(*id).or_insert_with(|| theirs.clone());
             if own.kind == Kind::Data && self.base.blocks.get(id) == Some(own) {
                 (own.a, own.b) = (theirs.a, theirs.b);
+                if let Term::Variable(index) = own.a
+                    && self.commit.variables[index] == self.base.variables[index]
+                {
+                    own.a = Term::Literal(other.commit.variables[index]);
+                }
             }
         }
         commit
