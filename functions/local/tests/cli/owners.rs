@@ -1,6 +1,7 @@
 //! Each state has one estate: copies are refused, renames work, and a migrated local state names its records.
 
 mod first_records;
+mod pointers;
 
 use crate::handover::team::{NEXT_TO_STATE, Team};
 use crate::scene::{Scene, flat};

@@ -54,6 +54,7 @@ pub enum StateSource {
 }
 
 /// The result of looking at an estate's records and at Terraform's state.
+#[expect(clippy::large_enum_variant, reason = "there is one value per command")]
 pub(crate) enum Examined {
     /// The estate has records. The warning says why they may be out of date.
     Records(Option<Diagnostic>),

@@ -10,11 +10,17 @@ use test_servers::{Answer, BucketServer};
 const UNCHANGED: [&str; 2] = ["plan", "-detailed-exitcode"];
 
 fn without_state() -> Team {
-    Team::S3 { server: BucketServer::start(), workspace: "default", settings: "use_lockfile = true" }
+    Team::S3 {
+        server: BucketServer::start(),
+        workspace: "default",
+        settings: "use_lockfile = true",
+    }
 }
 
 fn deny(team: &Team, method: &'static str) {
-    team.bucket().intercept(move |request| (request.method == method).then(|| Answer::s3_error(403, "AccessDenied", "No")));
+    team.bucket().intercept(move |request| {
+        (request.method == method).then(|| Answer::s3_error(403, "AccessDenied", "No"))
+    });
 }
 
 #[test]
@@ -37,7 +43,11 @@ fn two_first_applies_at_once_leave_one_pointer() {
     let scene = team.checkout(OWN_STORE);
     scene.write("more.tf", br#"resource "terraform_data" "a" { count = 2 }"#);
     for name in ["0", "1"] {
-        scene.succeed(&["plan", &format!("-out={name}"), &format!("-target=terraform_data.a[{name}]")]);
+        scene.succeed(&[
+            "plan",
+            &format!("-out={name}"),
+            &format!("-target=terraform_data.a[{name}]"),
+        ]);
     }
     let start = |name| scene.command(&["apply", name]).stdout(Stdio::piped()).spawn().unwrap();
     for ended in ["0", "1"].map(start).map(|child| child.wait_with_output().unwrap()) {

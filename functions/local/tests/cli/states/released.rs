@@ -6,7 +6,7 @@ use super::story::{Known, Phase, Store, Story};
 use serde_json::{Map, Value};
 
 /// The prefix of the index's keys in a store.
-const INDEX: &str = "_owners";
+const INDEX: &str = "~owners";
 /// The fields that the release wrote in the record of any estate.
 const FIELDS: &[&str] = &[
     "format",

@@ -1,10 +1,11 @@
 //! Finds an estate's records in the stores that its settings used to lead to.
 
-use super::{DEFAULT_STORE, Location, Resolution, Resolver, is_denial};
+use super::{DEFAULT_STORE, Location, Resolution, Resolver, RootModule, is_denial};
 use crate::RunError;
 use crate::error::StateSourceError;
-use crate::stores::estates_in;
+use crate::stores::{estates_in, name_of_folder};
 use engine_model::record_format::key::encode;
+use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use engine_transaction::estate::Estate;
 
 /// Records in a location that the settings no longer lead to. A plan that did not see them could create everything twice.
@@ -77,23 +78,41 @@ impl Resolver {
             found => Ok(found?.map(|estate| Elsewhere::NextToState { place, estate })),
         }
     }
-}
 
-/// Finds records in `.plumb/` that may be those of an estate that does not exist in its store.
-pub(super) fn in_default_store(resolution: &Resolution) -> Option<Elsewhere> {
-    let Resolution { module, location } = resolution;
-    let former = module.default_store();
-    let mut estates = estates_in(&former);
-    if location.is_next_to_state() {
-        // `.plumb/` was already searched under this estate's current name. Its records could still be there under a former name, so keep
-        // only the names that no estate uses now.
-        let names = module.project.estates.keys().map(String::as_str);
-        let names: Vec<String> = names.chain([module.estate.as_str()]).map(encode).collect();
-        estates.retain(|estate| !names.iter().any(|name| estate.split("..").next() == Some(name)));
+    /// Finds records in `.plumb/` that may be those of an estate that does not exist in its store.
+    pub(super) async fn in_default_store(&self, resolution: &Resolution) -> Option<Elsewhere> {
+        let Resolution { module, location } = resolution;
+        let former = module.default_store();
+        let mut estates = estates_in(&former);
+        if location.is_next_to_state() {
+            // `.plumb/` was already searched under this estate's current name. Its records could still be there under a former name, so keep
+            // only the names that no estate uses now.
+            let names = module.project.estates.keys().map(String::as_str);
+            let names: Vec<String> = names.chain([module.estate.as_str()]).map(encode).collect();
+            estates
+                .retain(|estate| !names.iter().any(|name| estate.split("..").next() == Some(name)));
+        }
+        if location.directory().is_some_and(|it| it == former) {
+            return None;
+        }
+        for folder in estates {
+            if self.may_matter(module, &folder).await {
+                let (store, former) = (resolution.store(), DEFAULT_STORE.to_owned());
+                return Some(Elsewhere::DefaultStore { store, former });
+            }
+        }
+        None
     }
-    let is_former = !estates.is_empty() && location.directory().is_none_or(|it| it != former);
-    is_former.then(|| Elsewhere::DefaultStore {
-        store: resolution.store(),
-        former: DEFAULT_STORE.to_owned(),
-    })
+
+    /// False for an estate in `.plumb/` that is another workspace, and is empty or has moved away.
+    async fn may_matter(&self, module: &RootModule, folder: &str) -> bool {
+        let workspace = folder.split_once("..").map_or(DEFAULT_WORKSPACE, |(_, name)| name);
+        let Some(name) =
+            name_of_folder(folder).filter(|_| workspace != encode(module.workspace.as_str()))
+        else {
+            return true;
+        };
+        let location = Location::in_directory(module.default_store(), name);
+        !matches!(self.records(&location).await, Ok(None))
+    }
 }

@@ -6,8 +6,8 @@ use super::index::{Index, Summary};
 use crate::decision::estate_of;
 use crate::error::StateSourceError;
 use crate::pointer::Pointer;
-use crate::stores::{StoreDirectories, WholeStore};
-use engine_model::record_format::key::{Decoded, EstateName, decode, encode};
+use crate::stores::{StoreDirectories, WholeStore, name_of_folder};
+use engine_model::record_format::key::{EstateName, encode};
 use engine_transaction::estate::{Estate, EstateError, EstateOrigin};
 use futures::future::BoxFuture;
 use futures::stream::{self, StreamExt, TryStreamExt};
@@ -26,12 +26,14 @@ const PARALLELISM: usize = 16;
 const ATTEMPTS: usize = 4;
 
 pub(crate) type Failure = Box<dyn Error + Send + Sync>;
+/// Estates, each with its store.
+type Entries = Vec<(Arc<WholeStore>, Entry)>;
 
 /// The estates in a project's store. Those that this identity may not read are left out.
 pub struct Owners {
     pub(crate) known: KnownEstates,
     shared: OnceCell<Option<Arc<WholeStore>>>,
-    entries: OnceCell<Vec<(Arc<WholeStore>, Entry)>>,
+    entries: OnceCell<Entries>,
 }
 
 /// An estate with records, as its own header describes it.
@@ -130,11 +132,11 @@ impl Owners {
         self.shared.get_or_try_init(|| open).await.cloned()
     }
 
-    async fn entries(&self) -> Result<&[(Arc<WholeStore>, Entry)], Failure> {
-        Ok(self.entries.get_or_try_init(|| self.read_entries()).await?)
+    async fn entries(&self) -> Result<&Entries, Failure> {
+        self.entries.get_or_try_init(|| self.read_entries()).await
     }
 
-    fn read_entries(&self) -> BoxFuture<'_, Result<Vec<(Arc<WholeStore>, Entry)>, Failure>> {
+    fn read_entries(&self) -> BoxFuture<'_, Result<Entries, Failure>> {
         let KnownEstates { project, root, working_directory, .. } = &self.known;
         let tables = project.estates.values().filter(|_| !self.is_shared());
         let listed = tables.map(|table| normalize(&root.join(&table.directory)));
@@ -169,11 +171,7 @@ impl Owners {
         let names: Vec<String> = match &folders {
             Some(folders) => {
                 estates.retain(|name, _| folders.contains(&encode(name)));
-                let name = |folder: &String| match decode(folder)? {
-                    Decoded::Text(name) => Some(name),
-                    Decoded::Cut => None,
-                };
-                folders.iter().filter_map(name).collect()
+                folders.iter().filter_map(|it| Some(name_of_folder(it)?.to_string())).collect()
             }
             None => self.declared(store).await?,
         };

@@ -1,6 +1,6 @@
 //! Collects the facts about an estate without records, and selects the state that it uses.
 
-use super::elsewhere::{Elsewhere, in_default_store};
+use super::elsewhere::Elsewhere;
 use super::entry::{Entry, Sought};
 use super::owners::{Found, unreadable};
 use super::{Location, Lookup, Resolution, is_denial};
@@ -153,7 +153,8 @@ impl<'a> Lookup<'a> {
         }
         // A migration does not start from nothing, so records that only may be its own do not stop it.
         let guesses = intent != Intent::Migrate && !facts.is_initialized;
-        let mut elsewhere = in_default_store(self.resolution).filter(|_| guesses);
+        let mut elsewhere =
+            self.resolver.in_default_store(self.resolution).await.filter(|_| guesses);
         if elsewhere.is_none() {
             match Box::pin(self.resolver.known_elsewhere(self.resolution)).await {
                 Ok(found) => elsewhere = found,

@@ -3,8 +3,8 @@
 mod eks;
 mod whole_store;
 
-pub(crate) use whole_store::WholeStore;
 pub use whole_store::estates_in;
+pub(crate) use whole_store::{WholeStore, name_of_folder};
 
 use crate::StoreEnvironment;
 use crate::terraform::S3Backend;

@@ -3,7 +3,7 @@
 use super::{RECORDS, StoreDirectories, StoresError, cluster, connect};
 use crate::StoreEnvironment;
 use crate::aws::retrying::{self, SdkFailure};
-use engine_model::record_format::key::{EstateName, encode};
+use engine_model::record_format::key::{Decoded, EstateName, decode, encode};
 use project_settings::StoreTable;
 use records::kubernetes::{Cluster, KubernetesOptions, KubernetesStore};
 use records::s3::{S3Connection, S3Store};
@@ -108,4 +108,12 @@ pub fn estates_in(store: &Path) -> Vec<String> {
     let folders = std::fs::read_dir(store.join("records")).into_iter().flatten().flatten();
     let estates = folders.filter(|folder| folder.path().join("estate.record").is_file());
     estates.map(|folder| folder.file_name().to_string_lossy().into_owned()).collect()
+}
+
+/// The estate whose records are in a folder. `None` if there is none, or its name was cut short.
+pub(crate) fn name_of_folder(folder: &str) -> Option<EstateName> {
+    match decode(folder)? {
+        Decoded::Text(name) => EstateName::new(&name).ok(),
+        Decoded::Cut => None,
+    }
 }

@@ -2,11 +2,11 @@
 
 #![expect(clippy::unwrap_used, reason = "tests may panic")]
 
-mod repositories;
 mod credential_endpoint;
 mod eks;
 mod error;
 mod key_file;
 mod project;
+mod repositories;
 mod state_content;
 mod terraform;

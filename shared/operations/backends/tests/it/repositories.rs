@@ -4,7 +4,11 @@ use backends::repository::{Relation, Repository, relation};
 
 fn repository(name: &str, root: &str, commit: &str) -> Repository {
     let all = |text: &str| text.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
-    Repository { names: all(name).into_iter().collect(), roots: all(root).into_iter().collect(), commits: all(commit) }
+    Repository {
+        names: all(name).into_iter().collect(),
+        roots: all(root).into_iter().collect(),
+        commits: all(commit),
+    }
 }
 
 #[test]
