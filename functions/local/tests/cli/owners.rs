@@ -2,6 +2,7 @@
 
 mod first_records;
 mod pointers;
+mod shared_store;
 
 use crate::handover::team::{NEXT_TO_STATE, Team};
 use crate::scene::{Scene, flat};

@@ -253,7 +253,8 @@ fn claim(claimant: &Claimant, facts: &StateFacts) -> Option<Decision> {
     let renamed = || StateSourceError::Renamed { former: name.clone(), store: store.clone() };
     match tie {
         // Equal paths in two repositories are different states.
-        Tie::Address | Tie::Directory if is_foreign && facts.is_local => None,
+        Tie::Directory if is_foreign => None,
+        Tie::Address if is_foreign && facts.is_local => None,
         Tie::Address if !takes_state => None,
         Tie::Directory if *is_declared || has_content => None,
         _ if *is_declared || is_foreign => {

@@ -1,0 +1,46 @@
+//! Repositories and renamed estates in a store that they share.
+
+use super::{APPLY, OUTPUT};
+use crate::handover::team::Team;
+use crate::scene::Scene;
+use std::process::Command;
+use test_servers::BucketServer;
+
+/// A repository at `address`, with one estate at its top.
+fn repository(store: &Scene, address: &str, estate: &str) -> Scene {
+    let scene = Scene::new(&[("main.tf", OUTPUT)]);
+    let url = format!("https://git.example.test/{address}");
+    for arguments in [&["init", "-q"][..], &["remote", "add", "origin", &url]] {
+        let status = Command::new("git").args(arguments).current_dir(scene.path()).status();
+        assert!(status.unwrap().success());
+    }
+    declare(&scene, store, &[estate], "");
+    scene
+}
+
+/// Replaces the estates, and removes the files that a fresh clone would lack.
+fn declare(scene: &Scene, store: &Scene, estates: &[&str], settings: &str) {
+    let mut text = format!("[store.dir]\npath = '{}'\n", store.path().join("store").display());
+    for name in estates {
+        text += &format!("[estates.{name:?}]\ndirectory = '.'\n{settings}\n");
+    }
+    scene.write("plumb.toml", text.as_bytes());
+    let _ = std::fs::remove_file(scene.path().join("terraform.tfstate"));
+    let _ = std::fs::remove_dir_all(scene.path().join(".terraform"));
+}
+
+/// Gives the root module an `s3` backend without a state.
+fn add_backend(scene: &Scene) -> Team {
+    let team = Team::S3 { server: BucketServer::start(), workspace: "default", settings: "" };
+    scene.write("main.tf", team.main_tf().as_bytes());
+    team
+}
+
+#[test]
+fn the_same_directory_in_another_repository_is_another_state() {
+    let store = Scene::new(&[]);
+    repository(&store, "acme/shop", "shop").succeed(&APPLY);
+    let blog = repository(&store, "acme/blog", "blog");
+    let _backend = add_backend(&blog);
+    blog.succeed(&APPLY);
+}
