@@ -20,7 +20,7 @@ pub enum Relation {
 
 /// Compares two repositories. `own.commits` has those of the recorded ones that the clone knows.
 pub fn relation(own: &Repository, recorded: &Repository) -> Relation {
-    let is_recorded = |name: &String| recorded.names.iter().any(|it| short(it) == short(name));
+    let is_recorded = |name: &String| recorded.names.iter().any(|it| is_same_path(it, name));
     let have_roots = !own.roots.is_empty() && !recorded.roots.is_empty();
     if own.names.iter().any(is_recorded)
         || own.commits.iter().any(|it| recorded.commits.contains(it))
@@ -38,9 +38,17 @@ pub fn relation(own: &Repository, recorded: &Repository) -> Relation {
     }
 }
 
-/// The owner and the name, which stay the same across SSH, HTTPS and aliases of the host.
-fn short(name: &str) -> Vec<String> {
-    name.rsplit('/').filter(|part| *part != "_git").take(2).map(str::to_lowercase).collect()
+/// Whether the path of one address ends with that of the other. The host may be an alias, and some
+/// hosts add a prefix for one protocol, such as `scm/` or `v3/`.
+fn is_same_path(one: &str, other: &str) -> bool {
+    let parts = |name: &str| -> Vec<String> {
+        let path = name.split_once('/').map_or(name, |(_, path)| path).to_lowercase();
+        // Azure DevOps has these in only some of a repository's addresses.
+        let parts = path.split('/').filter(|part| !matches!(*part, "_git" | "defaultcollection"));
+        parts.map(str::to_owned).collect()
+    };
+    let (one, other) = (parts(one), parts(other));
+    one.ends_with(&other) || other.ends_with(&one)
 }
 
 /// The repository to record after an apply. Only the same repository adds evidence.

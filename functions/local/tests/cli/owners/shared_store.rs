@@ -44,3 +44,11 @@ fn the_same_directory_in_another_repository_is_another_state() {
     let _backend = add_backend(&blog);
     blog.succeed(&APPLY);
 }
+
+#[test]
+fn every_group_in_the_address_of_a_repository_counts() {
+    let store = Scene::new(&[]);
+    repository(&store, "shop/ops/infra", "net").succeed(&APPLY);
+    repository(&store, "blog/ops/infra", "net").run(&APPLY).assert_refused("another repository");
+    repository(&store, "v3/shop/ops/infra", "net").succeed(&APPLY);
+}
