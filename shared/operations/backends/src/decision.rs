@@ -10,6 +10,7 @@ use crate::repository::Relation;
 use engine_model::state::existing_state::{DEFAULT_WORKSPACE, NewEstate};
 use engine_transaction::estate::Owner;
 use values::remedy::PLUMB;
+use views::product::shell_word;
 
 /// The caller's use of the state, which decides how strictly it is checked.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -214,7 +215,7 @@ fn with_records(facts: RecordFacts) -> Decision {
 
 fn without_records(mut facts: StateFacts) -> Decision {
     let intent = facts.intent;
-    if let Some(decision) = facts.claimants.iter().find_map(|it| claim(it, &facts)) {
+    if let Some(decision) = strongest_claim(&facts) {
         return decision;
     }
     if facts.is_elsewhere {
@@ -241,6 +242,28 @@ fn without_records(mut facts: StateFacts) -> Decision {
             doubt(facts, matches!(state, State::Empty)).map_or(Decision::New, Decision::Doubt)
         }
     }
+}
+
+/// The decision that the first claim forces. If several former estates fit equally well, a person
+/// must choose, because an apply to the wrong one's records would replace its objects.
+fn strongest_claim(facts: &StateFacts) -> Option<Decision> {
+    let mut claims = facts.claimants.iter().filter_map(|it| Some((it, claim(it, facts)?)));
+    let (first, decision) = claims.next()?;
+    let others: Vec<&str> = claims
+        .filter(|(it, decision)| it.tie == first.tie && matches!(decision, Decision::Doubt(_)))
+        .map(|(it, _)| it.name.as_str())
+        .collect();
+    if others.is_empty() || !matches!(decision, Decision::Doubt(_)) {
+        return Some(decision);
+    }
+    let doubt = format!(
+        "it may be one of the estates {}, {}, which have records and are no longer in plumb.toml. If it was renamed, restore the old \
+         name, or move its records with `{PLUMB} migrate-store -from={} -from-estate=OLD`",
+        first.name,
+        others.join(", "),
+        shell_word(&first.store)
+    );
+    Some(Decision::Doubt(StateSourceError::NotProvenNew { doubt }))
 }
 
 /// The decision that another estate's records force, if any.

@@ -52,3 +52,17 @@ fn every_group_in_the_address_of_a_repository_counts() {
     repository(&store, "blog/ops/infra", "net").run(&APPLY).assert_refused("another repository");
     repository(&store, "v3/shop/ops/infra", "net").succeed(&APPLY);
 }
+
+#[test]
+fn a_rename_does_not_guess_among_several_former_estates() {
+    let store = Scene::new(&[]);
+    let scene = repository(&store, "acme/shop", "net");
+    declare(&scene, &store, &["net-{env}"], "environments = ['dev', 'prod']");
+    for estate in ["-estate=net-dev", "-estate=net-prod"] {
+        scene.succeed(&[estate, APPLY[0], APPLY[1], "-new-estate"]);
+    }
+    declare(&scene, &store, &["vpc-{env}"], "environments = ['prod']");
+    scene.run(&APPLY).assert_refused("-from-estate=net-prod");
+    declare(&scene, &store, &["vpc"], "");
+    scene.run(&APPLY).assert_refused("one of the estates net-dev, net-prod");
+}

@@ -77,13 +77,16 @@ impl Entry {
 
     fn has_directory(&self, Sought { module, directory, .. }: &Sought<'_>) -> bool {
         let Summary { backend, server, environment, .. } = &self.summary;
-        // Earlier releases recorded neither the server nor the environment.
-        let is_same_environment =
-            server.is_none() || environment.as_deref() == module.environment();
+        // An estate without an environment may replace any. Earlier releases recorded neither the
+        // server nor the environment, but the environment is part of the name.
+        let may_be_same_environment = module.environment().is_none_or(|own| {
+            environment.as_deref() == Some(own)
+                || server.is_none() && self.name.as_str().contains(own)
+        });
         directory.is_some()
             && self.summary.directory == *directory
             && self.workspace == module.workspace
-            && is_same_environment
+            && may_be_same_environment
             && backend
                 .as_ref()
                 .is_none_or(|it| it.0.is_empty() || module.backend.location().may_be(it))
