@@ -134,12 +134,25 @@ async fn transfer(session: &Session, mode: Mode<'_>) -> Result<Outcome, Failure>
         let Some(estate) = session.resolver().records(&resolution.location).await? else {
             continue;
         };
+        // The backend may have changed too. `init -keep-records` accepts that, but only afterwards.
+        let header = estate.read_header().await;
+        let (estate, other_backend) = match header {
+            Err(error @ EstateError::OtherBackend { .. }) => {
+                (estate.for_backend(BackendLocation::default()), Some(error))
+            }
+            _ => (estate, None),
+        };
         CommandFacts::new(session, &resolution).lookup().transfer(&estate).await?;
         let (store, name) = (estate.location(), estate.name());
         session.reporter.say(&format!(
             "The records in {store} (estate {name}) now belong to this repository.\n"
         ));
-        session.register(&workspace, Occasion::Change).await?;
+        if let Some(error) = other_backend {
+            let error = RunError::from(error).to_diagnostic();
+            session.reporter.report([Diagnostic::warning(error.summary, error.detail)]);
+        } else {
+            session.register(&workspace, Occasion::Change).await?;
+        }
         outcome = Outcome::Migrated;
     }
     if outcome == Outcome::NoState && matches!(mode, Mode::Alone) {

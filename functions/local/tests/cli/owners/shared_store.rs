@@ -66,3 +66,15 @@ fn a_rename_does_not_guess_among_several_former_estates() {
     declare(&scene, &store, &["vpc"], "");
     scene.run(&APPLY).assert_refused("one of the estates net-dev, net-prod");
 }
+
+#[test]
+fn an_estate_moves_to_another_repository_and_backend_at_once() {
+    let store = Scene::new(&[]);
+    repository(&store, "acme/shop", "net").succeed(&APPLY);
+    let moved = repository(&store, "acme/net", "net");
+    let _backend = add_backend(&moved);
+    moved.run(&["init", "-keep-records"]).assert_refused("migrate -transfer");
+    moved.succeed(&["migrate", "-transfer"]);
+    moved.succeed(&["init", "-keep-records"]);
+    moved.succeed(&APPLY);
+}
