@@ -78,3 +78,16 @@ fn an_estate_moves_to_another_repository_and_backend_at_once() {
     moved.succeed(&["init", "-keep-records"]);
     moved.succeed(&APPLY);
 }
+
+#[test]
+fn an_entry_from_before_the_first_apply_does_not_hide_an_estate() {
+    let store = Scene::new(&[]);
+    let scene = repository(&store, "acme/shop", "net");
+    scene.succeed(&APPLY);
+    let index = "store/records/~owners/index-1.record";
+    assert!(store.path().join(index).is_file());
+    // An earlier release applies without updating the entry.
+    store.write(index, br#"{"net":{"lineage":""}}"#);
+    declare(&scene, &store, &["vpc"], "");
+    scene.run(&APPLY).assert_refused("-from-estate=net");
+}

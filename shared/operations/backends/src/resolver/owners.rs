@@ -6,6 +6,7 @@ use super::index::{Index, Summary};
 use crate::decision::estate_of;
 use crate::error::StateSourceError;
 use crate::pointer::Pointer;
+use crate::state_content::is_empty;
 use crate::stores::{StoreDirectories, WholeStore, name_of_folder};
 use engine_model::record_format::key::{EstateName, encode};
 use engine_transaction::estate::{Estate, EstateError, EstateOrigin};
@@ -33,7 +34,28 @@ type Entries = Vec<(Arc<WholeStore>, Entry)>;
 pub struct Owners {
     pub(crate) known: KnownEstates,
     shared: OnceCell<Option<Arc<WholeStore>>>,
-    entries: OnceCell<Entries>,
+    indexed: OnceCell<Entries>,
+    reread: OnceCell<Entries>,
+}
+
+/// The source for estates that have not registered themselves. An earlier release may have changed
+/// them since they were indexed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Unregistered {
+    Indexed,
+    Reread,
+}
+
+impl Unregistered {
+    /// Earlier releases leave a pointer only in a state that they migrate. Without a state, only
+    /// the headers show their records.
+    pub(super) fn for_state(file: Option<&[u8]>) -> Unregistered {
+        if file.is_none_or(|file| is_empty(file) && Pointer::find(file).is_none()) {
+            Unregistered::Reread
+        } else {
+            Unregistered::Indexed
+        }
+    }
 }
 
 /// An estate with records, as its own header describes it.
@@ -46,7 +68,7 @@ pub(super) struct Found {
 impl Owners {
     /// Sends no request.
     pub fn new(known: KnownEstates) -> Owners {
-        Owners { known, shared: OnceCell::new(), entries: OnceCell::new() }
+        Owners { known, shared: OnceCell::new(), indexed: OnceCell::new(), reread: OnceCell::new() }
     }
 
     /// Reads the index now, and not when a check first needs it.
@@ -54,16 +76,17 @@ impl Owners {
     /// # Errors
     /// If the store cannot be read.
     pub async fn read(&self) -> Result<(), StateSourceError> {
-        self.entries().await.map(drop).map_err(unreadable)
+        self.entries(Unregistered::Reread).await.map(drop).map_err(unreadable)
     }
 
     /// The estates that match both in the index and in their own headers.
     pub(super) async fn find(
         &self,
+        unregistered: Unregistered,
         matches: &(dyn Fn(&Entry) -> bool + Sync),
     ) -> Result<Vec<Found>, Failure> {
         let mut found = Vec::new();
-        for (store, entry) in self.entries().await? {
+        for (store, entry) in self.entries(unregistered).await? {
             if matches(entry) {
                 found.extend(
                     self.verify(store, entry.clone()).await?.filter(|it| matches(&it.entry)),
@@ -132,11 +155,13 @@ impl Owners {
         self.shared.get_or_try_init(|| open).await.cloned()
     }
 
-    async fn entries(&self) -> Result<&Entries, Failure> {
-        self.entries.get_or_try_init(|| self.read_entries()).await
+    async fn entries(&self, unregistered: Unregistered) -> Result<&Entries, Failure> {
+        let is_reread = unregistered == Unregistered::Reread || self.reread.initialized();
+        let entries = if is_reread { &self.reread } else { &self.indexed };
+        entries.get_or_try_init(|| self.read_entries(unregistered)).await
     }
 
-    fn read_entries(&self) -> BoxFuture<'_, Result<Entries, Failure>> {
+    fn read_entries(&self, unregistered: Unregistered) -> BoxFuture<'_, Result<Entries, Failure>> {
         let KnownEstates { project, root, working_directory, .. } = &self.known;
         let tables = project.estates.values().filter(|_| !self.is_shared());
         let listed = tables.map(|table| normalize(&root.join(&table.directory)));
@@ -145,8 +170,14 @@ impl Owners {
             let mut entries = Vec::new();
             for directory in directories {
                 let Some(store) = self.store(&directory).await? else { continue };
-                let mut estates = Index::read(&store).await?.estates;
-                self.complete(&store, &mut estates).await?;
+                let indexed = Index::read(&store).await?.estates;
+                let (mut current, mut estates): (BTreeMap<_, _>, BTreeMap<_, _>) =
+                    indexed.into_iter().partition(|(_, it)| {
+                        unregistered == Unregistered::Indexed || it.server.is_some()
+                    });
+                self.complete(&store, &mut current).await?;
+                // If the store cannot be listed, only the index knows the names of former estates.
+                estates.append(&mut current);
                 for entry in estates.into_iter().filter_map(|(name, it)| self.entry(&name, it)) {
                     // A store that was copied along with its directory is not that estate's.
                     if self.is_shared()

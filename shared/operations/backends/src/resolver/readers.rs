@@ -1,7 +1,7 @@
 //! Finds the estate that a Terraform state was migrated to, for a reader that knows only the state's backend.
 
 use super::entry::Entry;
-use super::owners::{Failure, Owners};
+use super::owners::{Failure, Owners, Unregistered};
 use super::{Location, Resolver, is_denial};
 use crate::pointer::Pointer;
 use crate::resolver::EstatesRead;
@@ -125,7 +125,11 @@ impl Owners {
         wanted: &Wanted<'_>,
         matches: &(dyn Fn(&Entry) -> bool + Sync),
     ) -> Result<Option<Estate>, Failure> {
-        let mut found = self.find(&|entry| entry.directory.is_some() && matches(entry)).await?;
+        let is_wanted = |entry: &Entry| entry.directory.is_some() && matches(entry);
+        let mut found = self.find(Unregistered::Indexed, &is_wanted).await?;
+        if found.is_empty() && Unregistered::for_state(wanted.file) == Unregistered::Reread {
+            found = self.find(Unregistered::Reread, &is_wanted).await?;
+        }
         found.sort_by_key(|it| it.origin.moved);
         if let [one, other, ..] = &found[..]
             && !other.origin.moved

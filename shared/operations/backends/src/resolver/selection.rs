@@ -2,7 +2,7 @@
 
 use super::elsewhere::Elsewhere;
 use super::entry::{Entry, Sought};
-use super::owners::{Found, unreadable};
+use super::owners::{Found, Unregistered, unreadable};
 use super::{Location, Lookup, Resolution, is_denial};
 use crate::RunError;
 use crate::decision::{
@@ -201,7 +201,8 @@ impl<'a> Lookup<'a> {
             estate_of(entry.name.as_str()) != module.estate.as_str()
                 || own.name.is_none() && entry.directory.is_some()
         };
-        let found = owners.find(&|entry| is_other(entry) && entry.tie(&sought).is_some()).await;
+        let is_tied = |entry: &Entry| is_other(entry) && entry.tie(&sought).is_some();
+        let found = owners.find(Unregistered::for_state(file), &is_tied).await;
         // A run's checkout is temporary, so advice names the file from the estate's directory.
         let depth =
             module.checkout.strip_prefix(&module.root).map_or(0, |it| normalize(it).iter().count());
@@ -228,7 +229,12 @@ impl<'a> Lookup<'a> {
             entry.workspace == module.workspace
                 && rivals.iter().any(|it| it == estate_of(entry.name.as_str()))
         };
-        let found = self.caller.owners().find(&is_rival).await.map_err(unreadable)?;
+        let found = self
+            .caller
+            .owners()
+            .find(Unregistered::Indexed, &is_rival)
+            .await
+            .map_err(unreadable)?;
         // An unlisted directory is no estate of `plumb.toml`, and may be a second way into one.
         rivals.retain(|name| {
             module.table().is_some()
