@@ -155,7 +155,8 @@ pub(super) async fn apply(session: &Session, flags: &Flags, kind: Kind) -> Resul
         session.reporter.work_begins(Some(outcome.plan()));
         let plan = PlanToApply::InMemory { plan: Box::new(outcome.saved), paused: asked };
         let outcome =
-            execute(session, &context, plan, ephemeral, &ApplySettings::default()).await?;
+            execute(session, &operation, &context, plan, ephemeral, &ApplySettings::default())
+                .await?;
         // Another run wrote records between the plan and the transaction, so plan again.
         if is_stale(&outcome) && (asked || attempt < ATTEMPTS) {
             attempt += 1;
@@ -214,8 +215,9 @@ async fn saved(
     let plan = PlanToApply::Saved { bytes: &bytes, verifier: &key };
     session.reporter.work_begins(Some(&contents.plan));
     let advice = session.reporter.advice.for_plan(path, contents, flags);
-    let mut outcome =
-        advice.scope(execute(session, &context, plan, ephemeral, apply_settings)).await?;
+    let mut outcome = advice
+        .scope(execute(session, operation, &context, plan, ephemeral, apply_settings))
+        .await?;
     advice.combine_offers(&mut outcome.verdicts);
     Ok(conclude(session, &outcome, Kind::Apply, flags))
 }
@@ -275,6 +277,7 @@ async fn ephemeral(
 
 async fn execute(
     session: &Session,
+    operation: &Operation,
     context: &OperationContext,
     plan: PlanToApply<'_>,
     ephemeral: Variables,
@@ -298,7 +301,8 @@ async fn execute(
     };
     let (resolution, terraform) = (session.resolve().await?, &session.terraform_state()?);
     let facts = CommandFacts::new(session, &resolution);
-    let registration = Registration { lookup: facts.lookup(), terraform };
+    let registration =
+        Registration { lookup: facts.lookup(), terraform, new_estate: operation.new_estate };
     let outcome = handlers::apply::register_and_apply(context, request, Some(registration)).await;
     session.reporter.work_ended();
     Ok(outcome?)

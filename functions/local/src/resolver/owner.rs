@@ -5,6 +5,7 @@ use crate::failure::Failure;
 use crate::session::Session;
 use backends::RunError;
 use backends::resolver::{Claim, MissingPointer, Occasion, Ownership, Registration, Resolution};
+use engine_model::state::existing_state::NewEstate;
 use language::source::Sources;
 use project_settings::workspace::WorkspaceName;
 use records::Opening;
@@ -56,7 +57,9 @@ impl Session {
         let (facts, files) = (CommandFacts::new(self, &resolution), self.directory.files.clone());
         let terraform =
             &self.resolver().terraform_state(&resolution.module, self.backends(), files)?;
-        Ok(Registration { lookup: facts.lookup(), terraform }.run(&estate, occasion).await?)
+        let registration =
+            Registration { lookup: facts.lookup(), terraform, new_estate: NewEstate::NotDeclared };
+        Ok(registration.run(&estate, occasion).await?)
     }
 
     /// Like [`Session::try_to_register`], but warns if the pointer cannot be written.

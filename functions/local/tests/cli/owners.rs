@@ -1,6 +1,7 @@
 //! Each state has one estate: copies are refused, renames work, and a migrated local state names its records.
 
 mod first_records;
+mod local_pointers;
 mod pointers;
 mod shared_store;
 

@@ -118,7 +118,11 @@ impl DeployedState {
     }
 
     pub(crate) fn registration(&self) -> Registration<'_> {
-        Registration { lookup: self.lookup(), terraform: &self.terraform }
+        Registration {
+            lookup: self.lookup(),
+            terraform: &self.terraform,
+            new_estate: NewEstate::NotDeclared,
+        }
     }
 
     /// Makes a new estate record its backend, so that remote states with the same backend find it.

@@ -160,6 +160,13 @@ pub enum StateSourceError {
     /// Terraform holds the lock of a new estate's state.
     #[error("Terraform may be creating the same objects, so nothing was changed: {problem}")]
     Locked { problem: String },
+    /// The records are empty, and Terraform has written a state that was never migrated.
+    #[error(
+        "this estate's records are empty, but Terraform has written a state to {place}. Applying could create its objects twice, so \
+         nothing was changed.\n\nTo continue with that state, run:\n\n  terraform state pull > pulled.tfstate\n  {PLUMB} state push -force \
+         pulled.tfstate\n  {PLUMB} migrate\n\nTo ignore it, run `{PLUMB} init -keep-records`"
+    )]
+    TerraformCameFirst { place: String },
     /// Terraform has applied since the state was migrated.
     #[error(
         "the state in {place} has changes (serial {serial}) that the records lack, so a plan could create objects twice or undo those \
@@ -208,7 +215,9 @@ impl StateSourceError {
 
     pub(super) fn summary(&self) -> &'static str {
         match self {
-            StateSourceError::NotMigrated { .. } => "The state has not been migrated",
+            StateSourceError::NotMigrated { .. } | StateSourceError::TerraformCameFirst { .. } => {
+                "The state has not been migrated"
+            }
             StateSourceError::Unreadable { .. }
             | StateSourceError::Unavailable { .. }
             | StateSourceError::StoreUnreadable { .. }

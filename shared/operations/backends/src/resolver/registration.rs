@@ -9,11 +9,12 @@ use crate::handover::{HandoverError, create_pointer};
 use crate::locked_mirror::{LOCK_RETRIES, RETRY_AFTER};
 use crate::pointer::Pointer;
 use crate::repository::{self, Repository};
-use crate::state_comparison::{has_lineage_of, require_own_pointer};
-use crate::state_content::is_empty;
+use crate::state_comparison::{has_lineage_of, is_superseded, require_own_pointer};
+use crate::state_content::{has_content, is_empty};
 use crate::state_source::TerraformState;
 use crate::terraform::{BackendError, BackendSettings, LockHolder, StateBackend};
 use engine_model::record_format::body::fields::OwnerDetails;
+use engine_model::state::existing_state::NewEstate;
 use engine_transaction::estate::{Estate, EstateHeader, Owner};
 use futures::future::BoxFuture;
 use language::diagnostics::Diagnostic;
@@ -72,6 +73,8 @@ impl MissingPointer {
 pub struct Registration<'a> {
     pub lookup: Lookup<'a>,
     pub terraform: &'a TerraformState,
+    /// Whether a first apply may ignore the objects in Terraform's state.
+    pub new_estate: NewEstate,
 }
 
 impl<'a> Registration<'a> {
@@ -79,7 +82,7 @@ impl<'a> Registration<'a> {
     ///
     /// # Errors
     /// If the header cannot be written, another repository or other records came first, or
-    /// Terraform holds the lock during a first apply.
+    /// a first apply finds that Terraform holds the lock or has applied.
     pub fn run(
         self,
         estate: &'a Estate,
@@ -94,7 +97,7 @@ impl<'a> Registration<'a> {
             let mut header = lookup.record_owner(estate, header, recorded).await?;
             lookup.ownership(&header.origin(), Claim::Named)?;
             let mut missing = None;
-            if self.needs_pointer(&header, occasion).await {
+            if self.needs_pointer(&header, occasion).await? {
                 missing = match self.leave_pointer(estate, &header, occasion).await {
                     Err(HandoverError::Records(error)) => return Err(error),
                     Err(HandoverError::Backend(error))
@@ -114,7 +117,11 @@ impl<'a> Registration<'a> {
         })
     }
 
-    async fn needs_pointer(&self, header: &EstateHeader, occasion: Occasion) -> bool {
+    async fn needs_pointer(
+        &self,
+        header: &EstateHeader,
+        occasion: Occasion,
+    ) -> Result<bool, RunError> {
         let module = &self.lookup.resolution.module;
         let recorded = header.origin().backend.unwrap_or_default();
         let is_local = module.backend.kind == BackendSettings::LOCAL;
@@ -127,13 +134,37 @@ impl<'a> Registration<'a> {
             || module.shares_state_file()
             || module.has_lost_default_file(&Disk::new(&module.directory))
         {
-            return false;
+            return Ok(false);
         }
         // The check of the state has already warned if it cannot be read.
-        let Ok(state) = self.terraform.read().await else { return false };
+        let Ok(state) = self.terraform.read().await else { return Ok(false) };
         let file = state.file.unwrap_or_default();
+        if occasion == Occasion::FirstApply {
+            self.require_unused(header, &state.place, &file)?;
+        }
         let is_done = is_current(header, &file) && (is_local || header.has_written_pointer());
-        is_empty(&file) && !is_done
+        Ok(is_empty(&file) && !is_done)
+    }
+
+    /// Fails if Terraform has applied before the estate's first apply. Planning only warns about
+    /// that once the estate has records, and a refused attempt leaves empty ones.
+    fn require_unused(
+        &self,
+        header: &EstateHeader,
+        place: &str,
+        file: &[u8],
+    ) -> Result<(), StateSourceError> {
+        if self.new_estate == NewEstate::Declared
+            || !has_content(file)
+            || has_lineage_of(header, file)
+            || is_superseded(header, file)
+        {
+            return Ok(());
+        }
+        if Pointer::find(file).is_some() {
+            return require_own_pointer(Some(header), place, file);
+        }
+        Err(StateSourceError::TerraformCameFirst { place: place.to_owned() })
     }
 
     /// All processes of an estate use one lock ID, and the pointer counts as written only after the
@@ -189,6 +220,9 @@ impl<'a> Registration<'a> {
         let header = estate.read_header().await?.ok_or(HandoverError::NoRecords)?;
         if occasion != Occasion::Migration || !self.lookup.is_dangling(&file).await {
             require_own_pointer(Some(&header), &backend.place(), &file).map_err(RunError::from)?;
+        }
+        if occasion == Occasion::FirstApply {
+            self.require_unused(&header, &backend.place(), &file).map_err(RunError::from)?;
         }
         if is_current(&header, &file) || !is_empty(&file) {
             return Ok(is_current(&header, &file));

@@ -271,7 +271,7 @@ pub async fn register_and_apply(
                 let diagnostics = checked.diagnostics;
                 return Ok(ApplyOutcome { diagnostics, ..rejected(saved, verdicts) });
             };
-            let is_first = reading.state.instances.is_empty();
+            let is_first = reading.state.instances.is_empty() && reading.state.outputs.is_empty();
             // Destroying nothing, perhaps in the wrong store, must not claim the state.
             if let Some(registration) =
                 registration.filter(|_| !is_first || plan.mode == PlanMode::Normal)

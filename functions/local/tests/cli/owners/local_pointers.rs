@@ -1,0 +1,21 @@
+//! The pointer in a local state file, and other users of that file.
+
+use super::{APPLY, OUTPUT, STATE};
+use crate::scene::Scene;
+use rustix::fs::{FlockOperation, fcntl_lock};
+use std::fs::File;
+
+#[test]
+fn a_first_apply_is_still_refused_after_terraform_has_finished() {
+    let scene = Scene::new(&[("main.tf", OUTPUT)]);
+    let state = File::create(scene.path().join("terraform.tfstate")).unwrap();
+    fcntl_lock(&state, FlockOperation::NonBlockingLockExclusive).unwrap();
+    scene.run(&APPLY).assert_refused("Error acquiring the state lock");
+    drop(state);
+    scene.write("terraform.tfstate", STATE.as_bytes());
+    scene.run(&APPLY).assert_refused("The state has not been migrated");
+    scene.succeed(&["state", "push", "-force", "terraform.tfstate"]);
+    scene.succeed(&["migrate"]);
+    assert_eq!(scene.succeed(&["output", "-raw", "o"]).stdout, "old");
+    scene.succeed(&APPLY);
+}
