@@ -1,5 +1,6 @@
 //! Recognises the files that Plumbline keeps in a checkout, which Terraform would not find there.
 
+use serde_json::Value as Json;
 use std::path::Path;
 
 /// The entries of a directory store. Its directory may also hold the user's files.
@@ -13,6 +14,9 @@ pub const UNRECORDED: &str = "plumb-unrecorded-";
 pub const STORE_NOTE: &str = "plumb-stores.json";
 /// The folder of saved backend settings in Terraform's data directory.
 pub const BACKEND_NOTES: &str = "plumb-backend";
+
+/// A larger state file holds more than a pointer, and is not read.
+const MAX_POINTER_BYTES: u64 = 8192;
 
 /// Whether a directory has the `layout` file of a record store.
 pub fn is_store(directory: &Path) -> bool {
@@ -30,9 +34,28 @@ pub fn holds_records(path: &Path) -> bool {
         || (STORE_ENTRIES.contains(&name) && path.parent().is_some_and(is_store))
 }
 
+/// Whether a file is a state that holds only the pointer to an estate's records. Such a file
+/// appears between the first plan and its apply.
+fn is_pointer(path: &Path) -> bool {
+    let is_small_state = path.extension().is_some_and(|it| it == "tfstate")
+        && path.metadata().is_ok_and(|it| it.is_file() && it.len() <= MAX_POINTER_BYTES);
+    if !is_small_state {
+        return false;
+    }
+    let file = std::fs::read(path).unwrap_or_default();
+    let state: Json = serde_json::from_slice(&file).unwrap_or_default();
+    let resources = &state["resources"];
+    resources[0]["name"] == "plumbline_records"
+        && resources[1].is_null()
+        && state["outputs"].as_object().is_some_and(|it| it.is_empty())
+        // With a higher serial it has replaced an empty state, which the plan has listed.
+        && state["serial"] == 0
+}
+
 /// Whether Plumbline has created this entry of a directory.
 pub(super) fn is_own(path: &Path) -> bool {
     holds_records(path)
+        || is_pointer(path)
         || path.ends_with(STORE_NOTE)
         || path.ends_with(Path::new(".terraform").join(BACKEND_NOTES))
         // `TF_DATA_DIR` can give the data directory another name.

@@ -19,3 +19,17 @@ fn a_first_apply_is_still_refused_after_terraform_has_finished() {
     assert_eq!(scene.succeed(&["output", "-raw", "o"]).stdout, "old");
     scene.succeed(&APPLY);
 }
+
+#[test]
+fn the_pointer_does_not_change_a_fileset() {
+    let main = r#"
+      resource "terraform_data" "a" {}
+      resource "terraform_data" "b" { input = [terraform_data.a.id, fileset(".", "*")] }
+    "#;
+    let empty = r#"{"version":4,"serial":1,"lineage":"l","outputs":{},"resources":[]}"#;
+    for name in ["other.tfstate", "terraform.tfstate"] {
+        let scene = Scene::new(&[("main.tf", main), (name, empty)]);
+        scene.succeed(&APPLY);
+        scene.succeed(&["plan", "-detailed-exitcode"]);
+    }
+}
