@@ -8,6 +8,7 @@ use super::child::{Moved, Records, Step};
 use super::estates::{Estates, Failed};
 use super::inventory::Entry;
 use crate::commands::setup::dependencies::{self, Dependencies};
+use crate::commands::setup::left_behind::{LeftBehind, stray_records};
 use crate::commands::setup::unmigrated_state::{command_line, migrate_store};
 use crate::failure::Failure;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,6 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) async fn run(all: &mut Estates<'_>, entries: &[Entry<'_>]) -> Result<u8, Failure> {
     let session = all.session;
     let dependencies = dependencies::of_project(all.root, all.project);
+    let stray = Box::pin(stray_records(session, all.root, all.project)).await;
     let (total, mut returned, mut failed) = (entries.len(), 0, Vec::new());
     // The estates that have failed, and all that are downstream of them.
     let mut kept = BTreeSet::<&str>::new();
@@ -29,7 +31,17 @@ pub(super) async fn run(all: &mut Estates<'_>, entries: &[Entry<'_>]) -> Result<
             continue;
         }
         session.reporter.print(&format!("[{number}/{total}] Returning {name}\n"));
-        match give_back(all, entry).await {
+        let result = if let Some(records) = stray.get(entry.table.directory.as_path()) {
+            let mut left = LeftBehind::new(all.root, all.project);
+            left.add_records(records);
+            Err(Failed(format!(
+                "Some records of {name} are not in the store of plumb.toml. Move them there first. {}",
+                left.text()
+            )))
+        } else {
+            give_back(all, entry).await
+        };
+        match result {
             Ok(moved) => returned += usize::from(moved == Moved::State),
             Err(failure) => {
                 failure.show();

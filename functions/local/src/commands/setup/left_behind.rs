@@ -127,24 +127,14 @@ impl<'a> LeftBehind<'a> {
 
     /// Adds the workspaces that have no estate, and records outside the project's shared store.
     pub(crate) async fn add_local_records(&mut self, session: &Session) {
-        let (root, project) = (self.root, self.project);
-        if matches!(&project.store, StoreTable::Dir(table) if table.path.is_none()) {
-            return;
+        for records in stray_records(session, self.root, self.project).await.values() {
+            self.add_records(records);
         }
-        let mut directories = BTreeMap::<&Path, (&EstateTable, BTreeSet<WorkspaceName>)>::new();
-        for table in project.estates.values() {
-            let entry = directories.entry(table.directory.as_path());
-            let (_, defined) = entry.or_insert((table, BTreeSet::new()));
-            defined.insert(table.workspace.clone().unwrap_or_default());
-        }
-        for (table, defined) in directories.into_values() {
-            let survey = EstateSurvey::read(root, table, project.language.dialect);
-            for from in local_stores(root, project, &survey) {
-                let found = workspaces_with_records(session, &survey.directory.join(&from)).await;
-                for workspace in found.difference(&defined) {
-                    self.add_for_command(table, workspace.as_str(), &migrate_store(&from));
-                }
-            }
+    }
+
+    pub(crate) fn add_records(&mut self, records: &[StrayRecords<'_>]) {
+        for StrayRecords { table, workspace, store } in records {
+            self.add_for_command(table, workspace.as_str(), &migrate_store(store));
         }
     }
 
@@ -196,6 +186,44 @@ impl<'a> LeftBehind<'a> {
             }
         }
     }
+}
+
+/// The records of a workspace that has no estate, outside the project's shared store.
+pub(crate) struct StrayRecords<'a> {
+    /// An estate of the same directory.
+    table: &'a EstateTable,
+    workspace: WorkspaceName,
+    store: String,
+}
+
+/// The stray records in the directory of each estate.
+pub(crate) async fn stray_records<'a>(
+    session: &Session,
+    root: &Path,
+    project: &'a Project,
+) -> BTreeMap<&'a Path, Vec<StrayRecords<'a>>> {
+    let mut stray = BTreeMap::<&Path, Vec<_>>::new();
+    if matches!(&project.store, StoreTable::Dir(table) if table.path.is_none()) {
+        return stray;
+    }
+    let mut directories = BTreeMap::<&Path, (&EstateTable, BTreeSet<WorkspaceName>)>::new();
+    for table in project.estates.values() {
+        let entry = directories.entry(table.directory.as_path());
+        let (_, defined) = entry.or_insert((table, BTreeSet::new()));
+        defined.insert(table.workspace.clone().unwrap_or_default());
+    }
+    for (table, defined) in directories.into_values() {
+        let survey = EstateSurvey::read(root, table, project.language.dialect);
+        for from in local_stores(root, project, &survey) {
+            let found = workspaces_with_records(session, &survey.directory.join(&from)).await;
+            for workspace in found.difference(&defined) {
+                let records =
+                    StrayRecords { table, workspace: workspace.clone(), store: from.clone() };
+                stray.entry(table.directory.as_path()).or_default().push(records);
+            }
+        }
+    }
+    stray
 }
 
 /// The workspaces that have records in a root module's own directory store.

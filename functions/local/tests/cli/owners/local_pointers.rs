@@ -33,3 +33,16 @@ fn the_pointer_does_not_change_a_fileset() {
         scene.succeed(&["plan", "-detailed-exitcode"]);
     }
 }
+
+#[test]
+fn going_back_fails_for_a_workspace_in_the_former_store() {
+    let scene = Scene::new(&[("net/main.tf", OUTPUT)]);
+    scene.succeed(&["-chdir=net", "workspace", "new", "w"]);
+    scene.succeed(&["-chdir=net", APPLY[0], APPLY[1]]);
+    scene.write("plumb.toml", b"[store.dir]\npath = 'kept'\n[estates.net]\ndirectory = 'net'");
+    scene.run(&["migrate", "-all", "-back"]).assert_refused("TF_WORKSPACE=w");
+    scene.succeed(&["-chdir=net", "migrate-store", "-from=.plumb"]);
+    scene.succeed(&["migrate", "-all", "-back"]);
+    let state = scene.read("net/terraform.tfstate.d/w/terraform.tfstate");
+    assert!(String::from_utf8(state).unwrap().contains("\"new\""));
+}
