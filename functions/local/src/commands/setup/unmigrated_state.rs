@@ -9,8 +9,8 @@ use crate::working_directory::{STATE_FILE, STORE};
 use backends::pointer::Pointer;
 use backends::resolver::{Location, estates_in};
 use backends::terraform::{BackendReader, BackendSettings, Confinement, NEXT_TO_STATE};
-use engine_model::record_format::key::EstateName;
-use engine_model::state::existing_state::WORKSPACES_BESIDE;
+use engine_model::record_format::key::{Decoded, EstateName, decode};
+use engine_model::state::existing_state::{DEFAULT_WORKSPACE, WORKSPACES_BESIDE};
 use language::files::{ConfinedDisk, Disk};
 use project_settings::paths::normalize;
 use project_settings::workspace::WorkspaceName;
@@ -54,7 +54,7 @@ pub(crate) async fn find(
     let own_store = directory.join(STORE);
     let in_store = || has_records(session, (root, project), (estate, workspace), &own_store);
     for from in local_stores(root, project, survey) {
-        if holds_records(session, &directory.join(&from)).await {
+        if holds_records(session, &directory.join(&from), workspace).await {
             return (in_store().await != Some(true)).then_some(Unmigrated::Records(from));
         }
     }
@@ -149,13 +149,18 @@ pub(crate) fn migrate_store(from: &str) -> String {
 }
 
 /// Whether a directory store may hold records. An estate that `init` has only created does not
-/// count.
-async fn holds_records(session: &Session, store: &Path) -> bool {
+/// count, and neither does another workspace that has moved out.
+async fn holds_records(session: &Session, store: &Path, workspace: &WorkspaceName) -> bool {
     for folder in estates_in(store) {
-        let Ok(name) = EstateName::new(&folder) else { return true };
+        let Some(Decoded::Text(name)) = decode(&folder) else { return true };
+        let is_other =
+            name.split_once("..").map_or(DEFAULT_WORKSPACE, |(_, it)| it) != workspace.as_str();
+        let Ok(name) = EstateName::new(&name) else { return true };
         let origin =
             session.resolver().origin(&Location::in_directory(store.to_owned(), name)).await;
-        if !origin.is_ok_and(|origin| origin.is_some_and(|origin| !origin.has_history)) {
+        if !origin
+            .is_ok_and(|origin| origin.is_some_and(|it| !it.has_history || is_other && it.moved))
+        {
             return true;
         }
     }
