@@ -312,6 +312,7 @@ async fn first_contact(
     if !known && let Some((estate, contract)) = session.estate(Opening::Create).await? {
         let (_, noticed) = handlers::contract::first_contact(&estate, contract.as_ref()).await?;
         session.reporter.report(noticed);
+        session.register(&session.workspace, Occasion::Change).await?;
     }
     crate::plan_keys::prepare(session).await?;
     Ok(ExistingObjects::Recorded)

@@ -86,7 +86,18 @@ impl Session {
         let own = self.open(&resolution.location, Opening::Existing).await?.map(|(it, _)| it);
         let terraform = self.terraform_state()?;
         let facts = CommandFacts::new(self, resolution);
-        let mut selection = facts.lookup().select(&terraform, own.as_ref(), intent).await?;
+        let select = || facts.lookup().select(&terraform, own.as_ref(), intent);
+        let mut selection = match select().await {
+            // Another checkout has replaced the records in their shared store, as `workspace delete`
+            // and `workspace new` do. The file in this checkout still points to the former ones.
+            Err(RunError::StateSource(StateSourceError::Forked { pointer, .. }))
+                if !resolution.is_in_checkout() && resolution.is_named_by(&pointer) =>
+            {
+                Box::pin(self.delete_dangling_pointer(resolution)).await?;
+                select().await?
+            }
+            selection => selection?,
+        };
         if let Selection::Terraform { warning, .. } = &mut selection {
             self.resolving.read_terraform.store(true, Ordering::Relaxed);
             warn_on_stderr(warning.take());

@@ -145,6 +145,8 @@ pub enum Tie {
     Address,
     /// It has the same directory, workspace and environment, and no backend.
     Directory,
+    /// The same, but its directory is gone, and this configuration declares some of its objects.
+    Objects,
 }
 
 /// Whether the selected workspace is known to be meant. It may be mistyped, or none was selected.
@@ -276,16 +278,16 @@ fn claim(claimant: &Claimant, facts: &StateFacts) -> Option<Decision> {
     let renamed = || StateSourceError::Renamed { former: name.clone(), store: store.clone() };
     match tie {
         // Equal paths in two repositories are different states.
-        Tie::Directory if is_foreign => None,
+        Tie::Directory | Tie::Objects if is_foreign => None,
         Tie::Address if is_foreign && facts.is_local => None,
         Tie::Address if !takes_state => None,
-        Tie::Directory if *is_declared || has_content => None,
+        Tie::Directory | Tie::Objects if *is_declared || has_content => None,
         _ if *is_declared || is_foreign => {
             Some(Decision::Refused(StateSourceError::StateTaken { owner }))
         }
         Tie::Pointer => Some(Decision::Refused(renamed())),
         _ if facts.is_initialized || !facts.intent.searches() => None,
-        Tie::Address | Tie::Directory => Some(Decision::Doubt(renamed())),
+        Tie::Address | Tie::Directory | Tie::Objects => Some(Decision::Doubt(renamed())),
     }
 }
 

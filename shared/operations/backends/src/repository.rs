@@ -1,6 +1,7 @@
 //! Compares the Git repository of a command or run with the one that records belong to.
 
 pub use engine_model::record_format::body::fields::Repository;
+use std::collections::BTreeSet;
 
 /// How many applied commits the records remember. A squash merge may discard some of them.
 const COMMITS: usize = 8;
@@ -14,17 +15,21 @@ pub enum Relation {
     Unknown,
     /// Their addresses differ, and no commit shows whether the repository was only renamed.
     OtherAddress,
-    /// They share neither an address nor any history.
+    /// They share neither an address nor any history, or the records were transferred away.
     Unrelated,
 }
 
 /// Compares two repositories. `own.commits` has those of the recorded ones that the clone knows.
 pub fn relation(own: &Repository, recorded: &Repository) -> Relation {
-    let is_recorded = |name: &String| recorded.names.iter().any(|it| is_same_path(it, name));
+    let is_among = |names: &BTreeSet<String>| {
+        own.names.iter().any(|own| names.iter().any(|it| is_same_path(it, own)))
+    };
     let have_roots = !own.roots.is_empty() && !recorded.roots.is_empty();
-    if own.names.iter().any(is_recorded)
-        || own.commits.iter().any(|it| recorded.commits.contains(it))
-    {
+    if is_among(&recorded.names) {
+        Relation::Same
+    } else if is_among(&recorded.former_names) {
+        Relation::Unrelated
+    } else if own.commits.iter().any(|it| recorded.commits.contains(it)) {
         Relation::Same
     } else if have_roots && own.roots.is_disjoint(&recorded.roots) {
         Relation::Unrelated

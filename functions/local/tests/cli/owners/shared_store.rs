@@ -91,3 +91,43 @@ fn an_entry_from_before_the_first_apply_does_not_hide_an_estate() {
     declare(&scene, &store, &["vpc"], "");
     scene.run(&APPLY).assert_refused("-from-estate=net");
 }
+
+#[test]
+fn an_estate_that_is_renamed_along_with_its_directory_is_not_new() {
+    let store = Scene::new(&[]);
+    let job = |name: &str, resource: &str| {
+        let scene = repository(&store, "acme/shop", name);
+        let project = String::from_utf8(scene.read("plumb.toml")).unwrap();
+        scene.write("plumb.toml", project.replace("'.'", &format!("'{name}'")).as_bytes());
+        let main = format!("resource \"terraform_data\" {resource:?} {{}}");
+        scene.write(&format!("{name}/main.tf"), main.as_bytes());
+        scene.run(&[&format!("-chdir={name}"), APPLY[0], APPLY[1]])
+    };
+    assert_eq!(job("net", "network").code, 0);
+    job("vpc", "network").assert_refused("-from-estate=net");
+    assert_eq!(job("app", "server").code, 0);
+}
+
+#[test]
+fn a_transfer_excludes_the_former_repository_although_it_has_the_same_backend() {
+    let store = Scene::new(&[]);
+    let [old, new] = ["acme/shop", "acme/net"].map(|address| repository(&store, address, "net"));
+    let backend = add_backend(&old);
+    new.write("main.tf", backend.main_tf().as_bytes());
+    old.succeed(&APPLY);
+    new.succeed(&["migrate", "-transfer"]);
+    old.run(&APPLY).assert_refused("another repository");
+    new.succeed(&APPLY);
+}
+
+#[test]
+fn a_workspace_that_a_colleague_has_created_again_replaces_its_local_pointer() {
+    let store = Scene::new(&[]);
+    let [own, other] = [(); 2].map(|()| repository(&store, "acme/shop", "net"));
+    own.succeed(&["workspace", "new", "review"]);
+    own.succeed(&APPLY);
+    other.succeed(&["workspace", "delete", "review"]);
+    other.succeed(&["workspace", "new", "review"]);
+    other.succeed(&APPLY);
+    own.succeed(&APPLY);
+}

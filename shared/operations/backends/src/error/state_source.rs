@@ -123,18 +123,19 @@ pub enum StateSourceError {
     #[error(
         "the records in {place} belong to the repository {repository}, {}. Applying here could destroy its objects. Nothing was \
          changed.\n\nIf this is another estate, give it its own name in plumb.toml, and its own key or path if it has a backend. If the estate \
-         has moved to this repository, or the repository was renamed, run `{PLUMB} migrate -transfer`",
-        if *is_proven { "which shares no history with this one" } else { "but this checkout has another address, and none of the commits that were last applied" }
+         has moved to this repository, run `{PLUMB} migrate -transfer`. If only the address is new, run `{PLUMB} migrate` \
+         in a full clone whose origin has it",
+        if *is_proven { "and this is another one" } else { "but this checkout has another address, and none of the commits that were last applied" }
     )]
     OtherRepository {
         place: String,
         repository: String,
-        /// Whether both histories are known.
+        /// Whether a rename is ruled out.
         is_proven: bool,
     },
     /// The estate has no records, but its store has some for its state under a name that is no longer declared.
     #[error(
-        "this estate has no records, but its store has records for the same state as the estate {former}. Planning without them could \
+        "this estate has no records, but those of the estate {former}, which is not in plumb.toml, seem to be its own. Planning without them could \
          create every resource twice, so nothing was changed.\n\nIf it was renamed, move the records with `{PLUMB} migrate-store -from={} \
          -from-estate={}`, or restore that name. If it is another estate, give it its own state, and run `{}`",
         shell_word(store),
@@ -170,7 +171,7 @@ pub enum StateSourceError {
     /// Terraform has applied since the state was migrated.
     #[error(
         "the state in {place} has changes (serial {serial}) that the records lack, so a plan could create objects twice or undo those \
-         changes.\n\nIf only Terraform has applied since the migration, run `terraform state pull > FILE` and `{PLUMB} state push -force \
+         changes.\n\nIf the state was migrated and only Terraform has applied since, run `terraform state pull > FILE` and `{PLUMB} state push -force \
          FILE`. If both tools have applied, run `{PLUMB} init -keep-records` to continue with the records, then import what they lack"
     )]
     Diverged {

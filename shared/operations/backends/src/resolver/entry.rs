@@ -1,7 +1,7 @@
 //! One estate of a store, and the signs that tie it to a Terraform state.
 
-use super::RootModule;
 use super::index::Summary;
+use super::root_module::{RootModule, has_root_module};
 use crate::decision::Tie;
 use crate::pointer::Pointer;
 use crate::state_content::StateVersion;
@@ -41,14 +41,19 @@ impl Entry {
         self.summary.handover.as_ref() == Some(&pointer.id)
     }
 
-    /// The strongest sign that these records stand for the module's state.
+    /// The strongest sign that these records stand for the module's state. The caller must
+    /// confirm [`Tie::Objects`] with the records.
     pub(super) fn tie(&self, sought: &Sought<'_>) -> Option<Tie> {
         if sought.pointer.as_ref().is_some_and(|it| self.is_named_by(it)) {
             Some(Tie::Pointer)
         } else if self.has_address(sought) {
             Some(Tie::Address)
+        } else if !self.has_settings(sought.module) {
+            None
+        } else if sought.directory.is_some() && self.summary.directory == sought.directory {
+            Some(Tie::Directory)
         } else {
-            self.has_directory(sought).then_some(Tie::Directory)
+            self.has_lost_directory(sought.module).then_some(Tie::Objects)
         }
     }
 
@@ -75,7 +80,16 @@ impl Entry {
                 && (version.is_some() || is_on_same_server())
     }
 
-    fn has_directory(&self, Sought { module, directory, .. }: &Sought<'_>) -> bool {
+    /// Whether it has no shared backend, is no longer declared, and its root module is gone.
+    fn has_lost_directory(&self, module: &RootModule) -> bool {
+        let former = module.repository.as_ref().zip(self.summary.directory.as_ref());
+        self.directory.is_none()
+            && self.setting("type").is_none()
+            && former.is_some_and(|(top, it)| !has_root_module(&top.join(it)))
+    }
+
+    /// Whether its workspace, environment and backend fit the module.
+    fn has_settings(&self, module: &RootModule) -> bool {
         let Summary { backend, server, environment, .. } = &self.summary;
         // An estate without an environment may replace any. Earlier releases recorded neither the
         // server nor the environment, but the environment is part of the name.
@@ -83,9 +97,7 @@ impl Entry {
             environment.as_deref() == Some(own)
                 || server.is_none() && self.name.as_str().contains(own)
         });
-        directory.is_some()
-            && self.summary.directory == *directory
-            && self.workspace == module.workspace
+        self.workspace == module.workspace
             && may_be_same_environment
             && backend
                 .as_ref()

@@ -3,6 +3,7 @@
 //! It is only a cache. A reader adds the estates that the store lists and the index lacks, so it
 //! is complete even if earlier releases write to the store, and it can be deleted at any time.
 
+use crate::repository::Repository;
 use crate::stores::WholeStore;
 use engine_model::state::backend_location::BackendLocation;
 use engine_transaction::estate::EstateOrigin;
@@ -25,6 +26,8 @@ pub(super) struct Summary {
     pub(super) server: Option<String>,
     /// From the top of the repository.
     pub(super) directory: Option<String>,
+    /// Without its commits, which change too often.
+    pub(super) repository: Repository,
     pub(super) environment: Option<String>,
     pub(super) handover: Option<String>,
     pub(super) lineage: String,
@@ -32,12 +35,21 @@ pub(super) struct Summary {
 }
 
 impl Summary {
+    /// Whether the estate has a header that only earlier releases have written.
+    pub(super) fn is_unregistered(&self) -> bool {
+        self.server.is_none() && !self.lineage.is_empty()
+    }
+
     pub(super) fn of(origin: &EstateOrigin) -> Summary {
         let details = origin.owner_details();
         Summary {
             backend: origin.backend.clone(),
             server: details.map(|it| it.server.clone()),
             directory: origin.recorded_owner().directory,
+            repository: Repository {
+                commits: Vec::new(),
+                ..details.map(|it| it.repository.clone()).unwrap_or_default()
+            },
             environment: details.and_then(|it| it.environment.clone()),
             handover: origin.handover.clone(),
             lineage: origin.lineage.0.to_string(),

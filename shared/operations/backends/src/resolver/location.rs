@@ -2,6 +2,7 @@
 
 use super::Resolver;
 use crate::error::OpenError;
+use crate::pointer::Pointer;
 use crate::stores::{ContractTerms, StoreDirectories, Stores, StoresError};
 use crate::terraform::{BackendSettings, NEXT_TO_STATE, StateObjects};
 use engine_model::record_format::key::EstateName;
@@ -62,6 +63,12 @@ impl Location {
     /// An estate in a directory store.
     pub fn in_directory(path: PathBuf, name: EstateName) -> Location {
         Location::in_project(Arc::default(), path.clone(), path, name)
+    }
+
+    /// The estate that a pointer names, if its store is a directory.
+    pub(super) fn of_pointer(pointer: &Pointer) -> Option<Location> {
+        let (path, name) = (PathBuf::from(&pointer.store), EstateName::new(&pointer.estate).ok()?);
+        path.is_absolute().then(|| Location::in_directory(path, name))
     }
 
     /// A store next to a local state file. The estate's name there does not depend on `plumb.toml`,

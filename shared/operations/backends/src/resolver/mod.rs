@@ -11,6 +11,7 @@
 //!
 //! A reader of outputs knows only a backend, and finds its estate through [`readers`].
 
+mod claimants;
 mod elsewhere;
 mod entry;
 mod index;

@@ -4,6 +4,7 @@
 //! that is a rename.
 
 use super::readers::DEFAULT_FILE;
+use super::root_module::{has_module, has_root_module, is_unit};
 use super::{DEFAULT_STORE, Lookup, Resolution, RootModule, is_denial};
 use crate::RunError;
 use crate::decision::{Decision, Facts, RecordFacts, decide, estate_of};
@@ -12,7 +13,6 @@ use crate::repository::{self, Relation, Repository};
 use crate::terraform::BackendSettings;
 use engine_model::state::existing_state::WORKSPACES_BESIDE;
 use engine_transaction::estate::{Estate, EstateError, EstateOrigin, Owner};
-use language::Dialect;
 use language::diagnostics::Diagnostics;
 use language::files::{Disk, FileSystem};
 use language::module::{LoadInputs, Module, read_module_as};
@@ -56,7 +56,7 @@ impl Resolution {
     }
 
     /// Whether the store is a directory inside the checkout, and so belongs to its repository.
-    pub(super) fn is_in_checkout(&self) -> bool {
+    pub fn is_in_checkout(&self) -> bool {
         let top = self.module.repository.as_ref().unwrap_or(&self.module.root);
         self.location.directory().is_some_and(|it| normalize(&it).starts_with(top))
     }
@@ -149,9 +149,7 @@ impl RootModule {
         let project = folders.find(|folder| folder.join(project_settings::FILE).is_file());
         let exists = match project.filter(|_| recorded.name.is_some()) {
             // This `plumb.toml` would list its own estate.
-            Some(project) => {
-                project != self.root && (has_module(&directory) || is_unit(&directory))
-            }
+            Some(project) => project != self.root && has_root_module(&directory),
             None => self.may_have_records(&directory),
         };
         exists.then(|| format!("the estate in {relative:?}"))
@@ -191,7 +189,7 @@ impl RootModule {
         pointer.is_some_and(|it| self.others().any(|(other, _)| other == estate_of(&it.estate)))
     }
 
-    fn parse(&self, directory: &Path) -> (Module, Diagnostics) {
+    pub(super) fn parse(&self, directory: &Path) -> (Module, Diagnostics) {
         let files = Disk::new(directory);
         let mut inputs = LoadInputs::new(&files);
         inputs.dialect = self.project.language.dialect;
@@ -201,13 +199,4 @@ impl RootModule {
 
 fn is_damage(error: &RunError) -> bool {
     matches!(error, RunError::Estate(EstateError::Body(_)))
-}
-
-fn has_module(directory: &Path) -> bool {
-    let mut entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
-    entries.any(|entry| Dialect::OpenTofu.is_module_file(&entry.file_name().to_string_lossy()))
-}
-
-fn is_unit(directory: &Path) -> bool {
-    ["terragrunt.hcl", "terragrunt.hcl.json"].iter().any(|name| directory.join(name).is_file())
 }

@@ -173,7 +173,7 @@ impl Owners {
                 let indexed = Index::read(&store).await?.estates;
                 let (mut current, mut estates): (BTreeMap<_, _>, BTreeMap<_, _>) =
                     indexed.into_iter().partition(|(_, it)| {
-                        unregistered == Unregistered::Indexed || it.server.is_some()
+                        unregistered == Unregistered::Indexed || !it.is_unregistered()
                     });
                 self.complete(&store, &mut current).await?;
                 // If the store cannot be listed, only the index knows the names of former estates.

@@ -2,7 +2,7 @@
 //! backend, and in the store's index.
 
 use super::owner::{Claim, recorded_repository};
-use super::{Lookup, Resolution};
+use super::{Location, Lookup, Resolution};
 use crate::RunError;
 use crate::error::{StateSourceError, sentence};
 use crate::handover::{HandoverError, create_pointer};
@@ -79,6 +79,7 @@ pub struct Registration<'a> {
 
 impl<'a> Registration<'a> {
     /// Records the owner, leaves the pointer if the state is absent or empty, and updates the index.
+    /// An estate that was only initialized gets no repository and no pointer.
     ///
     /// # Errors
     /// If the header cannot be written, another repository or other records came first, or
@@ -90,14 +91,19 @@ impl<'a> Registration<'a> {
     ) -> BoxFuture<'a, Result<Option<MissingPointer>, RunError>> {
         Box::pin(async move {
             let Registration { lookup, .. } = self;
-            let Some(header) = estate.read_header().await?.filter(EstateHeader::has_history) else {
+            let Some(header) = estate.read_header().await? else {
                 return Ok(None);
             };
             let recorded = recorded_repository(&header.origin());
-            let mut header = lookup.record_owner(estate, header, recorded).await?;
+            let repository = if header.has_history() {
+                repository::after_apply(lookup.evidence(&recorded), recorded)
+            } else {
+                recorded
+            };
+            let mut header = lookup.record_owner(estate, header, repository).await?;
             lookup.ownership(&header.origin(), Claim::Named)?;
             let mut missing = None;
-            if self.needs_pointer(&header, occasion).await? {
+            if header.has_history() && self.needs_pointer(&header, occasion).await? {
                 missing = match self.leave_pointer(estate, &header, occasion).await {
                     Err(HandoverError::Records(error)) => return Err(error),
                     Err(HandoverError::Backend(error))
@@ -236,26 +242,31 @@ impl Lookup<'_> {
     /// Makes the caller's repository and estate the owner of the records, whichever it was.
     pub async fn transfer(&self, estate: &Estate) -> Result<(), RunError> {
         let Some(header) = estate.read_header().await? else { return Ok(()) };
-        self.record_owner(estate, header, Repository::default()).await.map(drop)
+        let (own, former) =
+            (self.evidence(&Repository::default()), recorded_repository(&header.origin()));
+        let former_names = &(&former.names | &former.former_names) - &own.names;
+        self.record_owner(estate, header, Repository { former_names, ..own }).await.map(drop)
     }
 
-    /// Names this estate in the header, and adds the caller's evidence to the `recorded` repository.
+    /// The caller's repository. It does not matter for a store that only this checkout leads to.
+    fn evidence(&self, recorded: &Repository) -> Repository {
+        let is_private = self.resolution.is_in_checkout() && !self.resolution.module.names_store;
+        if is_private { Repository::default() } else { self.caller.repository(recorded) }
+    }
+
+    /// Names this estate in the header.
     async fn record_owner(
         &self,
         estate: &Estate,
         header: EstateHeader,
-        recorded: Repository,
+        repository: Repository,
     ) -> Result<EstateHeader, RunError> {
         let module = &self.resolution.module;
         let (own, former) = (module.owner()?, header.origin().recorded_owner());
         let owner =
             Owner { name: own.name.or(former.name), directory: own.directory.or(former.directory) };
-        // No other repository leads to a store that `plumb.toml` does not name.
-        let is_private = self.resolution.is_in_checkout() && !module.names_store;
-        let evidence =
-            if is_private { Repository::default() } else { self.caller.repository(&recorded) };
         let details = OwnerDetails {
-            repository: repository::after_apply(evidence, recorded),
+            repository,
             environment: module.environment().map(str::to_owned),
             server: module.backend.server(&module.checkout).digest(),
         };
@@ -264,6 +275,16 @@ impl Lookup<'_> {
 }
 
 impl Resolution {
+    /// Whether a pointer has the store and the name of this location, whatever its ID.
+    pub fn is_named_by(&self, pointer: &Pointer) -> bool {
+        match Location::of_pointer(pointer) {
+            Some(named) => named.is_same_as(&self.location),
+            None => {
+                pointer.store == self.store() && pointer.estate == self.location.name().as_str()
+            }
+        }
+    }
+
     /// The store as a pointer names it. A directory has its full path.
     pub fn store_in_pointer(&self, estate: &Estate) -> String {
         if self.location.directory().is_some() { estate.location() } else { self.store() }

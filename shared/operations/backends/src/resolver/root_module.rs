@@ -5,10 +5,11 @@ use crate::error::OpenError;
 use crate::terraform::{BackendSettings, NEXT_TO_STATE};
 use engine_model::record_format::key::EstateName;
 use engine_transaction::estate::Owner;
+use language::Dialect;
 use project_settings::paths::normalize;
 use project_settings::workspace::WorkspaceName;
 use project_settings::{EstateTable, Project};
-use std::path::{Component, PathBuf};
+use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
 /// The directory next to a root module that holds its records if nothing else does.
@@ -153,4 +154,17 @@ impl RootModule {
         let names = store.components().filter(|it| matches!(it, Component::Normal(_)));
         self.checkout.join(names.collect::<PathBuf>())
     }
+}
+
+pub(super) fn has_root_module(directory: &Path) -> bool {
+    has_module(directory) || is_unit(directory)
+}
+
+pub(super) fn has_module(directory: &Path) -> bool {
+    let mut entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
+    entries.any(|entry| Dialect::OpenTofu.is_module_file(&entry.file_name().to_string_lossy()))
+}
+
+pub(super) fn is_unit(directory: &Path) -> bool {
+    ["terragrunt.hcl", "terragrunt.hcl.json"].iter().any(|name| directory.join(name).is_file())
 }

@@ -1,24 +1,18 @@
 //! Collects the facts about an estate without records, and selects the state that it uses.
 
 use super::elsewhere::Elsewhere;
-use super::entry::{Entry, Sought};
-use super::owners::{Found, Unregistered, unreadable};
+use super::owners::unreadable;
 use super::{Location, Lookup, Resolution, is_denial};
 use crate::RunError;
-use crate::decision::{
-    Claimant, Decision, Facts, Intent, State, StateFacts, WorkspaceChoice, decide, estate_of,
-};
+use crate::decision::{Decision, Facts, Intent, State, StateFacts, WorkspaceChoice, decide};
 use crate::error::StateSourceError;
 use crate::pointer::Pointer;
-use crate::state_content::{has_content, is_empty, parse};
+use crate::state_content::is_empty;
 use crate::state_source::{Examined, StateSource, TerraformState};
 use crate::terraform::{Absence, BackendSettings, BackendState};
-use engine_model::record_format::key::EstateName;
 use engine_transaction::estate::{Estate, EstateOrigin};
 use futures::future::LocalBoxFuture;
 use language::diagnostics::Diagnostic;
-use project_settings::paths::normalize;
-use std::path::Path;
 
 /// The state that a command or run reads.
 pub enum Selection {
@@ -187,80 +181,18 @@ impl<'a> Lookup<'a> {
         Ok(())
     }
 
-    /// The other estates of the store whose records may stand for the state, strongest tie first.
-    async fn claimants(&self, file: Option<&[u8]>) -> Result<Vec<Claimant>, RunError> {
-        let (module, owners) = (&self.resolution.module, self.caller.owners());
-        let own = module.owner()?;
-        let sought = Sought {
-            module,
-            directory: own.directory.clone(),
-            pointer: file.and_then(Pointer::find),
-            version: file.filter(|file| has_content(file)).and_then(parse),
-        };
-        let is_other = |entry: &Entry| {
-            estate_of(entry.name.as_str()) != module.estate.as_str()
-                || own.name.is_none() && entry.directory.is_some()
-        };
-        let is_tied = |entry: &Entry| is_other(entry) && entry.tie(&sought).is_some();
-        let found = owners.find(Unregistered::for_state(file), &is_tied).await;
-        // A run's checkout is temporary, so advice names the file from the estate's directory.
-        let depth =
-            module.checkout.strip_prefix(&module.root).map_or(0, |it| normalize(it).iter().count());
-        let project = "../".repeat(depth) + project_settings::FILE;
-        let claimant = |Found { entry, estate, origin }| {
-            Some(Claimant {
-                tie: entry.tie(&sought).filter(|_| !origin.moved)?,
-                name: entry.name.to_string(),
-                is_declared: entry.directory.is_some()
-                    || module.existing_owner(&origin.recorded_owner(), &own).is_some(),
-                relation: self.relation(&origin),
-                store: if owners.is_shared() { project.clone() } else { estate.location() },
-            })
-        };
-        let mut claimants: Vec<_> =
-            found.map_err(unreadable)?.into_iter().filter_map(claimant).collect();
-        claimants.sort_by_key(|it| it.tie);
-        Ok(claimants)
-    }
-
-    async fn rivals_without_records(&self) -> Result<Vec<String>, StateSourceError> {
-        let (mut rivals, module) = (self.caller.rivals(), &self.resolution.module);
-        let is_rival = |entry: &Entry| {
-            entry.workspace == module.workspace
-                && rivals.iter().any(|it| it == estate_of(entry.name.as_str()))
-        };
-        let found = self
-            .caller
-            .owners()
-            .find(Unregistered::Indexed, &is_rival)
-            .await
-            .map_err(unreadable)?;
-        // An unlisted directory is no estate of `plumb.toml`, and may be a second way into one.
-        rivals.retain(|name| {
-            module.table().is_some()
-                && !found.iter().any(|it| name == estate_of(it.entry.name.as_str()))
-        });
-        Ok(rivals)
-    }
-
     /// Whether a state holds only a pointer, to records that are known to be gone: from the
     /// estate's own store, or from the directory that a local pointer names.
     pub async fn is_dangling(&self, file: &[u8]) -> bool {
         let Resolution { module, location } = self.resolution;
         let Some(pointer) = Pointer::find(file).filter(|_| is_empty(file)) else { return false };
-        let Ok(name) = EstateName::new(&pointer.estate) else { return false };
-        let named = if Path::new(&pointer.store).is_absolute() {
-            let named = Location::in_directory(pointer.store.into(), name);
-            Some(named).filter(|it| {
-                module.backend.kind == BackendSettings::LOCAL || it.is_same_as(location)
-            })
-        } else {
-            (pointer.store == self.resolution.store() && name == *location.name())
-                .then(|| location.clone())
-        };
-        let Some(named) = named else { return false };
+        let named = Location::of_pointer(&pointer)
+            .filter(|_| module.backend.kind == BackendSettings::LOCAL);
+        if named.is_none() && !self.resolution.is_named_by(&pointer) {
+            return false;
+        }
         // The records may have moved along with the checkout.
-        for location in [&named, location] {
+        for location in named.iter().chain([location]) {
             let origin = Box::pin(self.resolver.origin(location)).await;
             if !origin.is_ok_and(|it| it.and_then(|it| it.handover).as_ref() != Some(&pointer.id)) {
                 return false;

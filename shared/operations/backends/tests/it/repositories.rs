@@ -8,6 +8,7 @@ fn repository(name: &str, root: &str, commit: &str) -> Repository {
         names: all(name).into_iter().collect(),
         roots: all(root).into_iter().collect(),
         commits: all(commit),
+        ..Repository::default()
     }
 }
 

@@ -20,6 +20,8 @@ pub struct OwnerDetails {
 pub struct Repository {
     /// Its addresses, as `HOST/PATH`.
     pub names: BTreeSet<String>,
+    /// The addresses of the repository that the records were transferred from.
+    pub former_names: BTreeSet<String>,
     /// Its commits that have no parent.
     pub roots: BTreeSet<String>,
     /// Some of its commits, newest first.

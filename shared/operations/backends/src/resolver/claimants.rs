@@ -1,0 +1,97 @@
+//! Finds the other estates that may have the state of an estate without records.
+
+use super::Lookup;
+use super::entry::{Entry, Sought};
+use super::owners::{Found, Unregistered, unreadable};
+use crate::RunError;
+use crate::decision::{Claimant, Tie, estate_of};
+use crate::error::StateSourceError;
+use crate::pointer::Pointer;
+use crate::repository::{Relation, Repository, relation};
+use crate::state_content::{has_content, parse};
+use engine_transaction::estate::Estate;
+use project_settings::paths::normalize;
+use std::sync::LazyLock;
+use values::address::ResourceMode;
+
+impl Lookup<'_> {
+    /// The other estates of the store whose records may stand for the state, strongest tie first.
+    pub(super) async fn claimants(&self, file: Option<&[u8]>) -> Result<Vec<Claimant>, RunError> {
+        let (module, owners) = (&self.resolution.module, self.caller.owners());
+        let own = module.owner()?;
+        let sought = Sought {
+            module,
+            directory: own.directory.clone(),
+            pointer: file.and_then(Pointer::find),
+            version: file.filter(|file| has_content(file)).and_then(parse),
+        };
+        let is_other = |entry: &Entry| {
+            estate_of(entry.name.as_str()) != module.estate.as_str()
+                || own.name.is_none() && entry.directory.is_some()
+        };
+        let repository = LazyLock::new(|| self.caller.repository(&Repository::default()));
+        let is_from_here = |entry: &Entry| {
+            self.resolution.is_in_checkout()
+                || relation(&repository, &entry.summary.repository) == Relation::Same
+        };
+        let is_tied = |entry: &Entry| {
+            is_other(entry)
+                && entry.tie(&sought).is_some_and(|tie| tie != Tie::Objects || is_from_here(entry))
+        };
+        let found = owners.find(Unregistered::for_state(file), &is_tied).await;
+        // A run's checkout is temporary, so advice names the file from the estate's directory.
+        let depth =
+            module.checkout.strip_prefix(&module.root).map_or(0, |it| normalize(it).iter().count());
+        let project = "../".repeat(depth) + project_settings::FILE;
+        let mut claimants = Vec::new();
+        for Found { entry, estate, origin } in found.map_err(unreadable)? {
+            let Some(tie) = entry.tie(&sought).filter(|_| !origin.moved) else { continue };
+            // Records that cannot be read may have such objects.
+            if tie == Tie::Objects && matches!(self.declares_objects_of(&estate).await, Ok(false)) {
+                continue;
+            }
+            claimants.push(Claimant {
+                tie,
+                name: entry.name.to_string(),
+                is_declared: entry.directory.is_some()
+                    || module.existing_owner(&origin.recorded_owner(), &own).is_some(),
+                relation: self.relation(&origin),
+                store: if owners.is_shared() { project.clone() } else { estate.location() },
+            });
+        }
+        claimants.sort_by_key(|it| it.tie);
+        Ok(claimants)
+    }
+
+    pub(super) async fn rivals_without_records(&self) -> Result<Vec<String>, StateSourceError> {
+        let (mut rivals, module) = (self.caller.rivals(), &self.resolution.module);
+        let is_rival = |entry: &Entry| {
+            entry.workspace == module.workspace
+                && rivals.iter().any(|it| it == estate_of(entry.name.as_str()))
+        };
+        let found = self
+            .caller
+            .owners()
+            .find(Unregistered::Indexed, &is_rival)
+            .await
+            .map_err(unreadable)?;
+        // An unlisted directory is no estate of `plumb.toml`, and may be a second way into one.
+        rivals.retain(|name| {
+            module.table().is_some()
+                && !found.iter().any(|it| name == estate_of(it.entry.name.as_str()))
+        });
+        Ok(rivals)
+    }
+
+    /// Whether the root module has the resource or the module call of any of the estate's objects.
+    async fn declares_objects_of(&self, estate: &Estate) -> Result<bool, RunError> {
+        let (state, module) = (Box::pin(estate.read()).await?.state, &self.resolution.module);
+        let (root, _) = module.parse(&module.directory);
+        let mut managed =
+            state.instances.keys().filter(|it| it.resource.mode == ResourceMode::Managed);
+        Ok(managed.any(|address| match address.module.0.first() {
+            Some(call) => root.module_calls.contains_key(&call.name),
+            None => root.resources.contains_key(&address.resource),
+        }))
+    }
+}
