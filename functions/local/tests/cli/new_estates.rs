@@ -130,7 +130,7 @@ fn workspaces_that_have_a_state_are_named_first_and_an_empty_one_must_be_created
 
     let defined = format!("{OWN_STORE}[estates.net]\ndirectory = \".\"\nworkspace = \"live\"\n");
     let scene = checkout(&team.main_tf(), &defined);
-    assert_named_before_the_flag(&scene.run(&["plan"]).stderr, "prod");
+    assert_named_before_the_flag(&scene.run(&["plan"]).stderr, "pr-7, prod");
 
     let scene =
         Scene::new(&[("main.tf", THING), ("terraform.tfstate.d/prod/terraform.tfstate", STATE)]);
@@ -167,9 +167,9 @@ fn a_renamed_estate_that_never_had_a_state_is_not_new() {
     job("old", &main).succeed(&APPLY);
     job("unrelated", &http(HttpBackend::start().address())).succeed(&APPLY);
     let renamed = job("new", &main);
-    let from = format!("-from={}/plumb.toml", renamed.path().display());
+    let from = "-from=plumb.toml";
     renamed.run(&APPLY).assert_refused(&format!("migrate-store {from} -from-estate=old"));
-    renamed.succeed(&["migrate-store", &from, "-from-estate=old"]);
+    renamed.succeed(&["migrate-store", from, "-from-estate=old"]);
     renamed.succeed(&["plan", "-detailed-exitcode"]);
 }
 

@@ -34,7 +34,14 @@ fn a_file_says_what_the_records_say_after_every_command_that_changes_them() {
     scene.succeed(&["workspace", "new", "dev"]);
     scene.succeed(&["apply", "-auto-approve"]);
     let of_workspace = json(&scene.read("terraform.tfstate.d/dev/terraform.tfstate"));
-    assert_eq!(of_workspace, scene.succeed(&["state", "pull"]).json());
+    // This file is also the workspace's state, so the pointer comes first.
+    let pulled = scene.succeed(&["state", "pull"]).json();
+    assert_eq!(of_workspace["resources"][0]["name"], "plumbline_records");
+    assert_eq!(
+        of_workspace["resources"].as_array().unwrap()[1..],
+        pulled["resources"].as_array().unwrap()[..]
+    );
+    assert_eq!(of_workspace["outputs"], pulled["outputs"]);
     scene.succeed(&["workspace", "select", "default"]);
     scene.succeed(&["destroy", "-auto-approve"]);
     same(&scene);

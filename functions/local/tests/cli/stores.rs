@@ -222,6 +222,8 @@ fn a_store_that_is_named_without_a_migration_is_not_taken_for_an_empty_one() {
     let warned = scene.succeed(&["init"]);
     assert!(flat(&(warned.stdout + &warned.stderr)).contains("plumb migrate-store -from=.plumb"));
     assert!(!server.keys().iter().any(|key| key.ends_with("/estate")), "{:?}", server.keys());
+    scene.run(&["plan", "-new-estate"]).assert_refused("was handed over");
+    std::fs::remove_file(scene.path().join("terraform.tfstate")).unwrap();
     scene.succeed(&["plan", "-new-estate"]);
 }
 

@@ -238,6 +238,8 @@ fn a_changed_or_missing_plumb_toml_is_refused() {
     scene.succeed(&["plan", "-detailed-exitcode"]);
     scene.write("plumb.toml", project.as_bytes());
     scene.succeed(&["init", "-reconfigure"]);
+    scene.run(&["plan"]).assert_refused("The records are missing");
+    scene.succeed(&["init", "-new-estate"]);
     assert!(scene.succeed(&["plan"]).stdout.contains("1 to add"));
 }
 

@@ -291,6 +291,8 @@ fn estates_that_vanish_appear_or_are_others() {
     let vanished = scene.validate("left.bin", &[]);
     assert_verdict(&vanished, "lineage", "reject", "are missing");
     assert_eq!(vanished.code, 3);
+    let pointer = scene.read("terraform.tfstate");
+    scene.succeed(&["init", "-new-estate"]);
     scene.succeed(&["apply", "-auto-approve"]);
     assert_verdict(
         &scene.validate("left.bin", &[]),
@@ -300,6 +302,7 @@ fn estates_that_vanish_appear_or_are_others() {
     );
     std::fs::remove_dir_all(&records).unwrap();
     std::fs::rename(&aside, &records).unwrap();
+    scene.write("terraform.tfstate", &pointer);
     let back = scene.validate("left.bin", &[]);
     assert_verdict(&back, "lineage", "pass", "matches the plan");
     assert_eq!(back.code, 0, "{}", back.stdout);
@@ -360,6 +363,7 @@ fn outputs_of_another_estate_are_read_again_path_by_path() {
     std::fs::remove_dir_all(scene.path().join("net/.plumb")).unwrap();
     let unreadable = validate(&[waiver]);
     assert_verdict(&unreadable, "upstream", "reject", "could not be read again");
+    scene.succeed(&["-chdir=net", "init", "-new-estate"]);
     net(&network("subnet-1", "z"));
     scene.succeed(&["-chdir=app", "apply", "app.bin"]);
 }

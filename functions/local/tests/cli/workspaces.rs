@@ -119,7 +119,8 @@ fn a_deletion_that_is_killed_anywhere_goes_on() {
 
 #[test]
 fn states_that_terraform_keeps_of_workspaces_are_taken_over() {
-    let state = r#"{"version":4,"serial":3,"lineage":"l"}"#;
+    let state =
+        r#"{"version":4,"serial":3,"lineage":"l","outputs":{"a":{"value":"","type":"string"}}}"#;
     let scene =
         Scene::new(&[("main.tf", MAIN), ("terraform.tfstate.d/dev/terraform.tfstate", state)]);
     assert_eq!(scene.succeed(&["workspace", "list"]).stdout, "* default\n  dev\n\n");

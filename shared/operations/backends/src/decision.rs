@@ -118,10 +118,20 @@ pub enum State {
     Pointer {
         place: String,
         pointer: Pointer,
-        /// Whether the state has nothing else, and the records are gone.
-        is_dangling: bool,
+        target: Target,
     },
     Unreadable(StateSourceError),
+}
+
+/// The records that a pointer names, which are not at the estate's location.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Target {
+    /// They may exist, or the state has more than the pointer.
+    Elsewhere,
+    /// They are gone from the estate's own store.
+    Deleted,
+    /// The backend is `local`, and they are not in the directory that it names on this machine.
+    NotOnThisMachine,
 }
 
 /// Another estate whose records may stand for this state.
@@ -225,7 +235,22 @@ fn without_records(mut facts: StateFacts) -> Decision {
     }
     let replaces = intent == Intent::Restore || intent == Intent::Declare && facts.is_local;
     match (std::mem::take(&mut facts.state), facts.unchecked.take()) {
-        (State::Pointer { is_dangling: true, .. }, _) if replaces => Decision::Records,
+        (State::Pointer { target, .. }, _) if replaces && target != Target::Elsewhere => {
+            Decision::Records
+        }
+        (State::Pointer { place, pointer, target: Target::Deleted }, _) => {
+            let error = StateSourceError::RecordsGone {
+                place,
+                store: pointer.store,
+                is_local: facts.is_local,
+            };
+            // A saved plan's own checks give a verdict on missing records.
+            if matches!(intent, Intent::UsePlan(_)) {
+                Decision::Doubt(error)
+            } else {
+                Decision::Refused(error)
+            }
+        }
         (State::Pointer { place, pointer, .. }, _) => {
             Decision::Refused(StateSourceError::HandedOver { place, pointer })
         }

@@ -123,7 +123,8 @@ pub(crate) async fn create_pointer(
     let former =
         held.as_ref().and_then(|held| parse::<StateVersion>(&held.content)).map(|it| it.serial);
     let header = estate.read_header().await?.ok_or(HandoverError::NoRecords)?;
-    let header = estate.begin_handover(header, former).await?;
+    let to_exceed = former.filter(|former| header.serial < former.saturating_add(2));
+    let header = estate.begin_handover(header, to_exceed).await?;
     let pointer = Pointer {
         id: header.handover().unwrap_or_default().to_owned(),
         store: store.to_owned(),

@@ -10,7 +10,7 @@ use serde::Deserialize;
 use serde_json::json;
 use serde_json::value::{RawValue, to_raw_value};
 use std::collections::BTreeMap;
-use values::remedy::{PLUMB, Remedy};
+use values::remedy::PLUMB;
 use views::product::shell_word;
 
 /// Identifies the records that have replaced a state. Anyone who can write the state can forge a
@@ -117,9 +117,8 @@ impl Pointer {
             )
         };
         format!(
-            "{reach}.\n\nIf this estate is a copy of that one, give it its own state, or delete the copied state file. If you deleted the records to \
-             start again with a local backend, run `{}`. Otherwise see \"If the records are lost\" in the migration guide",
-            Remedy::InitAsNew
+            "{reach}.\n\nIf this estate is a copy of that one, give it its own state, or delete the copied state file. If the records no longer \
+             exist, see \"If the records are lost\" in the migration guide"
         )
     }
 }

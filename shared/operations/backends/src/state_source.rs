@@ -1,7 +1,7 @@
 //! The state that Terraform keeps for an estate: the facts about it, and its comparison with records.
 
 use crate::RunError;
-use crate::decision::{Decision, Facts, Intent, State, StateFacts, decide, estate_of};
+use crate::decision::{Decision, Facts, Intent, State, StateFacts, Target, decide, estate_of};
 use crate::error::StateSourceError;
 use crate::locked_mirror::{BackendMirror, LockedMirror};
 use crate::other_workspaces::OtherWorkspaces;
@@ -171,10 +171,17 @@ impl TerraformState {
             Ok(BackendState { file: None, .. }) => State::Absent,
             Ok(BackendState { place, file: Some(file) }) => match Pointer::find(file) {
                 Some(pointer) => {
-                    State::Pointer { place: place.clone(), pointer, is_dangling: false }
+                    State::Pointer { place: place.clone(), pointer, target: Target::Elsewhere }
                 }
-                None if is_empty(file) => State::Empty,
-                None => State::Content,
+                None if has_content(file) => State::Content,
+                None => match state_file::read(file) {
+                    Ok(_) => State::Empty,
+                    // The migration has better advice.
+                    Err(_) if intent == Intent::Migrate => State::Content,
+                    Err(error) => State::Unreadable(StateSourceError::Unreadable {
+                        problem: format!("{place}: {error}"),
+                    }),
+                },
             },
             Err(error) if error.may_mean_no_workspace() => {
                 let problem = Box::pin(self.other_workspaces()).await.after(error);

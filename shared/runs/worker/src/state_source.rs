@@ -201,6 +201,8 @@ impl DeployedState {
             }
             (Selection::Elsewhere(elsewhere), _) => return Err(elsewhere.into()),
             (Selection::Terraform { place, .. }, false) => {
+                // Do not advise a migration that would be refused.
+                self.selection(&context.estate, Intent::Migrate).await?;
                 return Err(StateSourceError::NotMigrated { place }.into());
             }
             (Selection::Terraform { place, copy, warning }, true) => {

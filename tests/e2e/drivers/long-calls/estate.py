@@ -52,6 +52,7 @@ class Estate:
         """Empties moto and the records, and saves a plan of the configuration."""
         urllib.request.urlopen(urllib.request.Request(f"{MOTO}/moto-api/reset", method="POST")).close()
         shutil.rmtree(self.folder / ".plumb", ignore_errors=True)
+        (self.folder / "terraform.tfstate").unlink(missing_ok=True)
         self.gateway.changes.clear()
         (self.folder / "main.tf").write_text(PROVIDER + configuration)
         # moto finishes every create at once, so an unanswered one need not be waited out for minutes. The estimate also

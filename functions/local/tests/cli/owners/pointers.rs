@@ -100,7 +100,7 @@ fn a_backup_restores_records_that_are_lost() {
     scene.succeed(&APPLY);
     scene.write("backup", scene.succeed(&["state", "pull"]).stdout.as_bytes());
     std::fs::remove_dir_all(scene.path().join(".plumb")).unwrap();
-    scene.run(&["init", "-new-estate"]).assert_refused("was handed over");
+    scene.run(&["init", "-new-estate"]).assert_refused("state push FILE");
     scene.succeed(&["state", "push", "backup"]);
     assert!(!scene.succeed(&UNCHANGED).stdout.contains("Warning"));
 }

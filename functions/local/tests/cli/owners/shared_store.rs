@@ -87,7 +87,7 @@ fn an_entry_from_before_the_first_apply_does_not_hide_an_estate() {
     let index = "store/records/~owners/index-1.record";
     assert!(store.path().join(index).is_file());
     // An earlier release applies without updating the entry.
-    store.write(index, br#"{"net":{"lineage":""}}"#);
+    store.write(index, br#"{"net":{"lineage":"l","repository":{}}}"#);
     declare(&scene, &store, &["vpc"], "");
     scene.run(&APPLY).assert_refused("-from-estate=net");
 }

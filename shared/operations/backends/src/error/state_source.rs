@@ -190,6 +190,14 @@ pub enum StateSourceError {
         /// The marker in the state that names the records.
         pointer: Pointer,
     },
+    /// The state only points to the estate's own store, which no longer has those records.
+    #[error(
+        "{place} points to this estate's records in {store:?}, but they are not there. Planning without them could create every resource \
+         twice, so nothing was changed.\n\nIf another machine has them, work there. If no infrastructure exists any more, {}. Otherwise \
+         restore the store, or a backup with `{PLUMB} state push FILE`",
+        if *is_local { format!("run `{}`", Remedy::InitAsNew) } else { "delete that state".to_owned() }
+    )]
+    RecordsGone { place: String, store: String, is_local: bool },
     /// The estate has records, but Terraform's state is marked as migrated to different records.
     #[error(
         "the state in {place} was handed over to the records in {:?} (estate {}), but this estate has other records. Applying both \
@@ -236,6 +244,7 @@ impl StateSourceError {
             StateSourceError::UnknownOwner { .. } => "The records may belong to another estate",
             StateSourceError::StateTaken { .. } => "The state belongs to another estate",
             StateSourceError::HandedOver { .. } => "The records are in another store",
+            StateSourceError::RecordsGone { .. } => "The records are missing",
             StateSourceError::Forked { .. } => "The state has two sets of records",
             StateSourceError::Diverged { .. } => {
                 "Terraform has changed the state since the migration"

@@ -4,7 +4,9 @@ use super::elsewhere::Elsewhere;
 use super::owners::unreadable;
 use super::{Location, Lookup, Resolution, is_denial};
 use crate::RunError;
-use crate::decision::{Decision, Facts, Intent, State, StateFacts, WorkspaceChoice, decide};
+use crate::decision::{
+    Decision, Facts, Intent, State, StateFacts, Target, WorkspaceChoice, decide,
+};
 use crate::error::StateSourceError;
 use crate::pointer::Pointer;
 use crate::state_content::is_empty;
@@ -134,10 +136,14 @@ impl<'a> Lookup<'a> {
         let intent = facts.intent;
         let has_state = matches!(facts.state, State::Content | State::Pointer { .. });
         facts.claimants = Box::pin(self.claimants(file)).await?;
-        if let (State::Pointer { is_dangling, .. }, Intent::Declare | Intent::Restore) =
-            (&mut facts.state, intent)
+        if let State::Pointer { pointer, target, .. } = &mut facts.state
+            && self.is_dangling(file.unwrap_or_default()).await
         {
-            *is_dangling = self.is_dangling(file.unwrap_or_default()).await;
+            *target = if self.resolution.is_named_by(pointer) {
+                Target::Deleted
+            } else {
+                Target::NotOnThisMachine
+            };
         }
         if intent == Intent::Migrate {
             facts.rivals = self.rivals_without_records().await?;
@@ -186,8 +192,10 @@ impl<'a> Lookup<'a> {
     pub async fn is_dangling(&self, file: &[u8]) -> bool {
         let Resolution { module, location } = self.resolution;
         let Some(pointer) = Pointer::find(file).filter(|_| is_empty(file)) else { return false };
-        let named = Location::of_pointer(&pointer)
-            .filter(|_| module.backend.kind == BackendSettings::LOCAL);
+        // A commit must not make a run look into a directory of its choice.
+        let is_users_file =
+            module.backend.kind == BackendSettings::LOCAL && self.caller.local_state().is_some();
+        let named = Location::of_pointer(&pointer).filter(|_| is_users_file);
         if named.is_none() && !self.resolution.is_named_by(&pointer) {
             return false;
         }
