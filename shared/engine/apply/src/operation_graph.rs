@@ -42,7 +42,7 @@ pub enum StepSubject {
 impl OperationGraph {
     /// The steps that apply a plan.
     pub fn of_apply(configuration: &Configuration, plan: &Plan) -> OperationGraph {
-        OperationGraph::new(&crate::applying::rehearse(configuration, plan), "values")
+        OperationGraph::new(&crate::applying::rehearse(configuration, plan, &[]), "values")
     }
 
     pub(crate) fn of_plan(graph: &Graph<Vertex>) -> OperationGraph {

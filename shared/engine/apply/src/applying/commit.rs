@@ -7,6 +7,7 @@ use engine_model::applied::Ending;
 use engine_model::object::concealment::mark_like;
 use engine_model::plan::PlanMode;
 use engine_model::plan::changes::Action;
+use engine_model::plan::dependents::recorded_behind;
 use engine_model::state::InstanceState;
 use futures::{StreamExt, stream};
 use language::diagnostics::Diagnostic;
@@ -134,25 +135,10 @@ fn refreshed_records(walk: &ApplyWalk) -> Records<'_> {
 /// The transitive dependencies of the objects that survived a destroy. Their records are kept,
 /// because they order the next destroy.
 fn dependencies_of_survivors(walk: &ApplyWalk) -> BTreeSet<&ConfigResource> {
-    let (mut pending, mut behind) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
-    for (address, instance) in &walk.plan.prior.instances {
-        let objects = instance.current.iter().chain(instance.deposed.values());
-        let dependencies = objects.flat_map(|object| object.dependencies.iter());
-        if address.resource.mode == ResourceMode::Data {
-            behind.entry(address.config()).or_default().extend(dependencies);
-            continue;
-        }
+    recorded_behind(&walk.plan.prior, |address, _| {
         let left = walk.records.get(address);
-        if left.current.is_some() || !left.deposed.is_empty() {
-            pending.extend(dependencies);
-        }
-    }
-    let mut found = BTreeSet::new();
-    while let Some(resource) = pending.pop() {
-        found.insert(resource);
-        pending.extend(behind.remove(resource).unwrap_or_default());
-    }
-    found
+        left.current.is_some() || !left.deposed.is_empty()
+    })
 }
 
 async fn refresh(walk: &ApplyWalk, address: &ResourceInstance, mut state: InstanceState) {

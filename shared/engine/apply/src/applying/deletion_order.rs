@@ -9,7 +9,7 @@ use engine_evaluate::graph::vertex::{Instances, Replaced, Vertex, Work};
 use engine_evaluate::graph::{Graph, VertexId};
 use engine_model::hashing::{HashMap, HashSet};
 use engine_model::plan::Plan;
-use engine_model::plan::changes::ResourceInstanceChange;
+use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use std::collections::{BTreeMap, BTreeSet};
 use values::address::{ConfigResource, InstanceKey, ProviderConfigAddress, ResourceInstance};
 
@@ -58,6 +58,28 @@ struct Relations {
 }
 
 impl Relations {
+    /// The recorded dependencies, except those that a planned deletion has dropped as obsolete.
+    fn recorded(plan: &Plan) -> Relations {
+        let current = plan.changes.resources.iter().filter(|change| change.deposed.is_none());
+        let deletions = current.filter(|change| change.action == Action::Delete);
+        let planned: HashMap<_, _> = deletions.map(|it| (&it.address, &it.dependencies)).collect();
+        let mut relations = Relations::default();
+        for (address, instance) in &plan.prior.instances {
+            for object in instance.deposed.values() {
+                relations.add(address, &object.dependencies);
+            }
+            let Some(object) = &instance.current else { continue };
+            if let Some(planned) = planned.get(address).filter(|it| ***it != object.dependencies) {
+                let planned: HashSet<_> = planned.iter().collect();
+                let kept = object.dependencies.iter().filter(|on| planned.contains(on));
+                relations.add(address, &Vec::from_iter(kept.cloned()));
+            } else {
+                relations.add(address, &object.dependencies);
+            }
+        }
+        relations
+    }
+
     /// Adds dependencies, and returns whether any is new.
     fn add(&mut self, address: &ResourceInstance, dependencies: &[ConfigResource]) -> bool {
         let mut is_new = false;
@@ -76,12 +98,7 @@ pub(super) fn order(graph: &mut Graph<Vertex>, plan: &Plan, parts: &[Part<'_>]) 
     if parts.iter().all(|part| part.work == Work::Change) {
         return;
     }
-    let (groups, mut relations) = (grouped(parts), Relations::default());
-    for (address, instance) in &plan.prior.instances {
-        for object in instance.current.iter().chain(instance.deposed.values()) {
-            relations.add(address, &object.dependencies);
-        }
-    }
+    let (groups, mut relations) = (grouped(parts), Relations::recorded(plan));
     let mut where_possible = deposed_after_change(graph, parts);
     let mut preferred = Vec::new();
     for (dependent, dependency) in pairs(&relations, &groups) {
@@ -108,7 +125,6 @@ pub(super) fn order(graph: &mut Graph<Vertex>, plan: &Plan, parts: &[Part<'_>]) 
             where_possible.extend(required.into_iter().chain(optional));
         }
     }
-    where_possible.extend(modules_after_deletions(graph, parts));
     preferred.extend(where_possible);
     graph.connect_where_acyclic(&preferred);
 }
@@ -124,14 +140,13 @@ fn deposed_after_change(graph: &Graph<Vertex>, parts: &[Part<'_>]) -> Vec<(Verte
 
 /// A dependent of a whole module also waits for the deletion of resources that were removed from
 /// it.
-fn modules_after_deletions(graph: &Graph<Vertex>, parts: &[Part<'_>]) -> Vec<(VertexId, VertexId)> {
+pub(super) fn complete_modules(graph: &mut Graph<Vertex>, parts: &[Part<'_>]) {
     let deletions =
         parts.iter().filter(|part| part.work == DELETED_FIRST && part.change.after.is_null());
-    deletions
-        .filter_map(|part| {
-            Some((graph.id(&Vertex::WholeModule(part.change.address.module.path()))?, part.id))
-        })
-        .collect()
+    let edges = deletions.filter_map(|part| {
+        Some((graph.id(&Vertex::WholeModule(part.change.address.module.path()))?, part.id))
+    });
+    graph.connect_where_acyclic(&edges.collect::<Vec<_>>());
 }
 
 /// The required and the preferred edges between two groups.

@@ -5,6 +5,7 @@ use super::actions::add_invocations;
 use super::check_results::unchecked;
 use super::deletion_order::{self, Part};
 use super::members::put_aside;
+use super::targeting::Selection;
 use engine_evaluate::evaluation::EvalContext;
 use engine_evaluate::graph::vertex::{
     ConfigurationEdges, Replaced, Vertex, Work, direct_resources,
@@ -26,6 +27,8 @@ use values::address::{ConfigResource, InstanceKey, ResourceInstance, ResourceMod
 pub(crate) struct ApplyGraph {
     pub(crate) graph: Graph<Vertex>,
     pub(crate) deposed: HashMap<ResourceInstance, DeposedKey>,
+    /// The names of the planned changes that no target waits for.
+    pub(crate) skipped: BTreeSet<String>,
 }
 
 /// Builds the graph. If an earlier invocation has already deposed an object, its key is reused.
@@ -45,8 +48,12 @@ pub(crate) fn build(
 
 /// The graph with placeholder deposed keys. It is for analysing a plan, and must not be walked to
 /// apply one.
-pub(crate) fn rehearse(configuration: &Configuration, plan: &Plan) -> Graph<Vertex> {
-    assemble(configuration, plan, &[], None, || DeposedKey::new([0; 4])).graph
+pub(crate) fn rehearse(
+    configuration: &Configuration,
+    plan: &Plan,
+    targets: &[Target],
+) -> Graph<Vertex> {
+    assemble(configuration, plan, targets, None, || DeposedKey::new([0; 4])).graph
 }
 
 fn assemble(
@@ -56,14 +63,7 @@ fn assemble(
     resumed: Option<&Progress>,
     new_key: impl Fn() -> DeposedKey,
 ) -> ApplyGraph {
-    let mut graph = Graph::new();
-    add_keyed(&mut graph, plan);
-    let mut edges = ConfigurationEdges { configuration, graph: &mut graph };
     let destroying = plan.mode == PlanMode::Destroy;
-    edges.add_named_values();
-    if !destroying {
-        edges.complete_modules();
-    }
     let unchecked = unchecked(plan);
     // As in Terraform, conditions are checked even on values that nothing uses.
     let checks_all = !destroying && !plan.is_partial();
@@ -75,40 +75,39 @@ fn assemble(
         .map(|change| change.address.config())
         .chain(unchecked.keys().cloned())
         .collect();
-    add_resources(&mut edges, &changed);
-    let mut parts = Vec::new();
     let mut deposed = HashMap::default();
-    for change in &plan.changes.resources {
-        if change.action == Action::NoOp {
-            continue;
-        }
+    for change in plan.changes.resources.iter().filter(|it| it.action == Action::CreateThenDelete) {
         let aside = resumed
             .and_then(|progress| progress.members.get(&change.address))
             .and_then(|member| put_aside(&member.standing));
-        let key =
-            (change.action == Action::CreateThenDelete).then(|| aside.unwrap_or_else(&new_key));
-        add_change(&mut edges, plan, change, key.clone(), &mut parts);
-        if let Some(key) = key {
-            deposed.insert(change.address.clone(), key);
-        }
+        deposed.insert(change.address.clone(), aside.unwrap_or_else(&new_key));
     }
-    add_invocations(&mut edges, plan);
-    follow_leading_instances(configuration, &mut graph);
-    // The data sources of checks are read after all deletions, so no deletion can wait for them.
-    parts.retain(|part| !is_in_check(configuration, &part.change.address));
-    deletion_order::order(&mut graph, plan, &parts);
-    settle_before_checks(configuration, &mut graph);
+    let mut selection = Selection::default();
+    if !targets.is_empty() && !destroying {
+        let (graph, _) = work_graph(configuration, plan, &deposed, Evaluated::All);
+        selection = Selection::new(graph, configuration, plan, targets);
+    }
+    let (mut graph, parts) = work_graph(configuration, plan, &deposed, Evaluated::Only(&changed));
+    deletion_order::complete_modules(&mut graph, &parts);
     if !changed.is_empty() {
         order_through_unchanged(configuration, &mut graph, &changed);
+    }
+    let skipped = selection.skipped_calls();
+    if !skipped.is_empty() {
+        let vertices = graph.ids().map(|id| graph.vertex(id));
+        let keep = Vec::from_iter(
+            vertices.map(|it| !(it.makes_calls() && selection.skipped.contains(it))),
+        );
+        graph = graph.retain(&keep);
     }
     let wanted: Vec<VertexId> = graph
         .ids()
         .filter(|id| match graph.vertex(*id) {
-            // Untargeted resources may still use the old object of a target's dependency. As in
-            // Terraform, it stays deposed unless other work waits for its deletion.
-            Vertex::Destroy(address, Some(key)) if deposed.get(address) == Some(key) => {
-                targets.is_empty() || targets.iter().any(|target| target.contains(address))
+            Vertex::Resource(it) if selection.skipped.contains(&Vertex::Expansion(it.clone())) => {
+                false
             }
+            vertex @ Vertex::Output(..) if selection.skipped.contains(vertex) => false,
+            vertex if selection.unplanned_outputs.contains(vertex) => true,
             Vertex::Change(_)
             | Vertex::Destroy(..)
             | Vertex::InvokedAfter(_)
@@ -134,18 +133,66 @@ fn assemble(
         })
         .collect();
     let keep = graph.reachable(wanted);
-    ApplyGraph { graph: graph.retain(&keep), deposed }
+    ApplyGraph { graph: graph.retain(&keep), deposed, skipped }
 }
 
-/// Adds vertices that let a reference wait only for the instances of one key, if all of those
-/// change. Unchanged instances get their values only when their whole resource is finished.
-fn add_keyed(graph: &mut Graph<Vertex>, plan: &Plan) {
+/// The resources whose blocks a graph evaluates. The others take their values from the plan.
+#[derive(Clone, Copy)]
+enum Evaluated<'a> {
+    All,
+    Only(&'a BTreeSet<ConfigResource>),
+}
+
+impl Evaluated<'_> {
+    fn contains(self, resource: &ConfigResource) -> bool {
+        match self {
+            Evaluated::All => true,
+            Evaluated::Only(resources) => resources.contains(resource),
+        }
+    }
+}
+
+/// All work of a plan, ordered by references and dependencies.
+fn work_graph<'a>(
+    configuration: &Configuration,
+    plan: &'a Plan,
+    deposed: &HashMap<ResourceInstance, DeposedKey>,
+    evaluated: Evaluated<'_>,
+) -> (Graph<Vertex>, Vec<Part<'a>>) {
+    let mut graph = Graph::new();
+    add_keyed(&mut graph, plan, evaluated);
+    let mut edges = ConfigurationEdges { configuration, graph: &mut graph };
+    edges.add_named_values();
+    if plan.mode != PlanMode::Destroy {
+        edges.complete_modules();
+    }
+    add_resources(&mut edges, evaluated);
+    let mut parts = Vec::new();
+    for change in plan.changes.resources.iter().filter(|change| change.action != Action::NoOp) {
+        let key = deposed.get(&change.address).filter(|_| change.deposed.is_none());
+        add_change(&mut edges, plan, change, key.cloned(), &mut parts);
+    }
+    add_invocations(&mut edges, plan);
+    follow_leading_instances(configuration, &mut graph);
+    // The data sources of checks are read after all deletions, so no deletion can wait for them.
+    parts.retain(|part| !is_in_check(configuration, &part.change.address));
+    deletion_order::order(&mut graph, plan, &parts);
+    settle_before_checks(configuration, &mut graph);
+    (graph, parts)
+}
+
+/// Adds vertices that let a reference wait only for the instances of one key, unless one of those
+/// takes its value from the plan. That happens only when its whole resource is finished.
+fn add_keyed(graph: &mut Graph<Vertex>, plan: &Plan, evaluated: Evaluated<'_>) {
     let changes = plan.changes.resources.iter().filter(|change| is_change(change.action));
     let changing = changes.map(|change| &change.address).filter(|a| a.key != InstanceKey::None);
     let all: HashSet<&ResourceInstance> = changing.clone().collect();
     let keyed = |address: &ResourceInstance| Vertex::Keyed(address.config(), address.key.clone());
     let staying = plan.refreshed.keys().filter(|a| a.key != InstanceKey::None && !all.contains(a));
-    let staying: HashSet<Vertex> = staying.map(keyed).collect();
+    let staying: HashSet<Vertex> = match evaluated {
+        Evaluated::All => HashSet::default(),
+        Evaluated::Only(_) => staying.map(keyed).collect(),
+    };
     for address in changing.filter(|address| !staying.contains(&keyed(address))) {
         let (id, change) = (graph.add(keyed(address)), graph.add(Vertex::Change(address.clone())));
         graph.connect(id, change);
@@ -157,12 +204,12 @@ pub(super) fn value_graph(configuration: &Configuration) -> Graph<Vertex> {
     let mut graph = Graph::new();
     let mut edges = ConfigurationEdges { configuration, graph: &mut graph };
     edges.add_named_values();
-    add_resources(&mut edges, &BTreeSet::new());
+    add_resources(&mut edges, Evaluated::Only(&BTreeSet::new()));
     graph
 }
 
-/// Adds a vertex for every resource, and the dependencies of those that have changes.
-fn add_resources(edges: &mut ConfigurationEdges<'_>, changed: &BTreeSet<ConfigResource>) {
+/// Adds a vertex for every resource, and the dependencies of those that are evaluated.
+fn add_resources(edges: &mut ConfigurationEdges<'_>, evaluated: Evaluated<'_>) {
     let configuration = edges.configuration;
     for node in configuration.modules() {
         for resource in node.module.resources.keys() {
@@ -181,8 +228,7 @@ fn add_resources(edges: &mut ConfigurationEdges<'_>, changed: &BTreeSet<ConfigRe
             edges.graph.connect(whole, expansion);
             let module = edges.module_vertex(&node.path);
             edges.after(expansion, module);
-            // An unchanged resource is not evaluated. Its values come from the plan.
-            if changed.contains(&resource) {
+            if evaluated.contains(&resource) {
                 edges.add_resource_edges(expansion, &resource);
                 if let Some(address) = configuration.provider_for(&resource) {
                     let provider = edges.add_provider(&address);

@@ -43,6 +43,7 @@ mod settling;
 mod split_groups;
 pub(crate) mod takeover;
 mod target;
+mod targeting;
 mod turns;
 mod validated_updates;
 mod visit_permit;
@@ -60,7 +61,6 @@ pub use placement::{TimeBudget, long_calls};
 pub(crate) use settling::Settling;
 pub(crate) use takeover::{Takeover, asked, settle, settle_without_provider};
 pub(crate) use validated_updates::ValidatedUpdates;
-use values::remedy::PLUMB;
 
 use actions::Invoked;
 use check_results::Unchecked;
@@ -316,7 +316,7 @@ pub(crate) async fn apply(
     inputs: ProviderInputs,
 ) -> (Option<Applied>, Diagnostics) {
     context.impure = Some(impure.as_ref().map(|impure| impure.values.clone()).unwrap_or_default());
-    let graph::ApplyGraph { mut graph, deposed } =
+    let graph::ApplyGraph { mut graph, deposed, skipped } =
         graph::build(&context, &plan, &targets, options.resumed.as_ref());
     let fresh_inputs = (inputs == ProviderInputs::Fresh).then(|| {
         let inputs = FreshInputs::new(&context.configuration, &plan, options.waivers.clone());
@@ -457,7 +457,7 @@ pub(crate) async fn apply(
     };
     let mut diagnostics = walk_state.context.take_diagnostics();
     if walk_state.plan.targeted {
-        diagnostics.push(incomplete());
+        diagnostics.push(targeting::incomplete(&skipped));
     }
     if !walk_state.plan.changes.deferred.is_empty() {
         let detail = "The plan deferred changes that could not be planned yet, and outputs that depend on them were \
@@ -477,24 +477,14 @@ pub(crate) async fn apply(
 }
 
 /// Reports cycles between deletions and changes, which would keep the plan from being applied.
-pub(crate) fn check_order(context: &EvalContext, plan: &Plan) -> Diagnostics {
+pub(crate) fn check_order(context: &EvalContext, plan: &Plan, targets: &[Target]) -> Diagnostics {
     let deletes = |change: &ResourceInstanceChange| {
         change.action == Action::Delete || change.action.is_replace()
     };
     // References cannot form a cycle, or planning would have failed. Only deletions and actions add
     // edges.
     if plan.changes.resources.iter().any(deletes) || !plan.changes.actions.all.is_empty() {
-        has_cycles(context, &graph::rehearse(&context.configuration, plan));
+        has_cycles(context, &graph::rehearse(&context.configuration, plan, targets));
     }
     context.take_diagnostics()
-}
-
-/// The warning after applying a targeted plan.
-fn incomplete() -> Diagnostic {
-    Diagnostic::warning(
-        "Applied changes may be incomplete",
-        format!(
-            "The plan was created with the -target or -exclude option in effect, so some changes requested in the configuration may have been ignored and the output values may not be fully updated. Run the following command to verify that no other changes are pending:\n    {PLUMB} plan\n\nNote that the -target option is not suitable for routine use, and is provided only for exceptional situations such as recovering from errors or mistakes, or when Plumbline specifically suggests to use it as part of an error message."
-        ),
-    )
 }

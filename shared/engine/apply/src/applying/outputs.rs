@@ -254,7 +254,7 @@ fn collect(walk: &ApplyWalk, working: &Working, ending: Ending) -> Option<Output
     let is_idle = !walk.plan.changes_anything();
     for name in root.outputs.keys() {
         let change = walk.plan.changes.outputs.get(name);
-        let left = walk.plan.mode == PlanMode::RefreshOnly && (change.is_none() || is_idle);
+        let left = walk.plan.mode == PlanMode::RefreshOnly && is_idle;
         let now = match left {
             true => None,
             false => working.named(&ModuleInstance::root(), Named::Output(name.clone())),

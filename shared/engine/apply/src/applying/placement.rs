@@ -56,7 +56,7 @@ impl TimeBudget {
         limits: &[CallLimit],
     ) -> Vec<LongCall> {
         let (graph, calls) =
-            (rehearse(configuration, plan), PlannedCalls::new(configuration, plan));
+            (rehearse(configuration, plan, &[]), PlannedCalls::new(configuration, plan));
         let estimated = |id: VertexId| -> Vec<(Estimate, PlannedCall)> {
             let all = calls.all(graph.vertex(id)).into_iter();
             all.map(|call| (estimator.estimate(&call), call)).collect()

@@ -160,12 +160,13 @@ impl Context {
             let variables = variables.clone();
             let context =
                 self.evaluation(configuration, Operation::Plan, variables, Some(now), &pool);
+            let targets = options.targets.clone();
             let (mut plan, found) =
                 planner::plan(context, options, previous.clone(), rehearsed, tracker).await;
             diagnostics.extend(found);
             if !diagnostics.has_errors() {
                 let context = self.planned(configuration, &plan, Operation::Plan, &pool);
-                diagnostics.extend(applying::check_order(&context, &plan));
+                diagnostics.extend(applying::check_order(&context, &plan, &targets));
                 applying::record_object_keys(&context, &plan);
                 plan.complete &= !diagnostics.has_errors();
             }
@@ -190,7 +191,9 @@ impl Context {
         let context =
             self.evaluation(configuration, Operation::Plan, Variables::new(), None, &self.pool());
         let options = PlanOptions { mode, ..PlanOptions::default() };
-        OperationGraph::of_plan(&planner::build_graph(&context, &options, previous).1)
+        OperationGraph::of_plan(
+            &planner::build_graph(&context, &options, previous, &Rehearsed::default()).1,
+        )
     }
 
     /// Generates configuration for imported objects that have no resource block. Nothing is planned

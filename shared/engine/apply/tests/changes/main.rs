@@ -19,6 +19,7 @@ mod removing;
 mod replacing;
 mod schematic;
 mod targeting;
+mod targeting_rules;
 mod tokens;
 
 use engine_model::plan::PlanMode;

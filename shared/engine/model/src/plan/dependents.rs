@@ -5,9 +5,10 @@
 
 use crate::hashing::{HashMap, HashSet};
 use crate::plan::changes::{Action, ResourceInstanceChange};
+use crate::state::{InstanceState, State};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
-use values::address::{ConfigResource, ModulePath, ModuleStep, ResourceInstance};
+use values::address::{ConfigResource, ModulePath, ModuleStep, ResourceInstance, ResourceMode};
 
 /// Modules with `count` or `for_each` whose arguments come from their own outputs, so that one instance may refer to another.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,6 +48,29 @@ pub fn deleted_instances(
     });
 
     deleting.flat_map(|change| change.previous_address.iter().chain([&change.address]))
+}
+
+/// The direct and indirect recorded dependencies of the selected managed instances.
+pub fn recorded_behind(
+    state: &State,
+    is_selected: impl Fn(&ResourceInstance, &InstanceState) -> bool,
+) -> BTreeSet<&ConfigResource> {
+    let (mut pending, mut behind) = (Vec::new(), HashMap::<_, Vec<_>>::default());
+    for (address, instance) in &state.instances {
+        let objects = instance.current.iter().chain(instance.deposed.values());
+        let dependencies = objects.flat_map(|object| object.dependencies.iter());
+        if address.resource.mode == ResourceMode::Managed && is_selected(address, instance) {
+            pending.extend(dependencies);
+        } else {
+            behind.entry(address.config()).or_default().extend(dependencies);
+        }
+    }
+    let mut found = BTreeSet::new();
+    while let Some(resource) = pending.pop() {
+        found.insert(resource);
+        pending.extend(behind.remove(resource).unwrap_or_default());
+    }
+    found
 }
 
 /// Instances that are deleted or moved away, by resource.

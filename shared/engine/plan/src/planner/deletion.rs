@@ -16,10 +16,10 @@ use engine_model::state::InstanceState;
 use language::diagnostics::Diagnostic;
 use language::source::Span;
 use providers::{PlanResourceRequest, Provider, TypedSchema};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::Value;
-use values::address::{ConfigResource, ProviderConfigAddress, ResourceInstance, ResourceMode};
+use values::address::{ProviderConfigAddress, ResourceInstance, ResourceMode};
 
 /// Plans the deletion of a recorded instance and its deposed objects. Returns whether it succeeded.
 pub(crate) async fn plan(
@@ -30,6 +30,9 @@ pub(crate) async fn plan(
     let Some(mut stored) = walk.prior.instances.get(address).cloned() else { return true };
     if address.resource.mode == ResourceMode::Data {
         // A data source has no remote object. Its record is removed at commit.
+        if walk.options.is_targeted() {
+            note_data_source(walk, address, &stored, true);
+        }
         return true;
     }
     let selected = walk.rehearsed.refreshed.get(address).map(|rehearsed| &rehearsed.provider);
@@ -54,6 +57,8 @@ pub(crate) async fn plan(
     }
     let Some(deposed) = plan_deposed(walk, address, &stored, selected).await else { return false };
     let mut now = None;
+    let is_forgotten = removal::action(walk, address) == Action::Forget;
+    let mut seen = if is_forgotten { Seen::Recorded } else { walk.seen() };
     if let Some(object) = &stored.current {
         let Some(target) = Target::of(walk, provider_of(walk, address, object, selected), address)
         else {
@@ -64,6 +69,9 @@ pub(crate) async fn plan(
         };
         note_drift(walk, &target.address, &target.schema, address, &found);
         now = found.now;
+        if now.is_none() && is_destroyed_as_dependent(walk, address) {
+            (now, seen) = (Some(found.recorded), Seen::Recorded);
+        }
         if walk.options.mode == PlanMode::RefreshOnly {
             if let Some(object) = &now {
                 walk.context.working.keep_instance(address, object.value.clone());
@@ -79,46 +87,56 @@ pub(crate) async fn plan(
         if let (PlanMode::Destroy, Some(object)) = (walk.options.mode, &now) {
             walk.context.working.set_instance(address, object.value.clone());
         }
-        let instance = RefreshedInstance {
-            provider,
-            seen: match removal::action(walk, address) {
-                Action::Forget => Seen::Recorded,
-                _ => walk.seen(),
-            },
-            configuration: None,
-            current: now,
-            deposed,
-        };
+        let instance =
+            RefreshedInstance { provider, seen, configuration: None, current: now, deposed };
         walk.outcome.refreshed(address.clone(), instance);
     }
     true
+}
+
+/// Terraform does not refresh the dependents of a destroyed target. It deletes them and runs their
+/// provisioners even if they have vanished.
+fn is_destroyed_as_dependent(walk: &PlanWalk, address: &ResourceInstance) -> bool {
+    walk.options.mode == PlanMode::Destroy
+        && !walk.options.targets.is_empty()
+        && !walk.rehearsed.refreshed.contains_key(address)
 }
 
 /// Adds the schemas of recorded data sources to a destroy plan, which reads few of them and shows
 /// the rest as recorded. Targeted data sources that were not read are marked as gone.
 pub(super) fn drop_data_sources(walk: &PlanWalk) {
     for (address, instance) in &walk.prior.instances {
-        let (mode, ty) = (address.resource.mode, &address.resource.ty);
-        if mode == ResourceMode::Data
-            && let Some(object) = &instance.current
-            && let provider = walk.context.configuration.current_provider(&object.provider.provider)
-            && let Some(schemas) = walk.context.pool.schema(&provider)
-            && let Some(schema) = resource_schema(&schemas, mode, ty)
-        {
-            walk.outcome.schema(&provider, mode, ty, schema);
-            if walk.plan_graph.targeting.names(address)
-                && walk.context.working.instance(address).is_none()
-            {
-                let gone = RefreshedInstance {
-                    provider: object.provider.clone(),
-                    seen: Seen::Recorded,
-                    configuration: None,
-                    current: None,
-                    deposed: DeposedObjects::new(),
-                };
-                walk.outcome.refreshed(address.clone(), gone);
-            }
+        if address.resource.mode == ResourceMode::Data {
+            let is_gone = walk.plan_graph.targeting.names(address)
+                && walk.context.working.instance(address).is_none();
+            note_data_source(walk, address, instance, is_gone);
         }
+    }
+}
+
+/// Adds the schema of a data source that is not read. A partial plan keeps the record unless it is
+/// marked as gone.
+fn note_data_source(
+    walk: &PlanWalk,
+    address: &ResourceInstance,
+    instance: &InstanceState,
+    is_gone: bool,
+) {
+    let (mode, ty) = (address.resource.mode, &address.resource.ty);
+    let Some(object) = &instance.current else { return };
+    let provider = walk.context.configuration.current_provider(&object.provider.provider);
+    let Some(schemas) = walk.context.pool.schema(&provider) else { return };
+    let Some(schema) = resource_schema(&schemas, mode, ty) else { return };
+    walk.outcome.schema(&provider, mode, ty, schema);
+    if is_gone {
+        let gone = RefreshedInstance {
+            provider: object.provider.clone(),
+            seen: Seen::Recorded,
+            configuration: None,
+            current: None,
+            deposed: DeposedObjects::new(),
+        };
+        walk.outcome.refreshed(address.clone(), gone);
     }
 }
 
@@ -146,20 +164,23 @@ pub(crate) async fn plan_deposed(
     Some(found)
 }
 
-/// The resources that must be deleted after this object: its recorded dependencies and, in a
-/// destroy plan, its configured ones too.
-fn dependencies(
-    walk: &PlanWalk,
-    address: &ResourceInstance,
-    object: &Object,
-) -> Arc<[ConfigResource]> {
-    match walk.rehearsed.dependencies.get(&address.config()) {
-        Some(configured) if *configured != object.dependencies => {
-            let both: BTreeSet<_> = configured.iter().chain(&*object.dependencies).collect();
-            both.into_iter().cloned().collect()
-        }
-        _ => object.dependencies.clone(),
+/// Plans the deletion of an instance's deposed objects, and leaves its current object as recorded.
+/// Returns `None` after an error.
+pub(super) async fn plan_only_deposed(walk: &PlanWalk, address: &ResourceInstance) -> Option<()> {
+    let stored = walk.prior.instances.get(address)?;
+    let first = stored.current.iter().chain(stored.deposed.values()).next()?;
+    let target = Target::of(walk, provider_of(walk, address, first, None), address)?;
+    let _permit = walk.context.permit().await?;
+    let deposed = plan_deposed(walk, address, stored, None).await?;
+    let mut current = None;
+    if let Some(object) = &stored.current {
+        let (provider, schema) = (&*target.provider, &target.schema);
+        current = Some(refresh::recorded(walk, provider, schema, address, object).await?);
     }
+    let (provider, seen) = (target.address, Seen::Recorded);
+    let instance = RefreshedInstance { provider, seen, configuration: None, current, deposed };
+    walk.outcome.refreshed(address.clone(), instance);
+    Some(())
 }
 
 /// The provider and schema of a recorded object, whether or not its resource is still declared.
@@ -244,7 +265,10 @@ impl Target {
             after: Value::null(self.schema.ty().clone()),
             requires_replace: Vec::new(),
             private: object.private.clone(),
-            dependencies: dependencies(walk, address, object),
+            dependencies: match deposed {
+                None => walk.rehearsed.deleted_after(address, &object.dependencies),
+                Some(_) => object.dependencies.clone(),
+            },
             create_before_destroy: object.create_before_destroy || deposed.is_some(),
         };
         // If the block was deleted, the recorded `prevent_destroy` still applies.

@@ -1,7 +1,7 @@
 //! The graph of a planning walk.
 
 use super::targeting::Targeting;
-use super::{PlanOptions, actions, generated};
+use super::{PlanOptions, Rehearsed, actions, generated};
 use engine_evaluate::evaluation::{EvalContext, Operation};
 use engine_evaluate::graph::references::references_of_block;
 use engine_evaluate::graph::vertex::{
@@ -62,6 +62,7 @@ pub fn build(
     context: &EvalContext,
     options: &PlanOptions,
     previous: &State,
+    rehearsed: &Rehearsed,
 ) -> (PlanGraph, Graph<Vertex>) {
     let (mode, targets) = (options.mode, &*options.targets);
     let configuration = &*context.configuration;
@@ -152,7 +153,11 @@ pub fn build(
     let mut targeting = Targeting::default();
     if !targets.is_empty() {
         let keep;
-        (targeting, keep) = Targeting::select(targets, &graph, mode, previous);
+        (targeting, keep) = if destroying {
+            Targeting::select_deletions(targets, &graph, previous, rehearsed)
+        } else {
+            Targeting::select(targets, configuration, &graph, previous)
+        };
         graph = graph.retain(&keep);
     } else if !options.excludes.is_empty() {
         let keep;
@@ -161,12 +166,13 @@ pub fn build(
     } else if destroying && context.operation == Operation::Plan {
         graph = for_deletions(graph, resources);
     }
+    let evaluated = Vec::from_iter(declared.into_iter().filter(|it| targeting.evaluates(it)));
     let plan_graph = PlanGraph {
         imports,
         recorded,
         dependencies,
         dependencies_to_record: RwLock::default(),
-        create_before_destroy: create_before_destroy(context, &graph, &declared),
+        create_before_destroy: create_before_destroy(context, &graph, &evaluated),
         create_before_destroy_to_record,
         data_depends_on,
         self_referring_modules,

@@ -263,7 +263,10 @@ pub async fn plan(
     if mode == PlanMode::Destroy {
         deletion::drop_data_sources(&walk_state);
     }
-    let found = walk_state.outcome.take();
+    let mut found = walk_state.outcome.take();
+    if !walk_state.options.targets.is_empty() {
+        walk_state.rehearsed.add_survivors(&walk_state.plan_graph.targeting, &mut found);
+    }
     let mut plan = Plan {
         mode,
         timestamp: started.as_second(),
@@ -333,7 +336,7 @@ async fn walked(
             && options.conditions == UnmetConditions::WarnWhereNothingChanges;
     context.deferrals.permission = options.deferral;
     context.provider_fingerprints = clean.is_some().then(Default::default);
-    let (plan_graph, mut graph) = graph::build(&context, &options, &prior);
+    let (plan_graph, mut graph) = graph::build(&context, &options, &prior, &rehearsed);
     let context = Arc::new(context);
     let walk_state = Arc::new(PlanWalk {
         early: EarlyReads::new(context.clone()),

@@ -1,12 +1,15 @@
 //! The normal plan that precedes a destroy plan, as in Terraform. It is not shown to the user.
 
+use super::outcome::Found;
+use super::targeting::Targeting;
 use super::{PlanOptions, contradicting_blocks, plan};
 use engine_evaluate::evaluation::EvalContext;
 use engine_model::plan::changes::Action;
-use engine_model::plan::{PlanMode, RefreshedInstance};
+use engine_model::plan::dependents::recorded_behind;
+use engine_model::plan::{PlanMode, RefreshedInstance, Schemas, Seen};
 use engine_model::state::State;
 use language::diagnostics::Diagnostics;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::Value;
 use values::address::{ConfigResource, ResourceInstance};
@@ -21,8 +24,61 @@ pub struct Rehearsed {
     /// Root outputs with known values, which the destroy plan shows as deleted. Null if an output
     /// has no value.
     pub(super) outputs: BTreeMap<Arc<str>, Value>,
-    /// The currently configured dependencies of each resource, which also order its deletion.
-    pub(super) dependencies: BTreeMap<ConfigResource, Arc<[ConfigResource]>>,
+    /// The objects that have vanished, and the data sources that could not be read yet.
+    pub(super) absent: BTreeSet<ResourceInstance>,
+    /// The configured dependencies of each planned instance.
+    configured: BTreeMap<ResourceInstance, Arc<[ConfigResource]>>,
+    /// The instances that match their configuration, so that their recorded dependencies are obsolete.
+    unchanged: BTreeSet<ResourceInstance>,
+    /// The resources that other objects depend on by their records, directly or indirectly.
+    behind_changed: BTreeSet<ConfigResource>,
+    schemas: Schemas,
+}
+
+impl Rehearsed {
+    /// The configured dependencies of a current object, and the recorded ones unless it is unchanged.
+    pub(super) fn dependencies<'a>(
+        &'a self,
+        address: &ResourceInstance,
+        recorded: &'a [ConfigResource],
+    ) -> BTreeSet<&'a ConfigResource> {
+        let recorded = if self.unchanged.contains(address) { &[] } else { recorded };
+        self.configured.get(address).into_iter().flat_map(|it| it.iter()).chain(recorded).collect()
+    }
+
+    /// The resources that must be deleted after a current object. Records have only direct
+    /// dependencies, so obsolete ones still count if a changed dependent reaches them through it.
+    pub(super) fn deleted_after(
+        &self,
+        address: &ResourceInstance,
+        recorded: &Arc<[ConfigResource]>,
+    ) -> Arc<[ConfigResource]> {
+        if self.configured.get(address).is_none_or(|configured| configured == recorded) {
+            return recorded.clone();
+        }
+        let mut all = self.dependencies(address, recorded);
+        if self.behind_changed.contains(&address.config()) {
+            all.extend(recorded.iter());
+        }
+        all.into_iter().cloned().collect()
+    }
+
+    /// Adds the refreshed dependencies of a destroy's targets, so that the apply records them.
+    pub(super) fn add_survivors(&self, targeting: &Targeting, found: &mut Found) {
+        for (address, read) in &self.refreshed {
+            if targeting.names(address) || found.refreshed.contains_key(address) {
+                continue;
+            }
+            // Without its arguments, a data source is not an input of the destroy.
+            let mut read = RefreshedInstance { configuration: None, ..read.clone() };
+            if let Some(object) = read.current.as_mut().filter(|_| self.unchanged.contains(address))
+            {
+                object.dependencies = self.deleted_after(address, &object.dependencies);
+            }
+            found.refreshed.insert(address.clone(), read);
+        }
+        found.schemas.extend(self.schemas.0.clone());
+    }
 }
 
 /// Makes the normal plan that precedes a destroy plan. Failed conditions are only warnings, because
@@ -52,15 +108,30 @@ pub async fn rehearse(
         plan.changes.outputs.into_iter().filter(|(_, change)| {
             change.action != Action::Delete && change.after.is_wholly_known()
         });
-    let configured = plan.changes.resources.into_iter().filter(|change| !change.after.is_null());
-    Ok(Rehearsed {
-        is_under_way: false,
+    let mut found = Rehearsed {
         refreshed: plan.refreshed,
         outputs: outputs.map(|(name, change)| (name, change.after)).collect(),
-        dependencies: configured
-            .map(|change| (change.address.config(), change.dependencies))
-            .collect(),
-    })
+        schemas: plan.schemas,
+        ..Rehearsed::default()
+    };
+    let gone =
+        found.refreshed.iter().filter(|(_, it)| it.current.is_none() && it.deposed.is_empty());
+    found.absent = gone.map(|(address, _)| address.clone()).collect();
+    // The destroy plan reads the untargeted siblings of a target itself, if it deletes them.
+    found.refreshed.retain(|at, it| it.seen == Seen::InTheWorld || found.absent.contains(at));
+    for change in plan.changes.resources.into_iter().filter(|change| !change.after.is_null()) {
+        if change.action == Action::NoOp {
+            found.unchanged.insert(change.address.clone());
+        } else if change.action == Action::Read {
+            found.absent.insert(change.address.clone());
+        }
+        found.configured.insert(change.address, change.dependencies);
+    }
+    let behind = recorded_behind(&plan.prior, |address, instance| {
+        !found.unchanged.contains(address) || !instance.deposed.is_empty()
+    });
+    found.behind_changed = behind.into_iter().cloned().collect();
+    Ok(found)
 }
 
 fn errors(diagnostics: Diagnostics) -> Result<(), Diagnostics> {

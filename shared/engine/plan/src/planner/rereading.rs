@@ -99,7 +99,7 @@ pub async fn with_providers(
     providers: BTreeSet<&ProviderConfigAddress>,
 ) -> Arc<Reading> {
     let options = PlanOptions { mode: PlanMode::RefreshOnly, ..PlanOptions::default() };
-    let (plan_graph, graph) = graph::build(&context, &options, &plan.prior);
+    let (plan_graph, graph) = graph::build(&context, &options, &plan.prior, &Rehearsed::default());
     let wanted: Vec<_> =
         providers.iter().filter_map(|p| graph.id(&Vertex::Provider(p.without_key()))).collect();
     let keep = graph.reachable(wanted);

@@ -23,8 +23,39 @@ use values::address::{
 pub(crate) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walked {
     let targeting = &walk.plan_graph.targeting;
     let recorded = walk.plan_graph.recorded.get(&resource).cloned().unwrap_or_default();
-    let (recorded, untargeted): (Vec<_>, Vec<_>) =
-        recorded.into_iter().partition(|address| targeting.includes(address));
+    let (recorded, untargeted): (Vec<_>, Vec<_>) = recorded
+        .into_iter()
+        .partition(|address| targeting.includes(address) || is_planned_with_block(&walk, address));
+    let mut walked = Walked::Done;
+    if targeting.evaluates(&resource) {
+        walked = plan_block(walk.clone(), resource, recorded, &untargeted).await;
+    }
+    for address in untargeted.iter().filter(|address| targeting.includes_only_deposed(address)) {
+        if Box::pin(deletion::plan_only_deposed(&walk, address)).await.is_none() {
+            walked = Walked::Failed;
+        }
+    }
+    walked
+}
+
+/// As in Terraform, a block is planned in the removed instances of its module whichever instance
+/// `-target` names.
+fn is_planned_with_block(walk: &PlanWalk, address: &ResourceInstance) -> bool {
+    let (options, resource) = (&walk.options, address.config());
+    options.mode != PlanMode::Destroy
+        && !options.targets.is_empty()
+        && options.has_named_targets()
+        && walk.plan_graph.targeting.evaluates(&resource)
+        && walk.context.configuration.resource(&resource).is_some()
+        && !walk.context.working.has_module(&address.module)
+}
+
+async fn plan_block(
+    walk: Arc<PlanWalk>,
+    resource: ConfigResource,
+    recorded: Vec<ResourceInstance>,
+    untargeted: &[ResourceInstance],
+) -> Walked {
     let Some(block) = walk.context.configuration.resource(&resource) else {
         return delete_all(&walk, recorded).await;
     };
@@ -32,12 +63,12 @@ pub(crate) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walk
         let mut walked = delete_all(&walk, recorded.clone()).await;
         if !untargeted.is_empty() {
             let Some(declared) = declared_resource(&walk, &resource) else { return Walked::Failed };
-            if !keep_recorded(&walk, &declared, &untargeted).await {
+            if !keep_recorded(&walk, &declared, untargeted).await {
                 walked = Walked::Failed;
             }
         }
         // Provider blocks may reference these instances, whether or not they are deleted.
-        walk.context.working.finish_instances(recorded.iter().chain(&untargeted));
+        walk.context.working.finish_instances(recorded.iter().chain(untargeted));
         return walked;
     }
     if resource.resource.mode == ResourceMode::List {
@@ -74,12 +105,12 @@ pub(crate) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walk
         imports.keys().filter(|address| ok && !is_wanted(&walk, address)).cloned().collect();
     import::report_undeclared(&walk, &undeclared);
     ok &= undeclared.is_empty();
-    wanted.retain(|(address, _)| targeting.includes(address));
+    wanted.retain(|(address, _)| walk.plan_graph.targeting.includes(address));
     if ok {
         ok = plan_instances(&walk, &declared, wanted, imports).await;
         let gone = recorded.into_iter().filter(|a| !is_wanted(&walk, a)).collect();
         ok &= delete_all(&walk, gone).await == Walked::Done;
-        ok &= keep_recorded(&walk, &declared, &untargeted).await;
+        ok &= keep_recorded(&walk, &declared, untargeted).await;
     }
     if !ok {
         return Walked::Failed;

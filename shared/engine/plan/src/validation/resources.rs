@@ -2,8 +2,8 @@ use super::comparison::Subject;
 use super::input_verdicts::read_once_advice;
 use super::upstream::check_upstream;
 use crate::validation::remote_objects::RemoteObjects;
-use engine_model::plan::Seen;
 use engine_model::plan::changes::Action;
+use engine_model::plan::{PlanMode, Seen};
 use engine_model::saved_plan::SavedPlan;
 use engine_model::upstream_secrets::is_upstream;
 use engine_model::verdict::{Outcome, PLAN_AGAIN, Stage, Verdict};
@@ -33,6 +33,7 @@ pub fn check_resources(
         .filter(|c| c.action == Action::Delete || c.action.is_replace())
         .map(|c| &c.address)
         .collect();
+    let destroys_targets = plan.plan.targeted && plan.plan.mode == PlanMode::Destroy;
     let forgotten = plan.forgotten();
     let members = plan.write_set.keys().chain(plan.read_set.keys());
     let members = members.filter(|address| !forgotten.contains(*address) && !is_upstream(address));
@@ -43,12 +44,18 @@ pub fn check_resources(
     {
         let address = subject.address;
         let (planned, actual) = (plan.plan.refreshed.get(address), actual.get(address));
-        if planned.is_none() && actual.is_none() {
+        let is_unseen = planned.is_some_and(|planned| planned.seen == Seen::Recorded);
+        let is_gone = actual.is_some_and(|it| it.current.is_none() && it.deposed.is_empty());
+        // A targeted destroy deletes vanished dependents too, so a new plan would be the same.
+        let is_deleted_anyway =
+            destroys_targets && is_unseen && is_gone && deleted.contains(address);
+        if is_deleted_anyway || planned.is_none() && actual.is_none() {
             continue;
         }
-        match planned.is_some_and(|planned| planned.seen == Seen::Recorded) {
-            true => unseen += 1,
-            false => compared += 1,
+        if is_unseen {
+            unseen += 1;
+        } else {
+            compared += 1;
         }
         let subject = Subject { is_deleted: deleted.contains(address), ..subject };
         verdicts.extend(subject.compare(planned, actual));

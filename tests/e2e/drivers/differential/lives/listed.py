@@ -84,13 +84,8 @@ class Listed:
     def explanation(self, aspect: str, only_plumb: set[str]) -> str | None:
         """Names a listed difference after which the two sides have different objects."""
         theirs, ours = self.now
-        if aspect == "planned actions" and self.targets:
-            their_plan, our_plan = (set(facts.planned_actions(seen)) for seen in self.now)
-            extra = their_plan - our_plan
-            if our_plan < their_plan and all(map(self.is_beside_target, extra)):
-                return "-target leaves other instances of a module alone"
-        if aspect in ("apply result", "calls") and self.applies_skipped_changes():
-            return "-target applies every change that it shows"
+        if aspect in ("apply result", "calls") and self.finishes_replacements():
+            return "-target finishes a replacement that it starts"
         if self.follows_inherited_order(aspect, only_plumb):
             return "all instances inherit create_before_destroy"
         if aspect == "calls" and set(facts.calls(ours)) < set(facts.calls(theirs)):
@@ -102,15 +97,15 @@ class Listed:
                 return "configured dependencies also order deletions"
         return None
 
-    def applies_skipped_changes(self) -> bool:
-        """Whether plumb only adds planned calls that Terraform skips, and any errors of those."""
+    def finishes_replacements(self) -> bool:
+        """Whether plumb only adds the creates of replaced objects that Terraform just deletes."""
         theirs, ours = self.now
-        begun = {address for _, address, _ in theirs.events}
+        replaced = (it["resource"]["addr"] for it in theirs.changes if it["action"] == "replace")
         skipped = {
-            (change["resource"]["addr"], call)
-            for change in theirs.changes
-            if change["resource"]["addr"] not in begun
-            for call in change["action"].replace("replace", "create delete").split()
+            (address, "create")
+            for address in replaced
+            if ["apply_complete", address, "delete"] in theirs.events
+            and ["apply_start", address, "create"] not in theirs.events
         }
         differing = set(facts.calls(theirs)) ^ set(facts.calls(ours))
         calls = {tuple(call.split()[:2]) for call in differing}
@@ -137,14 +132,6 @@ class Listed:
             return any(f"{it} (destroy" in violation for it in deleted for violation in only_plumb)
         # After a failure, the order decides which calls are still made.
         return bool(aspect == "calls" and theirs.apply_code and deleted)
-
-    def is_beside_target(self, action: str) -> bool:
-        """Whether this deletes a targeted resource in a removed, untargeted module instance."""
-        return (
-            "delete_because_no_module" in action
-            and not action.startswith(self.targets)
-            and without_keys(action).startswith(tuple(map(without_keys, self.targets)))
-        )
 
     def has_new_dependencies(self, address: str) -> bool:
         """Whether Terraform has recorded different dependencies for the objects of a resource."""

@@ -2,6 +2,7 @@
 
 use super::{Goal, Work};
 use crate::planner::fresh_inputs::takes_inputs;
+use crate::planner::targeting::Targeting;
 use engine_evaluate::graph::vertex::{ConfigurationEdges, Vertex};
 use engine_evaluate::graph::{Graph, VertexId};
 use engine_model::hashing::HashMap;
@@ -27,6 +28,7 @@ pub(super) fn restrict(
     mut graph: Graph<Vertex>,
     configuration: &Configuration,
     plan: &Plan,
+    targeting: &Targeting,
     work: &HashMap<ConfigResource, Work>,
     goal: Goal,
 ) -> Graph<Vertex> {
@@ -62,7 +64,7 @@ pub(super) fn restrict(
                 let work = work.get(resource);
                 if !work.is_some_and(Work::evaluates_arguments) {
                     disconnect_all(edges.graph, id);
-                    if plan.mode != PlanMode::Destroy {
+                    if plan.mode != PlanMode::Destroy && targeting.evaluates(resource) {
                         add_expansion_edges(&mut edges, id, resource);
                     }
                 }

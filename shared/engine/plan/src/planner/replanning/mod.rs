@@ -146,9 +146,16 @@ impl Pass {
         let options = options(&saved);
         context.deferrals.permission = options.deferral;
         let work = self.work();
-        let (plan_graph, graph) = super::graph::build(&context, &options, &saved.plan.prior);
-        let mut graph =
-            graph::restrict(graph, &context.configuration, &saved.plan, &work, self.goal);
+        let (plan_graph, graph) =
+            super::graph::build(&context, &options, &saved.plan.prior, &Rehearsed::default());
+        let mut graph = graph::restrict(
+            graph,
+            &context.configuration,
+            &saved.plan,
+            &plan_graph.targeting,
+            &work,
+            self.goal,
+        );
         self.inputs.attach(&mut graph);
         let parallelism = context.environment.parallelism;
         end_after_use(&mut graph, parallelism);

@@ -23,6 +23,7 @@ impl Walk {
     pub(super) async fn resource(&self, resource: &ConfigResource) -> Walked {
         let context = &self.plan.context;
         let is_expanded = self.plan.options.mode != PlanMode::Destroy
+            && self.plan.plan_graph.targeting.evaluates(resource)
             && context.configuration.resource(resource).is_some();
         let mut expansions = Vec::new();
         for module in self.plan.modules(&resource.module).iter().filter(|_| is_expanded) {

@@ -1,17 +1,29 @@
-//! `-target` plans some resources with all that they depend on; `-exclude` leaves some out with all that depends on them.
+//! Selects the part of the configuration that `-target` or `-exclude` plans.
+//!
+//! The rules of `-target` are Terraform's:
+//!
+//! 1. A resource that a target names is planned in the named instances. Any other resource that it
+//!    depends on is planned in all instances.
+//! 2. A resource that was removed from a declared module is still a part of that module.
+//! 3. A root output is planned if it depends on resources, and all of them are planned.
+//! 4. A destroyed target takes its [dependents] with it, and a target's deposed object takes their
+//!    deposed objects.
 
+mod dependents;
+
+use super::Rehearsed;
+use dependents::{deleted_except, with_dependents};
 use engine_evaluate::graph::vertex::Vertex;
 use engine_evaluate::graph::{Graph, VertexId};
-use engine_model::hashing::{HashMap, HashSet};
+use engine_model::hashing::HashSet;
 use engine_model::plan::PlanMode;
 use engine_model::plan::moves::MovedInstances;
 use engine_model::state::State;
 use engine_model::target::Target;
 use language::diagnostics::Diagnostic;
+use language::module::Configuration;
 use std::collections::BTreeSet;
-use values::address::{
-    AbsoluteResource, ConfigResource, ModuleInstance, ResourceInstance, ResourceMode,
-};
+use values::address::{AbsoluteResource, ConfigResource, ResourceInstance, ResourceMode};
 
 /// The resources that are planned, and which of their instances.
 #[derive(Default)]
@@ -25,6 +37,10 @@ pub(crate) struct Targeting {
     /// In a destroy plan, the instances to delete. Others are in the graph only to configure
     /// providers, and are kept.
     deleted: Option<HashSet<ResourceInstance>>,
+    /// In other plans with targets, the instances whose deposed objects are planned.
+    deposed: HashSet<ResourceInstance>,
+    /// Resources that are in the graph only for those objects. Their blocks are not evaluated.
+    only_deposed: HashSet<ConfigResource>,
 }
 
 impl Targeting {
@@ -40,7 +56,9 @@ impl Targeting {
         // A destroy reads whatever its providers need.
         let is_excluded = self.deleted.is_none()
             && (self.excluded.contains(&resource) || self.is_named_by_excludes(address));
-        !is_excluded && (!self.direct.contains(&resource) || self.names(address))
+        !is_excluded
+            && self.evaluates(&resource)
+            && (!self.direct.contains(&resource) || self.names(address))
     }
 
     fn is_named_by_excludes(&self, address: &ResourceInstance) -> bool {
@@ -50,7 +68,17 @@ impl Targeting {
     /// Whether the instance's deposed objects are deleted. They are kept if it is only a dependency
     /// of a target, because untargeted resources may still use them.
     pub(super) fn includes_deposed(&self, address: &ResourceInstance) -> bool {
-        self.targets.is_empty() || self.deleted.is_some() || self.names(address)
+        self.targets.is_empty() || self.deleted.is_some() || self.deposed.contains(address)
+    }
+
+    /// Whether the instance's deposed objects are planned, but its current object is not.
+    pub(super) fn includes_only_deposed(&self, address: &ResourceInstance) -> bool {
+        self.deposed.contains(address) && !self.includes(address)
+    }
+
+    /// Whether the block of a resource in the graph is evaluated.
+    pub(super) fn evaluates(&self, resource: &ConfigResource) -> bool {
+        !self.only_deposed.contains(resource)
     }
 
     /// Whether the instance is a target or is inside one.
@@ -61,43 +89,86 @@ impl Targeting {
         }
     }
 
-    /// Applies `-target`. Also returns which vertices to keep, by index.
+    /// Applies `-target`, except to a destroy plan. Also returns which vertices to keep, by index.
     pub(crate) fn select(
         targets: &[Target],
+        configuration: &Configuration,
         graph: &Graph<Vertex>,
-        mode: PlanMode,
         prior: &State,
     ) -> (Targeting, Vec<bool>) {
-        let mut direct = HashSet::default();
-        for id in graph.ids() {
-            if let Vertex::Resource(resource) = graph.vertex(id)
-                && targets.iter().any(|target| target.concerns(resource))
-            {
-                direct.insert(resource.clone());
-            }
-        }
-        let destroying = mode == PlanMode::Destroy;
-        let deleted = destroying.then(|| deleted(targets, prior));
-        let mut resources = direct.clone();
-        for address in deleted.iter().flatten() {
-            resources.insert(address.config());
-        }
+        let mut targeting = Targeting { targets: targets.to_vec(), ..Targeting::default() };
         let mut wanted = Vec::new();
-        for id in graph.ids() {
-            let Vertex::Resource(resource) = graph.vertex(id) else { continue };
-            // A data source has no remote object. Its dependents are deleted, and it is read only
-            // if a provider needs it.
-            let idle = destroying && resource.resource.mode != ResourceMode::Managed;
-            if resources.contains(resource) && !idle {
+        for (id, resource) in resources(graph) {
+            if targets.iter().any(|target| target.concerns(resource)) {
+                targeting.direct.insert(resource.clone());
                 wanted.push(id);
             }
         }
-        if destroying {
-            direct.clear();
+        let removed = prior.instances.iter().filter(|(address, instance)| {
+            instance.current.is_some() && configuration.resource(&address.config()).is_none()
+        });
+        let removed: Vec<_> = removed.map(|(address, _)| address).collect();
+        let named = removed.iter().filter(|address| targeting.names(address));
+        wanted.extend(named.filter_map(|it| graph.id(&Vertex::Module(it.module.path()))));
+        let mut keep = needed_for(graph, wanted);
+
+        let declared = resources(graph).filter(|(_, it)| configuration.resource(it).is_some());
+        let (mut planned, mut left_out): (Vec<_>, Vec<_>) =
+            declared.map(|(id, _)| id).partition(|id| keep[id.index()]);
+        for address in removed {
+            let module = graph.id(&Vertex::WholeModule(address.module.path()));
+            let is_needed = module.is_some_and(|id| keep[id.index()]);
+            if is_needed {
+                targeting.direct.remove(&address.config());
+            }
+            let is_planned = is_needed || targeting.names(address);
+            let side = if is_planned { &mut planned } else { &mut left_out };
+            side.extend(graph.id(&Vertex::Resource(address.config())));
         }
-        let targeting =
-            Targeting { targets: targets.to_vec(), direct, deleted, ..Targeting::default() };
-        (targeting, needed_for(graph, wanted, mode))
+        keep_outputs(graph, planned, left_out, &mut keep);
+        targeting.select_deposed(graph, prior, &mut keep);
+        (targeting, keep)
+    }
+
+    /// Adds the deposed objects of the targets and of their dependents.
+    fn select_deposed(&mut self, graph: &Graph<Vertex>, prior: &State, keep: &mut [bool]) {
+        let has_deposed = |address: &ResourceInstance| {
+            prior.instances.get(address).is_some_and(|instance| !instance.deposed.is_empty())
+        };
+        let named = prior.instances.keys().filter(|it| self.names(it) && has_deposed(it));
+        self.deposed = with_dependents(named, prior, &Rehearsed::default());
+        self.deposed.retain(has_deposed);
+        let owners = self.deposed.iter().filter_map(|it| graph.id(&Vertex::Resource(it.config())));
+        let owners: BTreeSet<VertexId> = owners.collect();
+        let needs = owners.iter().flat_map(|id| graph.dependencies(*id));
+        let providers = needs.filter(|on| matches!(graph.vertex(*on), Vertex::Provider(_)));
+        keep_also(graph, providers, keep);
+        for id in owners {
+            if let Vertex::Resource(resource) = graph.vertex(id)
+                && !keep[id.index()]
+            {
+                self.only_deposed.insert(resource.clone());
+                keep[id.index()] = true;
+            }
+        }
+    }
+
+    /// Like [`Targeting::select`], for a destroy plan.
+    pub(crate) fn select_deletions(
+        targets: &[Target],
+        graph: &Graph<Vertex>,
+        prior: &State,
+        rehearsed: &Rehearsed,
+    ) -> (Targeting, Vec<bool>) {
+        let targeting = Targeting { targets: targets.to_vec(), ..Targeting::default() };
+        let named = prior.instances.keys().filter(|address| targeting.names(address));
+        let existing = named.clone().filter(|address| !rehearsed.absent.contains(*address));
+        let mut deleted = with_dependents(existing, prior, rehearsed);
+        deleted.extend(named.cloned());
+        // A data source has no remote object. It is read only if a provider needs it.
+        let managed = deleted.iter().filter(|it| it.resource.mode == ResourceMode::Managed);
+        let wanted = managed.filter_map(|it| graph.id(&Vertex::Resource(it.config()))).collect();
+        (Targeting { deleted: Some(deleted), ..targeting }, needed_for(graph, wanted))
     }
 
     /// Like [`Targeting::select`], for everything but `excludes`.
@@ -107,11 +178,7 @@ impl Targeting {
         mode: PlanMode,
         prior: &State,
     ) -> (Targeting, Vec<bool>) {
-        let resources = graph.ids().filter_map(|id| match graph.vertex(id) {
-            Vertex::Resource(resource) => Some((id, resource)),
-            _ => None,
-        });
-        let resources: Vec<(VertexId, &ConfigResource)> = resources.collect();
+        let resources: Vec<_> = resources(graph).collect();
         let deleted = (mode == PlanMode::Destroy).then(|| deleted_except(excludes, prior));
         let (wanted, excluded): (Vec<_>, Vec<_>) = match &deleted {
             Some(deleted) => {
@@ -136,7 +203,13 @@ impl Targeting {
         let excluded = excluded.into_iter().map(|(_, resource)| resource.clone()).collect();
         let targeting =
             Targeting { excludes: excludes.to_vec(), excluded, deleted, ..Targeting::default() };
-        (targeting, needed_for(graph, wanted.into_iter().map(|(id, _)| id).collect(), mode))
+        let mut keep = needed_for(graph, wanted.into_iter().map(|(id, _)| id).collect());
+        if mode != PlanMode::Destroy {
+            let ids = self::resources(graph).map(|(id, _)| id);
+            let (planned, left_out) = ids.partition(|id| keep[id.index()]);
+            keep_outputs(graph, planned, left_out, &mut keep);
+        }
+        (targeting, keep)
     }
 
     /// Refuses to exclude either end of a move.
@@ -155,8 +228,15 @@ impl Targeting {
     }
 }
 
+fn resources(graph: &Graph<Vertex>) -> impl Iterator<Item = (VertexId, &ConfigResource)> {
+    graph.ids().filter_map(|id| match graph.vertex(id) {
+        Vertex::Resource(resource) => Some((id, resource)),
+        _ => None,
+    })
+}
+
 /// The vertices to keep in order to plan the `wanted` resources.
-fn needed_for(graph: &Graph<Vertex>, mut wanted: Vec<VertexId>, mode: PlanMode) -> Vec<bool> {
+fn needed_for(graph: &Graph<Vertex>, mut wanted: Vec<VertexId>) -> Vec<bool> {
     let mut keep = graph.reachable(wanted.iter().copied());
     // Also keep the actions that planned changes trigger, and their dependencies.
     loop {
@@ -173,79 +253,27 @@ fn needed_for(graph: &Graph<Vertex>, mut wanted: Vec<VertexId>, mode: PlanMode) 
         }
         keep = graph.reachable(wanted.iter().copied());
     }
-    if mode != PlanMode::Destroy {
-        keep_outputs(graph, &mut keep);
-    }
     keep
 }
 
-/// All recorded instances but the excluded ones and those that they depend on.
-fn deleted_except(excludes: &[Target], prior: &State) -> HashSet<ResourceInstance> {
-    let mut by_resource = prior.by_resource();
-    let excluded = prior.instances.keys().filter(|a| excludes.iter().any(|one| one.contains(a)));
-    let mut pending: Vec<&ResourceInstance> = excluded.collect();
-    let mut kept = HashSet::default();
-    while let Some(address) = pending.pop() {
-        let Some(instance) = prior.instances.get(address).filter(|_| kept.insert(address)) else {
-            continue;
-        };
-        for object in instance.current.iter().chain(instance.deposed.values()) {
-            pending.extend(
-                object.dependencies.iter().filter_map(|on| by_resource.remove(on)).flatten(),
-            );
-        }
-    }
-    prior.instances.keys().filter(|address| !kept.contains(address)).cloned().collect()
-}
-
-/// Instances whose recorded objects depend on one resource.
-#[derive(Default)]
-struct Dependents<'s> {
-    /// The dependents in other modules, which may depend on every instance of the resource.
-    elsewhere: Vec<&'s ResourceInstance>,
-    /// The dependents in the same module. Each depends only on the resource in its own module instance.
-    beside: HashMap<&'s ModuleInstance, Vec<&'s ResourceInstance>>,
-}
-
-/// The targeted instances and their transitive dependents, which must be deleted first.
-fn deleted(targets: &[Target], prior: &State) -> HashSet<ResourceInstance> {
-    let mut by_dependency = HashMap::<&ConfigResource, Dependents<'_>>::default();
-    for (address, instance) in &prior.instances {
-        let module = address.config().module;
-        for object in instance.current.iter().chain(instance.deposed.values()) {
-            for dependency in object.dependencies.iter() {
-                let dependents = by_dependency.entry(dependency).or_default();
-                match dependency.module == module {
-                    true => dependents.beside.entry(&address.module).or_default().push(address),
-                    false => dependents.elsewhere.push(address),
-                }
-            }
-        }
-    }
-    let targeted = prior.instances.keys().filter(|a| targets.iter().any(|t| t.contains(a)));
-    let mut pending: Vec<&ResourceInstance> = targeted.collect();
-    let mut found: HashSet<&ResourceInstance> = pending.iter().copied().collect();
-    while let Some(next) = pending.pop() {
-        let Some(dependents) = by_dependency.get_mut(&next.config()) else { continue };
-        let elsewhere = std::mem::take(&mut dependents.elsewhere);
-        let beside = dependents.beside.remove(&next.module).unwrap_or_default();
-        pending.extend(elsewhere.into_iter().chain(beside).filter(|one| found.insert(one)));
-    }
-    found.into_iter().cloned().collect()
-}
-
 /// Keeps the root outputs that depend only on planned resources, so that they are updated too.
-fn keep_outputs(graph: &Graph<Vertex>, keep: &mut [bool]) {
-    let resources = graph.ids().filter(|id| matches!(graph.vertex(*id), Vertex::Resource(_)));
-    let (planned, left_out): (Vec<VertexId>, Vec<VertexId>) =
-        resources.partition(|id| keep[id.index()]);
+fn keep_outputs(
+    graph: &Graph<Vertex>,
+    planned: Vec<VertexId>,
+    left_out: Vec<VertexId>,
+    keep: &mut [bool],
+) {
     let (of_planned, of_left_out) = (graph.depending(planned), graph.depending(left_out));
     let outputs = graph.ids().filter(|id| {
         matches!(graph.vertex(*id), Vertex::Output(module, _) if module.is_root())
             && of_planned[id.index()]
             && !of_left_out[id.index()]
     });
-    for (kept, needed) in keep.iter_mut().zip(graph.reachable(outputs)) {
+    keep_also(graph, outputs, keep);
+}
+
+fn keep_also(graph: &Graph<Vertex>, wanted: impl Iterator<Item = VertexId>, keep: &mut [bool]) {
+    for (kept, needed) in keep.iter_mut().zip(graph.reachable(wanted)) {
         *kept |= needed;
     }
 }

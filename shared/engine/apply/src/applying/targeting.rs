@@ -1,0 +1,123 @@
+//! Selects the part of a targeted plan that is applied.
+//!
+//! A plan has all instances of a target's dependencies. As in Terraform, the apply makes only the
+//! changes of the targets, and those that the targets or their blocks wait for. Untargeted
+//! resources may still use the other objects.
+
+use engine_evaluate::graph::vertex::Vertex;
+use engine_evaluate::graph::{Graph, VertexId};
+use engine_model::hashing::HashSet;
+use engine_model::plan::Plan;
+use engine_model::target::Target;
+use language::diagnostics::Diagnostic;
+use language::module::Configuration;
+use std::collections::BTreeSet;
+use values::address::ResourceMode;
+use values::remedy::PLUMB;
+
+/// The differences between a targeted plan and its apply.
+#[derive(Default)]
+pub(super) struct Selection {
+    /// The work that no target waits for, and the values that depend on it.
+    pub(super) skipped: HashSet<Vertex>,
+    /// The root outputs that the plan left out only because of an untargeted, removed resource.
+    /// That resource has no part in the apply, so they are evaluated.
+    pub(super) unplanned_outputs: HashSet<Vertex>,
+}
+
+impl Selection {
+    /// `graph` has all work of the plan, and the references of unchanged resources too.
+    pub(super) fn new(
+        mut graph: Graph<Vertex>,
+        configuration: &Configuration,
+        plan: &Plan,
+        targets: &[Target],
+    ) -> Selection {
+        join_steps(&mut graph);
+        let needed = graph.reachable(graph.ids().filter(|id| is_named(graph.vertex(*id), targets)));
+        let work = graph.ids().filter(|id| match graph.vertex(*id) {
+            Vertex::Expansion(_) => true,
+            Vertex::Resource(resource) => resource.resource.mode == ResourceMode::Ephemeral,
+            vertex => vertex.makes_calls(),
+        });
+        let (done, skipped): (Vec<_>, Vec<_>) = work.partition(|id| needed[id.index()]);
+        let (after_done, after_skipped) = (graph.depending(done), graph.depending(skipped));
+        let after_removed = graph.depending(modules_with_leftovers(&graph, configuration, plan));
+        let mut selection = Selection::default();
+        for id in graph.ids() {
+            let (vertex, at) = (graph.vertex(id), id.index());
+            let is_output = matches!(vertex, Vertex::Output(module, _) if module.is_root());
+            if after_skipped[at] {
+                selection.skipped.insert(vertex.clone());
+            } else if is_output && after_done[at] && after_removed[at] {
+                selection.unplanned_outputs.insert(vertex.clone());
+            }
+        }
+        selection
+    }
+
+    /// The names of the skipped changes and actions.
+    pub(super) fn skipped_calls(&self) -> BTreeSet<String> {
+        self.skipped.iter().filter(|it| it.makes_calls()).map(Vertex::to_string).collect()
+    }
+}
+
+fn is_named(vertex: &Vertex, targets: &[Target]) -> bool {
+    match vertex {
+        Vertex::Change(address) | Vertex::Destroy(address, _) => {
+            targets.iter().any(|target| target.contains(address))
+        }
+        Vertex::Expansion(resource) => targets.iter().any(|target| target.concerns(resource)),
+        Vertex::Invoked(_) => true,
+        _ => false,
+    }
+}
+
+/// Makes a change bring its later actions with it, and the deletion of a replaced object its
+/// creation. Terraform can delete such an object without creating its replacement.
+fn join_steps(graph: &mut Graph<Vertex>) {
+    for id in graph.ids() {
+        let next = match graph.vertex(id) {
+            Vertex::Destroy(address, None) => Vertex::Change(address.clone()),
+            Vertex::Change(address) => Vertex::InvokedAfter(address.clone()),
+            _ => continue,
+        };
+        if let Some(next) = graph.id(&next) {
+            graph.connect(id, next);
+        }
+    }
+}
+
+/// The modules that have a record which is neither declared nor planned.
+fn modules_with_leftovers(
+    graph: &Graph<Vertex>,
+    configuration: &Configuration,
+    plan: &Plan,
+) -> Vec<VertexId> {
+    // An output may also be missing from the plan because it was deferred.
+    if !plan.changes.deferred.is_empty() {
+        return Vec::new();
+    }
+    let leftovers = plan.prior.instances.keys().filter(|address| {
+        !plan.refreshed.contains_key(*address)
+            && configuration.resource(&address.config()).is_none()
+    });
+    leftovers.filter_map(|it| graph.id(&Vertex::WholeModule(it.module.path()))).collect()
+}
+
+/// The warning after applying a targeted plan.
+pub(super) fn incomplete(skipped: &BTreeSet<String>) -> Diagnostic {
+    let mut list: String = skipped.iter().map(|step| format!("\n  - {step}")).collect();
+    if !list.is_empty() {
+        list.insert_str(
+            0,
+            "\n\nThese planned changes were skipped, because no target waits for them:",
+        );
+    }
+    Diagnostic::warning(
+        "Applied changes may be incomplete",
+        format!(
+            "The plan was created with the -target or -exclude option in effect, so some changes requested in the configuration may have been ignored and the output values may not be fully updated. Run the following command to verify that no other changes are pending:\n    {PLUMB} plan{list}\n\nNote that the -target option is not suitable for routine use, and is provided only for exceptional situations such as recovering from errors or mistakes, or when Plumbline specifically suggests to use it as part of an error message."
+        ),
+    )
+}

@@ -1,0 +1,156 @@
+//! The objects that `-target` plans, applies and destroys besides its targets.
+
+use crate::cloud::Cloud;
+use crate::harness::{TestEstate, actions};
+use engine_model::plan::{Plan, PlanMode};
+use engine_plan::planner::PlanOptions;
+use providers::limits::CallLimits;
+
+type Files<'a> = [(&'a str, &'a str)];
+
+/// A `terraform_data` block. Semicolons separate its arguments.
+fn block(name: &str, arguments: &str) -> String {
+    format!("resource \"terraform_data\" \"{name}\" {{\n{}\n}}\n", arguments.replace(';', "\n"))
+}
+
+fn only(target: &str) -> PlanOptions {
+    PlanOptions { targets: vec![target.parse().unwrap()], ..PlanOptions::default() }
+}
+
+fn destroying(target: &str) -> PlanOptions {
+    PlanOptions { mode: PlanMode::Destroy, ..only(target) }
+}
+
+async fn created(files: &Files<'_>) -> TestEstate {
+    let estate = TestEstate::new();
+    estate.apply_with(files, &[], PlanOptions::default()).await;
+    estate
+}
+
+async fn planned(estate: &TestEstate, files: &Files<'_>, options: PlanOptions) -> Plan {
+    let (_, plan, diagnostics) = estate.plan_with(files, &[], options).await;
+    assert!(!diagnostics.has_errors(), "{diagnostics:#?}");
+    plan
+}
+
+/// The numbers of added, changed and destroyed objects.
+async fn applied(estate: &TestEstate, files: &Files<'_>, options: PlanOptions) -> [usize; 3] {
+    let summary = estate.apply_with(files, &[], options).await.summary;
+    [summary.add, summary.change, summary.destroy]
+}
+
+#[tokio::test]
+async fn a_dependency_is_changed_only_if_a_target_waits_for_it() {
+    let user = block("user", "input = terraform_data.a[0].output");
+    for (arguments, shown, expected) in [
+        // The user refers to one instance.
+        ("count = 2; input = 1", 3, [0, 2, 0]),
+        // Only a change waits for a deletion.
+        ("count = 1", 1, [0, 0, 0]),
+        ("count = 1; input = 1", 3, [0, 2, 1]),
+        // The user waits for both deletions, and each brings its creation with it.
+        ("count = 2; input = 1; triggers_replace = 1", 3, [2, 1, 2]),
+    ] {
+        let estate = created(&[("main.tf", &(block("a", "count = 2") + &user))]).await;
+        let text = block("a", arguments) + &user;
+        let (files, options) = ([("main.tf", &*text)], only("terraform_data.user"));
+        assert_eq!(actions(&planned(&estate, &files, options.clone()).await).len(), shown);
+        assert_eq!(applied(&estate, &files, options).await, expected, "{arguments}");
+    }
+}
+
+const CALL: &str = "module \"m\" {\n source = \"./m\"\n count = 2\n}\n";
+
+#[tokio::test]
+async fn a_removed_module_instance_is_planned_but_not_deleted() {
+    let module = block("x", "");
+    let estate = created(&[("main.tf", CALL), ("m/main.tf", &module)]).await;
+    let root = CALL.replace('2', "1");
+    let files = [("main.tf", &*root), ("m/main.tf", &*module)];
+    assert_eq!(
+        actions(&planned(&estate, &files, only("module.m[0]")).await),
+        ["module.m[1].terraform_data.x Delete (delete_because_no_module)"]
+    );
+    assert_eq!(applied(&estate, &files, only("module.m[0]")).await, [0, 0, 0]);
+}
+
+#[tokio::test]
+async fn a_removed_resource_is_a_part_of_its_module() {
+    let estate = created(&[("main.tf", CALL), ("m/main.tf", &block("old", ""))]).await;
+    let root = CALL.replace("count", "depends_on = [terraform_data.first]\n count")
+        + &block("first", "")
+        + "output \"size\" { value = length(module.m) }";
+    let (files, target) =
+        ([("main.tf", &*root), ("m/main.tf", "")], "module.m[0].terraform_data.old");
+    let plan = planned(&estate, &files, only(target)).await;
+    assert!(actions(&plan).contains(&"terraform_data.first Create".into()));
+    assert!(plan.changes.outputs.is_empty());
+    assert_eq!(planned(&estate, &files, only("module.m")).await.changes.outputs.len(), 1);
+    // The record does not keep the apply from evaluating the output.
+    applied(&estate, &files, only("terraform_data.first")).await;
+    assert!(estate.state().outputs.contains_key("size"));
+}
+
+#[tokio::test]
+async fn a_deposed_object_is_deleted_with_those_of_its_dependents() {
+    let text = block("key", "triggers_replace = 1")
+        + &block(
+            "certificate",
+            "triggers_replace = terraform_data.key.id; input = 3; lifecycle { create_before_destroy = true }",
+        )
+        + &block("listener", "input = terraform_data.certificate.id");
+    let estate = created(&[("main.tf", &text)]).await;
+    let text = text.replace('1', "2");
+    assert_eq!(
+        applied(&estate, &[("main.tf", &text)], only("terraform_data.listener")).await,
+        [2, 1, 0]
+    );
+    let text = text.replace('3', "4");
+    assert_eq!(
+        applied(&estate, &[("main.tf", &text)], only("terraform_data.key")).await,
+        [0, 0, 2]
+    );
+    assert_eq!(actions(&estate.plan(&text).await), ["terraform_data.certificate Update"]);
+}
+
+#[tokio::test]
+async fn a_destroy_ignores_the_obsolete_dependency_of_an_unchanged_object() {
+    let text = block("a", "") + &block("b", "depends_on = [terraform_data.a]");
+    let estate = created(&[("main.tf", &text)]).await;
+    let reversed = block("a", "depends_on = [terraform_data.b]") + &block("b", "");
+    let plan = planned(&estate, &[("main.tf", &reversed)], destroying("terraform_data.a")).await;
+    assert_eq!(actions(&plan), ["terraform_data.a Delete"]);
+}
+
+#[test]
+fn a_destroy_refreshes_its_targets_and_their_dependencies() {
+    let text = r#"
+        resource "aws_s3_thing" "a" { name = "a" }
+        resource "aws_s3_thing" "b" { name = "${aws_s3_thing.a.name}b" }
+        resource "aws_s3_thing" "c" { name = "${aws_s3_thing.b.name}c" }
+    "#;
+    // A vanished target takes no dependents with it, and a vanished dependent is still deleted.
+    for (gone, destroyed, left) in [("a", 2, 0), ("ab", 0, 2), ("abc", 2, 1)] {
+        let cloud = Cloud::default();
+        let estate = cloud.estate(CallLimits::default());
+        cloud.run(estate.apply(text));
+        cloud.state().gone.insert(gone.into());
+        let counts =
+            cloud.run(applied(&estate, &[("main.tf", text)], destroying("aws_s3_thing.b")));
+        assert_eq!((counts[2], estate.state().instances.len()), (destroyed, left), "{gone}");
+    }
+}
+
+#[test]
+fn the_record_of_a_removed_data_source_is_dropped_if_it_is_planned() {
+    let cloud = Cloud::default();
+    let estate = cloud.estate(CallLimits::default());
+    let text = "data \"aws_lookup\" \"d\" {\n count = 2\n name = \"d\"\n}";
+    cloud.run(estate.apply(text));
+    cloud.run(applied(
+        &estate,
+        &[("main.tf", &text.replace('2', "0"))],
+        only("data.aws_lookup.d[1]"),
+    ));
+    assert_eq!(estate.state().instances.len(), 1);
+}
