@@ -13,6 +13,7 @@ use crate::session::Session;
 use crate::tested_modules::{TestedModules, test_files};
 use ::modules::masked;
 use backends::RunError;
+use backends::error::StateSourceError;
 use backends::resolver::{Claim, Intent, Occasion, Selection};
 use engine_model::state::existing_state::{ExistingStateError, NewEstate, check_existing_state};
 use handlers::source::RootFolder;
@@ -275,7 +276,7 @@ async fn first_contact(
                 // Until there are records, only the `cloud` block locates the state, so it must be
                 // complete.
                 let incomplete = incomplete_cloud(session, settings);
-                if incomplete.has_errors() {
+                if incomplete.has_errors() && matches!(error, StateSourceError::Unreadable { .. }) {
                     return Err(Failure::Diagnostics(incomplete, sources.clone()));
                 }
                 return blocked(RunError::from(error).to_diagnostic());
