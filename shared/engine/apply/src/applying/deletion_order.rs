@@ -10,6 +10,7 @@ use engine_evaluate::graph::{Graph, VertexId};
 use engine_model::hashing::{HashMap, HashSet};
 use engine_model::plan::Plan;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use language::module::Configuration;
 use std::collections::{BTreeMap, BTreeSet};
 use values::address::{ConfigResource, InstanceKey, ProviderConfigAddress, ResourceInstance};
 
@@ -101,7 +102,8 @@ pub(super) fn order(graph: &mut Graph<Vertex>, plan: &Plan, parts: &[Part<'_>]) 
     let (groups, mut relations) = (grouped(parts), Relations::recorded(plan));
     let mut where_possible = deposed_after_change(graph, parts);
     let mut preferred = Vec::new();
-    for (dependent, dependency) in pairs(&relations, &groups) {
+    let mut related = pairs(&relations, &groups);
+    for &(dependent, dependency) in &related {
         let (required, optional) = edges(graph, &groups, dependent, dependency);
         match groups[dependent].provider.without_key() == groups[dependency].provider.without_key()
         {
@@ -120,13 +122,47 @@ pub(super) fn order(graph: &mut Graph<Vertex>, plan: &Plan, parts: &[Part<'_>]) 
         has_new |= relations.add(&change.address, &change.dependencies);
     }
     if has_new {
-        for (dependent, dependency) in pairs(&relations, &groups) {
+        related = pairs(&relations, &groups);
+        for &(dependent, dependency) in &related {
             let (required, optional) = edges(graph, &groups, dependent, dependency);
             where_possible.extend(required.into_iter().chain(optional));
         }
     }
     preferred.extend(where_possible);
+    if parts.iter().any(|part| part.work == Work::Change) {
+        preferred.extend(through_deletions(graph, &groups, &related));
+    }
     graph.connect_where_acyclic(&preferred);
+}
+
+/// Lets a dependent wait for the work behind a deleted dependency. The search for pairs stops at
+/// that deletion, which does not pass the wait on, because deletions go in the opposite order.
+fn through_deletions(
+    graph: &mut Graph<Vertex>,
+    groups: &Groups<'_>,
+    related: &BTreeSet<(&Instances, &Instances)>,
+) -> Edges {
+    let dependents: HashSet<_> = related.iter().map(|(dependent, _)| *dependent).collect();
+    let (mut joins, mut waits) = (Edges::new(), Edges::new());
+    for (own, awaited) in DEPENDENT_WAITS.into_iter().chain(DEPENDENT_PREFERS) {
+        let deletion = if own == Work::Change { awaited } else { own };
+        for &(dependent, dependency) in related {
+            let [near, far] = [dependent, dependency].map(|of| {
+                let is_between =
+                    dependents.contains(of) && groups[of].parts.contains_key(&deletion);
+                is_between.then(|| graph.add(Vertex::DoneBehind(of.clone(), awaited)))
+            });
+            joins.extend(near.zip(far));
+            if let Some((near, all)) = near.zip(groups[dependency].parts.get(&awaited)) {
+                joins.push((near, joined(graph, Vertex::Done(dependency.clone(), awaited), all)));
+            }
+            if let Some((far, waiters)) = far.zip(groups[dependent].parts.get(&own)) {
+                waits.extend(waiters.iter().map(|waiter| (*waiter, far)));
+            }
+        }
+    }
+    joins.extend(waits);
+    joins
 }
 
 /// An object that an earlier apply deposed may be the only one that works, so it is kept until its
@@ -138,15 +174,42 @@ fn deposed_after_change(graph: &Graph<Vertex>, parts: &[Part<'_>]) -> Vec<(Verte
         .collect()
 }
 
-/// A dependent of a whole module also waits for the deletion of resources that were removed from
-/// it.
-pub(super) fn complete_modules(graph: &mut Graph<Vertex>, parts: &[Part<'_>]) {
-    let deletions =
-        parts.iter().filter(|part| part.work == DELETED_FIRST && part.change.after.is_null());
-    let edges = deletions.filter_map(|part| {
-        Some((graph.id(&Vertex::WholeModule(part.change.address.module.path()))?, part.id))
-    });
-    graph.connect_where_acyclic(&edges.collect::<Vec<_>>());
+/// Makes a resource that depends on a whole module wait for the deletion of the resources that were
+/// removed from it. The module's outputs do not wait.
+pub(super) fn wait_for_removed(
+    configuration: &Configuration,
+    graph: &mut Graph<Vertex>,
+    parts: &[Part<'_>],
+) {
+    let mut removed = BTreeMap::<ConfigResource, Vec<VertexId>>::new();
+    for part in parts.iter().filter(|part| part.work == DELETED_FIRST) {
+        let resource = part.change.address.config();
+        if !resource.module.is_root() && configuration.resource(&resource).is_none() {
+            removed.entry(resource).or_default().push(part.id);
+        }
+    }
+    let mut by_module = HashMap::<VertexId, Vec<VertexId>>::default();
+    for (resource, deletions) in removed {
+        let Some(module) = graph.id(&Vertex::WholeModule(resource.module.clone())) else {
+            continue;
+        };
+        let done = Vertex::Done(Instances { resource, module: None }, DELETED_FIRST);
+        by_module.entry(module).or_default().push(joined(graph, done, &deletions));
+    }
+    if by_module.is_empty() {
+        return;
+    }
+    let mut edges = Edges::new();
+    for block in graph.ids().filter(|id| matches!(graph.vertex(*id), Vertex::Expansion(_))) {
+        let (mut pending, mut seen) = (vec![block], HashSet::default());
+        while let Some(id) = pending.pop() {
+            edges.extend(by_module.get(&id).into_iter().flatten().map(|done| (block, *done)));
+            if !matches!(graph.vertex(id), Vertex::Resource(_) | Vertex::Keyed(..)) {
+                pending.extend(graph.dependencies(id).filter(|on| seen.insert(*on)));
+            }
+        }
+    }
+    graph.connect_where_acyclic(&edges);
 }
 
 /// The required and the preferred edges between two groups.

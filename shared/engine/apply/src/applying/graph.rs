@@ -88,7 +88,7 @@ fn assemble(
         selection = Selection::new(graph, configuration, plan, targets);
     }
     let (mut graph, parts) = work_graph(configuration, plan, &deposed, Evaluated::Only(&changed));
-    deletion_order::complete_modules(&mut graph, &parts);
+    deletion_order::wait_for_removed(configuration, &mut graph, &parts);
     if !changed.is_empty() {
         order_through_unchanged(configuration, &mut graph, &changed);
     }

@@ -71,3 +71,51 @@ async fn what_is_still_declared_is_not_removed() {
     let text = BEFORE.to_owned() + &removed(false).replace("\"b\"", "\"c\"");
     assert_eq!(estate.errors(&text).await, ["Removed resource still exists"]);
 }
+
+const UNDELETABLE: &str = r#"provisioner "local-exec" {
+  when    = destroy
+  command = "exit 1"
+}"#;
+
+#[tokio::test]
+async fn an_output_of_a_whole_module_does_not_wait_for_its_deletions() {
+    let root = "module \"m\" {\n source = \"./m\"\n count = 2\n}\noutput \"size\" { value = \"${length(module.m)}${substr(uuid(), 0, 0)}\" }";
+    let module = format!("resource \"terraform_data\" \"x\" {{\n{UNDELETABLE}\n}}");
+    let estate = TestEstate::new();
+    for root in [root, &root.replace('2', "1")] {
+        estate.apply_in(&[("main.tf", root), ("m/main.tf", &module)], &[], PlanMode::Normal).await;
+    }
+    assert_eq!(estate.state().instances.len(), 2);
+    assert_eq!(estate.state().outputs["size"].value.as_str(), Some("1"));
+}
+
+#[tokio::test]
+async fn an_obsolete_dependency_holds_back_a_destroy_only_for_a_changed_object() {
+    let text = |argument: &str| {
+        format!(
+            "resource \"terraform_data\" \"a\" {{}}\nresource \"terraform_data\" \"b\" {{\n{argument}\n{UNDELETABLE}\n}}"
+        )
+    };
+    for (argument, left) in [("", 1), ("input = 1", 2)] {
+        let estate = TestEstate::new();
+        estate.apply(&text("depends_on = [terraform_data.a]")).await;
+        estate.apply_in(&[("main.tf", &text(argument))], &[], PlanMode::Destroy).await;
+        assert_eq!(estate.state().instances.len(), left, "{argument}");
+    }
+}
+
+#[tokio::test]
+async fn a_change_waits_for_the_deletion_behind_a_deleted_dependency() {
+    let first = |count| {
+        format!("resource \"terraform_data\" \"a\" {{\ncount = {count}\n{UNDELETABLE}\n}}\n")
+    };
+    let chain = r#"
+        resource "terraform_data" "b" { input = terraform_data.a[0].id }
+        resource "terraform_data" "c" { input = terraform_data.b.id }
+    "#;
+    let estate = TestEstate::new();
+    estate.apply(&(first(1) + chain)).await;
+    let text = first(0) + r#"resource "terraform_data" "c" {}"#;
+    let (_, applied, _) = estate.apply_in(&[("main.tf", &text)], &[], PlanMode::Normal).await;
+    assert_eq!((applied.summary.change, applied.summary.destroy), (0, 1));
+}

@@ -71,6 +71,7 @@ fn close_after_use(graph: &mut Graph<Vertex>) {
                 | Vertex::Change(_)
                 | Vertex::Destroy(..)
                 | Vertex::Done(..)
+                | Vertex::DoneBehind(..)
                 | Vertex::Settled => {}
                 _ => pending.extend(&dependents[user.index()]),
             }

@@ -64,6 +64,8 @@ pub enum Vertex {
     Keyed(ConfigResource, InstanceKey),
     /// Applying: the completion of one kind of work on these instances.
     Done(Instances, Work),
+    /// Applying: the completion of one kind of work on the dependencies of these deleted instances.
+    DoneBehind(Instances, Work),
 }
 
 /// The instances of a resource in one instance of its module, or in all.
@@ -163,6 +165,12 @@ impl fmt::Display for Vertex {
                 write!(f, "{address} (destroy deposed {key})")
             }
             Vertex::Keyed(resource, key) => write!(f, "{resource}{key} (changed)"),
+            Vertex::DoneBehind(of, Work::Change) => {
+                write!(f, "{} (dependencies changed)", of.resource)
+            }
+            Vertex::DoneBehind(of, Work::Deletion(_)) => {
+                write!(f, "{} (dependencies destroyed)", of.resource)
+            }
             Vertex::Done(of, Work::Change) => write!(f, "{} (changed)", of.resource),
             Vertex::Done(of, Work::Deletion(_)) => write!(f, "{} (destroyed)", of.resource),
         }

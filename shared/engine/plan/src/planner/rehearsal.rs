@@ -28,7 +28,8 @@ pub struct Rehearsed {
     pub(super) absent: BTreeSet<ResourceInstance>,
     /// The configured dependencies of each planned instance.
     configured: BTreeMap<ResourceInstance, Arc<[ConfigResource]>>,
-    /// The instances that match their configuration, so that their recorded dependencies are obsolete.
+    /// The instances that match their configuration, so that their recorded dependencies are
+    /// obsolete.
     unchanged: BTreeSet<ResourceInstance>,
     /// The resources that other objects depend on by their records, directly or indirectly.
     behind_changed: BTreeSet<ConfigResource>,
@@ -36,7 +37,8 @@ pub struct Rehearsed {
 }
 
 impl Rehearsed {
-    /// The configured dependencies of a current object, and the recorded ones unless it is unchanged.
+    /// The configured dependencies of a current object, and the recorded ones unless it is
+    /// unchanged.
     pub(super) fn dependencies<'a>(
         &'a self,
         address: &ResourceInstance,

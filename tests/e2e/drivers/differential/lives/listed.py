@@ -84,6 +84,8 @@ class Listed:
     def explanation(self, aspect: str, only_plumb: set[str]) -> str | None:
         """Names a listed difference after which the two sides have different objects."""
         theirs, ours = self.now
+        if aspect == "planned actions" and not only_plumb and self.spares_former_dependents():
+            return "destroy -target spares a former dependent"
         if aspect in ("apply result", "calls") and self.finishes_replacements():
             return "-target finishes a replacement that it starts"
         if self.follows_inherited_order(aspect, only_plumb):
@@ -96,6 +98,20 @@ class Listed:
             if any(map(self.has_new_dependencies, undeleted)):
                 return "configured dependencies also order deletions"
         return None
+
+    def spares_former_dependents(self) -> bool:
+        """Whether only Terraform deletes objects that no block or record ties to a deleted one."""
+        if not self.targets or "-destroy" not in self.step.flags:
+            return False
+        theirs, ours = ({it["resource"]["addr"] for it in seen.changes} for seen in self.now)
+        deleted = set(map(without_keys, [*ours, *self.targets]))
+        configured, records = self.step.root.dependencies(), dict(self.before.ours.objects())
+        return theirs > ours and all(
+            without_keys(address) in configured
+            and deleted.isdisjoint(configured[without_keys(address)])
+            and deleted.isdisjoint(records.get(address, {}).get("dependencies", []))
+            for address in theirs - ours
+        )
 
     def finishes_replacements(self) -> bool:
         """Whether plumb only adds the creates of replaced objects that Terraform just deletes."""
@@ -140,7 +156,7 @@ class Listed:
         return len({tuple(it.get("dependencies", [])) for it in own}) > 1
 
     def has_outdated_dependencies(self) -> bool:
-        """Whether Terraform's records name a resource by an address that it no longer has."""
+        """Whether Terraform's records name a resource by an address that objects have left."""
         moved = {
             change["previous_resource"]["addr"]: change["resource"]["addr"]
             for change in self.now.theirs.changes
@@ -148,6 +164,11 @@ class Listed:
         }
         objects = list(self.before.theirs.objects())
         resources = {without_keys(moved.get(address, address)) for address, _ in objects}
+        resources -= {
+            without_keys(old)
+            for old, new in moved.items()
+            if without_keys(old) != without_keys(new)
+        }
         empty = {node.address for node in self.step.root.all_nodes() if not node.keys}
         named = {name for _, it in objects for name in it.get("dependencies", [])}
         return any(not name.endswith(tuple(empty)) for name in named - resources)

@@ -113,6 +113,18 @@ class Module:
     def all_nodes(self) -> list[Node]:
         return [node for module, _ in self.modules() for node in module.nodes]
 
+    def dependencies(self, prefix: str = "") -> dict[str, set[str]]:
+        """All nodes that each node may depend on, even indirectly, by address without keys."""
+        found: dict[str, set[str]] = {}
+        behind: dict[int, set[str]] = {}
+        for node in self.nodes:
+            address = prefix + node.address
+            own = {it for link in node.links for it in behind.get(link.target, ())}
+            inner = node.body.dependencies(f"{address}.") if node.body else {}
+            found |= {address: own} | {name: own | more for name, more in inner.items()}
+            behind[node.uid] = {address, *own, *inner}
+        return found
+
     def instances(self, prefix: str = "") -> Iterator[tuple[Node, str, str]]:
         """Each instance of a resource or module: its node, absolute address and key."""
         for node in self.nodes:

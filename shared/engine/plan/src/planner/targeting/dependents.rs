@@ -30,7 +30,8 @@ pub(super) fn deleted_except(excludes: &[Target], prior: &State) -> HashSet<Reso
 struct Dependents<'s> {
     /// The dependents in other modules, which may depend on every instance of the resource.
     elsewhere: Vec<&'s ResourceInstance>,
-    /// The dependents in the same module. Each depends only on the resource in its own module instance.
+    /// The dependents in the same module. Each depends only on the resource in its own module
+    /// instance.
     beside: HashMap<&'s ModuleInstance, Vec<&'s ResourceInstance>>,
 }
 
