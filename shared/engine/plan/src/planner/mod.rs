@@ -265,7 +265,7 @@ pub async fn plan(
     }
     let mut found = walk_state.outcome.take();
     if !walk_state.options.targets.is_empty() {
-        walk_state.rehearsed.add_survivors(&walk_state.plan_graph.targeting, &mut found);
+        walk_state.rehearsed.add_survivors(&walk_state.options.targets, &mut found);
     }
     let mut plan = Plan {
         mode,

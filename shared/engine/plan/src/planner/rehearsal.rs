@@ -1,13 +1,13 @@
 //! The normal plan that precedes a destroy plan, as in Terraform. It is not shown to the user.
 
 use super::outcome::Found;
-use super::targeting::Targeting;
 use super::{PlanOptions, contradicting_blocks, plan};
 use engine_evaluate::evaluation::EvalContext;
 use engine_model::plan::changes::Action;
 use engine_model::plan::dependents::recorded_behind;
 use engine_model::plan::{PlanMode, RefreshedInstance, Schemas, Seen};
 use engine_model::state::State;
+use engine_model::target::Target;
 use language::diagnostics::Diagnostics;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -66,9 +66,11 @@ impl Rehearsed {
     }
 
     /// Adds the refreshed dependencies of a destroy's targets, so that the apply records them.
-    pub(super) fn add_survivors(&self, targeting: &Targeting, found: &mut Found) {
+    pub(super) fn add_survivors(&self, targets: &[Target], found: &mut Found) {
         for (address, read) in &self.refreshed {
-            if targeting.names(address) || found.refreshed.contains_key(address) {
+            if targets.iter().any(|target| target.contains(address))
+                || found.refreshed.contains_key(address)
+            {
                 continue;
             }
             // Without its arguments, a data source is not an input of the destroy.
