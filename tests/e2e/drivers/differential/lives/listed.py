@@ -1,6 +1,7 @@
 """The differences that docs/reference/compatibility.md lists. Each rule here has an entry there."""
 
 import copy
+import fnmatch
 import json
 import re
 from dataclasses import dataclass
@@ -88,6 +89,8 @@ class Listed:
             return "destroy -target spares a former dependent"
         if aspect in ("apply result", "calls") and self.finishes_replacements():
             return "-target finishes a replacement that it starts"
+        if aspect == "recorded objects" and not only_plumb and self.drops_vanished_deposed():
+            return "-target refreshes the deposed objects of dependencies"
         if self.follows_inherited_order(aspect, only_plumb):
             return "all instances inherit create_before_destroy"
         if aspect == "calls" and set(facts.calls(ours)) < set(facts.calls(theirs)):
@@ -111,6 +114,18 @@ class Listed:
             and deleted.isdisjoint(configured[without_keys(address)])
             and deleted.isdisjoint(records.get(address, {}).get("dependencies", []))
             for address in theirs - ours
+        )
+
+    def drops_vanished_deposed(self) -> bool:
+        """Whether only Terraform still records deposed objects that were deleted outside."""
+        drift, (theirs, ours) = self.step.drift, self.masked()
+        if not (self.targets and drift and drift.deletes):
+            return False
+        shared = set(facts.recorded_objects(ours))
+        return all(
+            "deposed" in it and fnmatch.fnmatchcase(it["attributes"].get("name", ""), drift.names)
+            for (_, it), fact in zip(theirs.objects(), facts.recorded_objects(theirs), strict=True)
+            if fact not in shared
         )
 
     def finishes_replacements(self) -> bool:
@@ -151,9 +166,11 @@ class Listed:
 
     def has_new_dependencies(self, address: str) -> bool:
         """Whether Terraform has recorded different dependencies for the objects of a resource."""
-        objects = self.now.theirs.objects()
-        own = (it for other, it in objects if without_keys(other) == without_keys(address))
-        return len({tuple(it.get("dependencies", [])) for it in own}) > 1
+        for seen in self.before.theirs, self.now.theirs:
+            own = (it for at, it in seen.objects() if without_keys(at) == without_keys(address))
+            if len({tuple(it.get("dependencies", [])) for it in own}) > 1:
+                return True
+        return False
 
     def has_outdated_dependencies(self) -> bool:
         """Whether Terraform's records name a resource by an address that objects have left."""
