@@ -7,6 +7,7 @@ use engine_evaluate::graph::VertexId;
 use engine_model::durations::{Estimate, Estimator, LongCall, PlannedCall};
 use engine_model::environment::stop::Deadline;
 use engine_model::plan::Plan;
+use engine_model::target::Target;
 use jiff::Timestamp;
 use language::module::Configuration;
 use providers::limits::CallLimit;
@@ -47,16 +48,18 @@ impl TimeBudget {
         TimeBudget { may_pause: false, ..self }
     }
 
-    /// The calls, and the groups of calls, that do not fit, longest first.
+    /// The calls, and the groups of calls, that do not fit, longest first. `targets` are those of
+    /// the plan. The changes that they skip take no time.
     pub fn exceeded_by(
         self,
         configuration: &Configuration,
         plan: &Plan,
+        targets: &[Target],
         estimator: &Estimator,
         limits: &[CallLimit],
     ) -> Vec<LongCall> {
         let (graph, calls) =
-            (rehearse(configuration, plan, &[]), PlannedCalls::new(configuration, plan));
+            (rehearse(configuration, plan, targets), PlannedCalls::new(configuration, plan));
         let estimated = |id: VertexId| -> Vec<(Estimate, PlannedCall)> {
             let all = calls.all(graph.vertex(id)).into_iter();
             all.map(|call| (estimator.estimate(&call), call)).collect()
@@ -99,7 +102,7 @@ impl TimeBudget {
 }
 
 /// The calls of a plan that cannot finish in an invocation of this length, longest first. Calls that must run in one invocation
-/// count as one. It assumes the default parallelism and no limits on calls.
+/// count as one. It assumes the default parallelism, no targets and no limits on calls.
 pub fn long_calls(
     configuration: &Configuration,
     plan: &Plan,
@@ -109,6 +112,7 @@ pub fn long_calls(
     TimeBudget::of_length(invocation, DEFAULT_PARALLELISM).exceeded_by(
         configuration,
         plan,
+        &[],
         estimator,
         &[],
     )

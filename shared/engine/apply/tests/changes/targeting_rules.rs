@@ -2,9 +2,12 @@
 
 use crate::cloud::Cloud;
 use crate::harness::{TestEstate, actions};
+use engine_apply::applying::TimeBudget;
+use engine_model::durations::Estimator;
 use engine_model::plan::{Plan, PlanMode};
 use engine_plan::planner::PlanOptions;
 use providers::limits::CallLimits;
+use std::time::Duration;
 
 type Files<'a> = [(&'a str, &'a str)];
 
@@ -57,6 +60,19 @@ async fn a_dependency_is_changed_only_if_a_target_waits_for_it() {
         assert_eq!(actions(&planned(&estate, &files, options.clone()).await).len(), shown);
         assert_eq!(applied(&estate, &files, options).await, expected, "{arguments}");
     }
+}
+
+#[tokio::test]
+async fn a_skipped_change_does_not_count_against_a_deadline() {
+    let text = block("a", "count = 2; provisioner \"local-exec\" { command = \"true\" }")
+        + &block("user", "input = terraform_data.a[0].id");
+    let options = only("terraform_data.user");
+    let (configuration, plan, _) =
+        TestEstate::new().plan_with(&[("main.tf", &text)], &[], options.clone()).await;
+    let (budget, estimator) = (TimeBudget::of_length(Duration::ZERO, 1), Estimator::default());
+    let long = budget.exceeded_by(&configuration, &plan, &options.targets, &estimator, &[]);
+    assert!(long.iter().any(|call| call.address == "terraform_data.a[0]"), "{long:?}");
+    assert!(long.iter().all(|call| call.address != "terraform_data.a[1]"), "{long:?}");
 }
 
 const CALL: &str = "module \"m\" {\n source = \"./m\"\n count = 2\n}\n";

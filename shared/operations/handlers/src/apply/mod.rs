@@ -24,6 +24,7 @@ use engine_model::plan::PlanMode;
 use engine_model::record_format::body::{Phase, UNSAVED};
 use engine_model::saved_plan::authenticity::{AuthenticityFacts, authenticate};
 use engine_model::saved_plan::{ENGINE_VERSION, PlanVerifier, SavedPlan, UnverifiedPlan};
+use engine_model::target::Target;
 use engine_model::verdict::{RejectCode, Stage, Verdict};
 use engine_model::waiver::Waiver;
 use engine_plan::planner::fresh_inputs::ProviderInputs;
@@ -292,7 +293,7 @@ pub async fn register_and_apply(
     options.waivers.extend(executing.volatile_inputs().await);
     let inputs = if reread { ProviderInputs::Fresh } else { ProviderInputs::Planned };
     let engine = context.context().with_provider_inputs(inputs).with_drift_log(drift.clone());
-    let engine = engine.with_targets(saved.options.targets.iter().filter_map(|it| it.parse().ok()));
+    let engine = engine.with_targets(targets_of(&saved));
     let mut engine = engine.keeping_inputs_of(&saved, &executing.changed_files().await);
     if reread {
         engine = engine.with_validation(&saved, replanning.take().as_ref());
@@ -379,7 +380,11 @@ async fn exceeding(
     let recorded = header.as_ref().map(EstateHeader::durations).unwrap_or_default();
     let estimator = Estimator::new(settings.clone(), recorded);
     let limits = context.environment.providers.call_limits().limits;
-    Ok(budget.exceeded_by(configuration, &saved.plan, &estimator, &limits))
+    Ok(budget.exceeded_by(configuration, &saved.plan, &targets_of(saved), &estimator, &limits))
+}
+
+fn targets_of(saved: &SavedPlan) -> Vec<Target> {
+    saved.options.targets.iter().filter_map(|it| it.parse().ok()).collect()
 }
 
 impl CallTiming {
