@@ -2,8 +2,8 @@ use super::{NEVER, STATE, Scene, holder, settings};
 use async_trait::async_trait;
 use backends::remote_state::StateFiles;
 use backends::resolver::{KnownEstates, Location, Resolver};
-use backends::state_source::{StateSource, TerraformState, WorkspaceChoice};
-use backends::terraform::{BackendError, BackendSettings, Held};
+use backends::state_source::{StateSource, TerraformState};
+use backends::terraform::{Absence, BackendError, BackendSettings, Held};
 use backends::tfe_outputs;
 use engine_model::environment::identifiers::Principal;
 use project_settings::workspace::WorkspaceName;
@@ -82,7 +82,9 @@ async fn only_a_workspace_that_exists_is_proven_new() {
         )
     };
     assert!(matches!(terraform("et").for_showing(None).await, Ok(StateSource::Empty)));
-    terraform("et").prove_new(WorkspaceChoice::Unconfirmed).await.unwrap();
+    let settings = backend("remote", json!({ "workspaces": { "prefix": "n" } }));
+    assert_eq!(scene.reader(&[TOKEN]).confirm_absence(&settings).await.unwrap(), Absence::Proven);
+    assert!(terraform("et").other_workspaces().await.is_empty());
     for missing in ["default", "other"] {
         let Ok(StateSource::Unknown(error)) = terraform(missing).for_showing(None).await else {
             panic!("{missing} counts as new")
