@@ -60,6 +60,10 @@ impl Caller for CommandFacts<'_> {
         self.rivals.map_or_else(|| rivals::of(self.session, &self.resolution.module), <[_]>::to_vec)
     }
 
+    fn sees_all_estates(&self) -> bool {
+        true
+    }
+
     /// A workspace is confirmed by `workspace new`. As in Terraform, a `local` backend creates named
     /// workspaces on demand, and an `s3` backend alone selects the records next to its state.
     async fn workspace_choice(&self) -> Result<WorkspaceChoice, RunError> {

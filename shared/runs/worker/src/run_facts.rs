@@ -51,6 +51,11 @@ impl Caller for RunFacts {
         Vec::new()
     }
 
+    /// A deployment's estates may follow different branches.
+    fn sees_all_estates(&self) -> bool {
+        false
+    }
+
     /// A workspace is confirmed by `workspace new`, and the default one by `deployment.toml`.
     async fn workspace_choice(&self) -> Result<WorkspaceChoice, RunError> {
         let is_confirmed = if self.workspace.is_default() {

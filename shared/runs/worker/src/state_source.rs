@@ -82,9 +82,11 @@ impl DeployedState {
         if backend.may_be_partial() {
             complete(&mut backend, &context.estate).await?;
         }
+        let commit = step.origin().ok().and_then(|origin| origin.commit.clone());
         let module = RootModule {
             project: estates.project.clone(),
-            repository: Some(bundle.root.clone()),
+            // An uploaded archive may be any part of any repository.
+            repository: commit.is_some().then(|| bundle.root.clone()),
             root: bundle.root.clone(),
             names_store: true,
             estate: step.run.estate.0.clone(),
@@ -104,7 +106,7 @@ impl DeployedState {
         let resolution = Box::pin(resolver.resolve(module)).await?;
         let facts = RunFacts {
             owners: estates.owners.clone(),
-            commit: step.origin().ok().and_then(|origin| origin.commit.clone()),
+            commit,
             workspace: inputs.workspace.clone(),
             workspace_source: checkout.settings.workspace_source,
             default: default_workspace(step)?,

@@ -8,6 +8,7 @@ use std::fs::File;
 #[test]
 fn a_first_apply_is_still_refused_after_terraform_has_finished() {
     let scene = Scene::new(&[("main.tf", OUTPUT)]);
+    scene.succeed(&["init"]);
     let state = File::create(scene.path().join("terraform.tfstate")).unwrap();
     fcntl_lock(&state, FlockOperation::NonBlockingLockExclusive).unwrap();
     scene.run(&APPLY).assert_refused("Error acquiring the state lock");

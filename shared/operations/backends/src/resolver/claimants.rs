@@ -36,7 +36,9 @@ impl Lookup<'_> {
         };
         let is_tied = |entry: &Entry| {
             is_other(entry)
-                && entry.tie(&sought).is_some_and(|tie| tie != Tie::Objects || is_from_here(entry))
+                && entry.tie(&sought).is_some_and(|tie| {
+                    tie != Tie::Objects || self.caller.sees_all_estates() && is_from_here(entry)
+                })
         };
         let found = owners.find(Unregistered::for_state(file), &is_tied).await;
         // A run's checkout is temporary, so advice names the file from the estate's directory.

@@ -29,6 +29,7 @@ impl Team {
 
     fn rename_open(&mut self) {
         self.names = Names([0, 0, 1]);
+        self.declare_new(OPEN);
         self.upload_settings();
         let layout = Some(Layout { names: self.names, ..Layout::default() });
         let renamed =

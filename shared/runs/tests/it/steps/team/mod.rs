@@ -325,6 +325,19 @@ impl Team {
         process::run(self.answer(&request)).unwrap()
     }
 
+    /// Does what `init -new-estate` does. Without it, the plans of a renamed estate are refused.
+    fn declare_new(&self, estate: usize) {
+        let environment = &self.scene.environment;
+        let name =
+            engine_model::record_format::key::EstateName::new(&self.names.of(estate)).unwrap();
+        process::run(async {
+            let records = environment.stores(&name).await.unwrap().records;
+            let (clock, random) = (environment.clock.clone(), environment.random.clone());
+            let opened = engine_transaction::estate::Estate::open(records, "", name, clock, random);
+            opened.unwrap().create_if_absent().await.unwrap();
+        });
+    }
+
     /// The inputs that an estate's resources really have, as its outputs show them.
     fn inputs(&self, estate: usize) -> Inputs {
         let shown = self.get(&format!("/estates/{}/outputs", self.names.of(estate)), estate);

@@ -150,6 +150,7 @@ fn no_refusal_of_a_saved_plan_prints_a_secret() {
         }),
         ("stale", |scene| drop(scene.succeed(&["apply", "-auto-approve", "-var=size=3"]))),
         ("stale", |scene| {
+            std::fs::remove_file(scene.estate.path().join("terraform.tfstate")).unwrap();
             std::fs::remove_dir_all(scene.estate.path().join(".plumb/records")).unwrap()
         }),
         ("unauthentic", |scene| drop(scene.succeed(&["apply", "saved"]))),

@@ -241,6 +241,7 @@ impl Team {
             return;
         }
         self.names.0[estate] += 1;
+        self.declare_new(estate);
         self.note(format!("estate {estate} is renamed"));
         self.upload_settings();
         self.oracle.renamed(estate);
