@@ -135,7 +135,10 @@ pub(super) async fn apply(session: &Session, flags: &Flags, kind: Kind) -> Resul
             return Ok(verdict_exit_code::of(flags, Some(code)));
         }
         let applyable = PlanView::new(planned.outcome.plan()).is_applyable();
-        let asked = !auto_approve && applyable;
+        // A refresh-only apply also completes the outputs that its plan does not know.
+        let mut outputs = planned.outcome.plan().changes.outputs.values();
+        let completes = outputs.any(|it| !it.after.is_wholly_known());
+        let asked = !auto_approve && (applyable || completes);
         if asked && !approved(session, &operation, flags).await? {
             return Ok(1);
         }

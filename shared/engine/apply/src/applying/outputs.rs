@@ -251,14 +251,12 @@ fn collect(walk: &ApplyWalk, working: &Working, ending: Ending) -> Option<Output
         // An unfinished destroy keeps the outputs, which may help to find the remaining objects.
         return (ending == Ending::Done).then_some(outputs);
     }
-    let is_idle = !walk.plan.changes_anything();
+    let is_idle_refresh = walk.plan.mode == PlanMode::RefreshOnly && !walk.plan.changes_anything();
     for name in root.outputs.keys() {
         let change = walk.plan.changes.outputs.get(name);
-        let left = walk.plan.mode == PlanMode::RefreshOnly && is_idle;
-        let now = match left {
-            true => None,
-            false => working.named(&ModuleInstance::root(), Named::Output(name.clone())),
-        };
+        let now = working.named(&ModuleInstance::root(), Named::Output(name.clone()));
+        // A refresh without other changes takes only planned outputs whose values are now known.
+        let now = now.filter(|it| !is_idle_refresh || change.is_some() && it.is_wholly_known());
         let planned = || {
             let after = &change?.after;
             after.is_wholly_known().then(|| after.clone())

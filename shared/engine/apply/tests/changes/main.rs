@@ -382,3 +382,12 @@ async fn an_output_of_a_module_is_waited_for_alone() {
     assert!(!diagnostics.has_errors(), "{diagnostics:#?}");
     assert_eq!(applied.summary.add, 3);
 }
+
+#[tokio::test]
+async fn a_refresh_only_apply_records_an_output_that_its_plan_did_not_know() {
+    let text = r#"output "o" { value = "old${substr(timestamp(), 0, 0)}" }"#;
+    let estate = TestEstate::new();
+    estate.apply(text).await;
+    estate.apply_in(&[("main.tf", &text.replace("old", "new"))], &[], PlanMode::RefreshOnly).await;
+    assert_eq!(estate.state().outputs["o"].value.as_str(), Some("new"));
+}
