@@ -302,7 +302,7 @@ impl Deletion<'_> {
         let stopwatch = walk.stopwatch(planned);
         if let Err(unprovisioned) = self.provision(recorded, &object).await {
             stopwatch.stop(false);
-            return self.keep(&object, unprovisioned).await;
+            return self.keep(schema, &object, unprovisioned).await;
         }
         let request = ApplyResourceRequest {
             ty: self.address.resource.ty.clone(),
@@ -389,13 +389,19 @@ impl Deletion<'_> {
         }
     }
 
-    /// Keeps the object, because its destroy-time provisioners did not complete.
-    async fn keep(&self, object: &Object, why: Unprovisioned) -> bool {
+    /// Keeps the refreshed object, because its destroy-time provisioners did not complete.
+    async fn keep(&self, schema: &TypedSchema, object: &Object, why: Unprovisioned) -> bool {
         let error = match why {
             Unprovisioned::Failed(error) => {
                 let step = self.walk.members.step(self.address, false);
                 let recorder = &*self.walk.recorder;
-                let kept = self.walk.records.write(recorder, self.address, step, |_| {}).await;
+                // If the object cannot be encoded, the record keeps its values.
+                let refresh = |state: &mut _| {
+                    if let Ok(object) = stored(&self.change.provider, schema, object) {
+                        put(state, self.deposed, Some(object));
+                    }
+                };
+                let kept = self.walk.records.write(recorder, self.address, step, refresh).await;
                 if let Err(e) = kept {
                     self.fail(&e.summary, e.detail);
                 }

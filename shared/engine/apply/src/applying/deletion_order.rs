@@ -4,15 +4,20 @@
 //! A dependent is deleted before its dependencies. A dependency is changed after its dependents are
 //! deleted, and deleted before its dependents are changed. With `create_before_destroy`, the
 //! deletion waits for those changes, unless they in turn wait for it.
+//!
+//! A wait is required only if it protects a dependency that the dependent's own records name. All
+//! others are dropped if they would form a cycle, because Terraform may not have them.
 
 use engine_evaluate::graph::vertex::{Instances, Replaced, Vertex, Work};
 use engine_evaluate::graph::{Graph, VertexId};
 use engine_model::hashing::{HashMap, HashSet};
-use engine_model::plan::Plan;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::plan::{Plan, PlanMode};
 use language::module::Configuration;
 use std::collections::{BTreeMap, BTreeSet};
-use values::address::{ConfigResource, InstanceKey, ProviderConfigAddress, ResourceInstance};
+use values::address::{
+    ConfigResource, InstanceKey, ProviderConfigAddress, ResourceInstance, ResourceMode,
+};
 
 const DELETED_FIRST: Work = Work::Deletion(Replaced::After);
 const DELETED_LAST: Work = Work::Deletion(Replaced::Before);
@@ -45,6 +50,8 @@ pub(super) struct Part<'a> {
 struct Group<'a> {
     parts: BTreeMap<Work, Vec<VertexId>>,
     provider: &'a ProviderConfigAddress,
+    /// The dependencies that the records of all parts name.
+    named: HashSet<&'a ConfigResource>,
 }
 
 type Groups<'a> = BTreeMap<Instances, Group<'a>>;
@@ -99,23 +106,30 @@ pub(super) fn order(graph: &mut Graph<Vertex>, plan: &Plan, parts: &[Part<'_>]) 
     if parts.iter().all(|part| part.work == Work::Change) {
         return;
     }
-    let (groups, mut relations) = (grouped(parts), Relations::recorded(plan));
+    let (groups, mut relations) = (grouped(plan, parts), Relations::recorded(plan));
     let mut where_possible = deposed_after_change(graph, parts);
-    let mut preferred = Vec::new();
+    let (mut protecting, mut following, mut preferred) = (Edges::new(), Edges::new(), Edges::new());
     let mut related = pairs(&relations, &groups);
     for &(dependent, dependency) in &related {
-        let (required, optional) = edges(graph, &groups, dependent, dependency);
-        match groups[dependent].provider.without_key() == groups[dependency].provider.without_key()
-        {
-            true => {
-                required.into_iter().for_each(|(from, on)| graph.connect(from, on));
-                preferred.extend(optional);
-            }
-            // If a provider's configuration comes from a replaced resource, these edges may form a
-            // cycle. The provider's own edges then take priority.
-            false => where_possible.extend(required.into_iter().chain(optional)),
+        let waits = waits(graph, &groups, dependent, dependency);
+        // If a provider's configuration comes from a replaced resource, these edges may form a
+        // cycle. The provider's own edges then take priority.
+        if groups[dependent].provider.without_key() != groups[dependency].provider.without_key() {
+            where_possible.extend(waits.all());
+            continue;
         }
+        // A destroy may follow records that Terraform has already updated from the configuration.
+        if plan.mode != PlanMode::Destroy && groups[dependent].named.contains(&dependency.resource)
+        {
+            waits.protecting.into_iter().for_each(|(from, on)| graph.connect(from, on));
+        } else {
+            protecting.extend(waits.protecting);
+        }
+        following.extend(waits.following);
+        preferred.extend(waits.preferred);
     }
+    graph.connect_where_acyclic(&protecting);
+    graph.connect_where_acyclic(&following);
     // The configuration may have reversed a dependency. The recorded direction then takes priority.
     let mut has_new = false;
     for change in &plan.changes.resources {
@@ -124,8 +138,7 @@ pub(super) fn order(graph: &mut Graph<Vertex>, plan: &Plan, parts: &[Part<'_>]) 
     if has_new {
         related = pairs(&relations, &groups);
         for &(dependent, dependency) in &related {
-            let (required, optional) = edges(graph, &groups, dependent, dependency);
-            where_possible.extend(required.into_iter().chain(optional));
+            where_possible.extend(waits(graph, &groups, dependent, dependency).all());
         }
     }
     preferred.extend(where_possible);
@@ -212,13 +225,28 @@ pub(super) fn wait_for_removed(
     graph.connect_where_acyclic(&edges);
 }
 
-/// The required and the preferred edges between two groups.
-fn edges(
+/// The edges between a dependent and its dependency, in order of priority.
+struct Waits {
+    /// See [`DEPENDENCY_WAITS`].
+    protecting: Edges,
+    /// See [`DEPENDENT_WAITS`].
+    following: Edges,
+    /// See [`DEPENDENT_PREFERS`].
+    preferred: Edges,
+}
+
+impl Waits {
+    fn all(self) -> impl Iterator<Item = (VertexId, VertexId)> {
+        self.protecting.into_iter().chain(self.following).chain(self.preferred)
+    }
+}
+
+fn waits(
     graph: &mut Graph<Vertex>,
     groups: &Groups<'_>,
     dependent: &Instances,
     dependency: &Instances,
-) -> (Edges, Edges) {
+) -> Waits {
     let mut between = |waiting: &Instances, awaited: &Instances, works: &[(Work, Work)]| {
         let mut edges = Edges::new();
         for (own, other) in works {
@@ -231,9 +259,11 @@ fn edges(
         }
         edges
     };
-    let mut required = between(dependency, dependent, &DEPENDENCY_WAITS);
-    required.extend(between(dependent, dependency, &DEPENDENT_WAITS));
-    (required, between(dependent, dependency, &DEPENDENT_PREFERS))
+    Waits {
+        protecting: between(dependency, dependent, &DEPENDENCY_WAITS),
+        following: between(dependent, dependency, &DEPENDENT_WAITS),
+        preferred: between(dependent, dependency, &DEPENDENT_PREFERS),
+    }
 }
 
 /// A join vertex for `parts`, so that m vertices can wait for n with m + n edges.
@@ -246,22 +276,41 @@ fn joined(graph: &mut Graph<Vertex>, vertex: Vertex, parts: &[VertexId]) -> Vert
 }
 
 /// Groups the changes and deletions by resource. Those in a module with `count` or `for_each` are also grouped by module instance.
-fn grouped<'a>(parts: &[Part<'a>]) -> Groups<'a> {
+fn grouped<'a>(plan: &'a Plan, parts: &[Part<'a>]) -> Groups<'a> {
     let mut groups = Groups::new();
     let modules = parts.iter().map(|part| &part.change.address.module);
     let keyed = modules.filter(|module| module.0.iter().any(|step| step.key != InstanceKey::None));
     let keyed: HashSet<_> = keyed.map(|module| module.path()).collect();
     for Part { id, work, change } in parts {
         let module = &change.address.module;
+        let named = HashSet::from_iter(named_in_record(plan, change).unwrap_or_default());
         let repeated = keyed.contains(&module.path());
         for module in [None].into_iter().chain(repeated.then(|| Some(module.clone()))) {
             let group = groups
                 .entry(Instances { resource: change.address.config(), module })
-                .or_insert_with(|| Group { parts: BTreeMap::new(), provider: &change.provider });
+                .or_insert_with(|| Group {
+                    parts: BTreeMap::new(),
+                    provider: &change.provider,
+                    named: named.clone(),
+                });
+            group.named.retain(|dependency| named.contains(dependency));
             group.parts.entry(*work).or_default().push(*id);
         }
     }
     groups
+}
+
+/// The dependencies in a managed object's record, before the plan's moves rename them.
+fn named_in_record<'a>(
+    plan: &'a Plan,
+    change: &ResourceInstanceChange,
+) -> Option<&'a [ConfigResource]> {
+    let record = plan.recorded(&change.address)?;
+    let object = match &change.deposed {
+        Some(key) => record.deposed.get(key)?,
+        None => record.current.as_ref()?,
+    };
+    (change.address.resource.mode == ResourceMode::Managed).then_some(&*object.dependencies)
 }
 
 /// Dependents with their dependencies, where one of the two has deletions.

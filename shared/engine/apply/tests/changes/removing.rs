@@ -1,7 +1,9 @@
 //! `removed` blocks, which delete or forget objects that are no longer declared.
 
+use crate::cloud::Cloud;
 use crate::harness::{TestEstate, actions};
 use engine_model::plan::PlanMode;
+use providers::limits::CallLimits;
 
 const BEFORE: &str = r#"
     resource "terraform_data" "a" {}
@@ -118,4 +120,29 @@ async fn a_change_waits_for_the_deletion_behind_a_deleted_dependency() {
     let text = first(0) + r#"resource "terraform_data" "c" {}"#;
     let (_, applied, _) = estate.apply_in(&[("main.tf", &text)], &[], PlanMode::Normal).await;
     assert_eq!((applied.summary.change, applied.summary.destroy), (0, 1));
+}
+
+#[tokio::test]
+async fn a_destroy_deletes_a_modules_dependent_before_a_resource_removed_from_it() {
+    let root = format!(
+        "module \"m\" {{ source = \"./m\" }}\nresource \"terraform_data\" \"user\" {{\ndepends_on = [module.m]\n{UNDELETABLE}\n}}"
+    );
+    let estate = TestEstate::new();
+    for (module, mode) in [(BEFORE, PlanMode::Normal), ("", PlanMode::Destroy)] {
+        estate.apply_in(&[("main.tf", &root), ("m/main.tf", module)], &[], mode).await;
+    }
+    assert_eq!(estate.state().instances.len(), 3);
+}
+
+#[test]
+fn a_failed_destroy_provisioner_leaves_the_refreshed_object() {
+    let text = format!("resource \"aws_s3_thing\" \"a\" {{\nname = \"a\"\n{UNDELETABLE}\n}}");
+    let cloud = Cloud::default();
+    let estate = cloud.estate(CallLimits::default());
+    cloud.run(estate.apply(&text));
+    cloud.state().drifted.insert("a".into());
+    cloud.run(estate.apply_in(&[("main.tf", &text)], &[], PlanMode::Destroy));
+    let state = estate.state();
+    let kept = state.instances.values().next().unwrap().current.as_ref().unwrap();
+    assert!(kept.attributes.contains("drifted"), "{}", kept.attributes);
 }

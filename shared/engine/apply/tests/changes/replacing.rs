@@ -155,3 +155,31 @@ async fn a_plan_whose_deletions_wait_for_each_other_is_refused() {
     assert_eq!(errors.len(), 1, "{errors:?}");
     assert!(errors[0].starts_with("Cycle: "), "{errors:?}");
 }
+
+#[tokio::test]
+async fn a_dependency_that_a_move_renames_causes_no_cycle() {
+    let before = r#"
+        resource "terraform_data" "old" {}
+        resource "terraform_data" "a" {
+          triggers_replace = terraform_data.old.id
+          lifecycle { create_before_destroy = true }
+        }
+        resource "terraform_data" "user" { input = terraform_data.a.id }
+    "#;
+    let moved = r#"
+        resource "terraform_data" "new" { triggers_replace = 2 }
+        moved {
+          from = terraform_data.old
+          to   = terraform_data.new
+        }
+    "#;
+    for rest in [
+        "resource \"terraform_data\" \"a\" {\n lifecycle { create_before_destroy = true }\n}",
+        r#"resource "terraform_data" "user" { input = terraform_data.new.id }"#,
+    ] {
+        let (estate, after) = (TestEstate::new(), format!("{moved}{rest}"));
+        estate.apply(before).await;
+        estate.apply(&after).await;
+        assert!(actions(&estate.plan(&after).await).is_empty(), "{rest}");
+    }
+}

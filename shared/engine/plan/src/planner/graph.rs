@@ -133,6 +133,11 @@ pub fn build(
             edges.graph.connect(id, provider);
         }
     }
+    // A destroy deletes a module's dependents before the resources that were removed from it. In
+    // other plans those resources are no dependencies, because the records outlive them.
+    if rehearsed.is_under_way {
+        add_orphans_to_modules(&mut graph, &resources);
+    }
     let dependencies: HashMap<_, _> = declared
         .iter()
         .filter_map(|resource| {
@@ -140,7 +145,7 @@ pub fn build(
             Some((resource.clone(), Arc::from(direct_resources(&graph, id))))
         })
         .collect();
-    if !destroying {
+    if !destroying && !rehearsed.is_under_way {
         add_orphans_to_modules(&mut graph, &resources);
     }
     let data_depends_on = data_depends_on(context, &mut graph, &declared);
