@@ -4,12 +4,20 @@ import copy
 import fnmatch
 import json
 import re
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
 
 from . import facts
 from .model import Step
 from .observe import Observation, instance_address
+from .order import reachable
+
+
+class Call(NamedTuple):
+    address: str
+    action: str
 
 
 class Pair(NamedTuple):
@@ -84,7 +92,6 @@ class Listed:
 
     def explanation(self, aspect: str, only_plumb: set[str]) -> str | None:
         """Names a listed difference after which the two sides have different objects."""
-        theirs, ours = self.now
         if aspect == "planned actions" and not only_plumb and self.spares_former_dependents():
             return "destroy -target spares a former dependent"
         if aspect in ("apply result", "calls") and self.finishes_replacements():
@@ -93,13 +100,10 @@ class Listed:
             return "-target refreshes the deposed objects of dependencies"
         if self.follows_inherited_order(aspect, only_plumb):
             return "all instances inherit create_before_destroy"
-        if aspect == "calls" and set(facts.calls(ours)) < set(facts.calls(theirs)):
-            errors = [event for event in ours.events if event[0] == "apply_errored"]
-            undeleted = [address for _, address, action in errors if action == "delete"]
-            if undeleted and self.has_outdated_dependencies():
-                return "a move updates recorded dependencies"
-            if any(map(self.has_new_dependencies, undeleted)):
-                return "configured dependencies also order deletions"
+        if aspect == "calls" and self.refuses_vanished():
+            return "a saved plan checks that its objects exist"
+        if aspect == "calls" and self.holds_back_related():
+            return "a failure holds back more of the related changes"
         return None
 
     def spares_former_dependents(self) -> bool:
@@ -164,31 +168,73 @@ class Listed:
         # After a failure, the order decides which calls are still made.
         return bool(aspect == "calls" and theirs.apply_code and deleted)
 
-    def has_new_dependencies(self, address: str) -> bool:
-        """Whether Terraform has recorded different dependencies for the objects of a resource."""
-        for seen in self.before.theirs, self.now.theirs:
-            own = (it for at, it in seen.objects() if without_keys(at) == without_keys(address))
-            if len({tuple(it.get("dependencies", [])) for it in own}) > 1:
-                return True
-        return False
+    def refuses_vanished(self) -> bool:
+        """Whether plumb fails before any call, because objects of an unrefreshed plan are gone."""
+        ours = self.now.ours
+        return (
+            "-refresh=false" in self.step.flags
+            and self.step.saves_plan
+            and "(was present, now gone)" in ours.errors
+            and not any(facts.calls(ours))
+        )
 
-    def has_outdated_dependencies(self) -> bool:
-        """Whether Terraform's records name a resource by an address that objects have left."""
-        moved = {
-            change["previous_resource"]["addr"]: change["resource"]["addr"]
-            for change in self.now.theirs.changes
-            if "previous_resource" in change
-        }
-        objects = list(self.before.theirs.objects())
-        resources = {without_keys(moved.get(address, address)) for address, _ in objects}
-        resources -= {
-            without_keys(old)
-            for old, new in moved.items()
-            if without_keys(old) != without_keys(new)
-        }
-        empty = {node.address for node in self.step.root.all_nodes() if not node.keys}
-        named = {name for _, it in objects for name in it.get("dependencies", [])}
-        return any(not name.endswith(tuple(empty)) for name in named - resources)
+    def holds_back_related(self) -> bool:
+        """Whether both applies fail, and plumb only omits calls that may wait for its failures."""
+        theirs, ours = self.masked()
+        started = [Counter(calls_with(seen, "apply_start")) for seen in (theirs, ours)]
+        if not (theirs.apply_code and ours.apply_code) or started[1] - started[0]:
+            return False
+        unmade = Counter(planned_calls(ours)) - started[1]
+        failed = calls_with(ours, "apply_errored")
+        return set(started[0] - started[1]) <= waiting_for(failed, unmade, self.dependencies())
+
+    def dependencies(self) -> dict[str, set[str]]:
+        """The configured and recorded dependencies of each resource, after the planned moves."""
+        names: dict[str, set[str]] = defaultdict(set)
+        for change in self.now.ours.changes:
+            if origin := change.get("previous_resource"):
+                names[without_keys(origin["addr"])].add(without_keys(change["resource"]["addr"]))
+        found = defaultdict(set, self.step.root.dependencies())
+        for address, record in self.before.ours.objects():
+            resource = without_keys(address)
+            for name in {resource, *names[resource]}:
+                for dependency in record.get("dependencies", []):
+                    found[name] |= {dependency, *names[dependency]}
+        return found
+
+
+def calls_with(seen: Observation, event: str) -> list[Call]:
+    calls = (Call(address, action) for kind, address, action in seen.events if kind == event)
+    return [call for call in calls if call.action != "read"]
+
+
+def planned_calls(seen: Observation) -> Iterator[Call]:
+    for change in seen.changes:
+        actions = ["delete", "create"] if change["action"] == "replace" else [change["action"]]
+        yield from (Call(change["resource"]["addr"], action) for action in actions)
+
+
+def waiting_for(
+    failed: list[Call], unmade: Iterable[Call], dependencies: dict[str, set[str]]
+) -> set[Call]:
+    """The unmade calls that may wait for a failed one, directly or through each other."""
+
+    def depends(call: Call, on: Call) -> bool:
+        return without_keys(on.address) in reachable(dependencies, without_keys(call.address))
+
+    def may_wait(call: Call, on: Call) -> bool:
+        # A call waits for a dependent, or for its own instance, only if one of the two deletes.
+        deletes = "delete" in (call.action, on.action)
+        return depends(call, on) or (deletes and (call.address == on.address or depends(on, call)))
+
+    pending, left = list(failed), set(unmade)
+    found: set[Call] = set()
+    while pending:
+        awaited = pending.pop()
+        waiting = {call for call in left - found if may_wait(call, awaited)}
+        found |= waiting
+        pending += waiting
+    return found
 
 
 def drop_extra_data(pair: Pair) -> None:
