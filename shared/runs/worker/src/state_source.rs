@@ -19,6 +19,7 @@ use language::diagnostics::Diagnostic;
 use project_settings::Project;
 use run_model::deployment::DeployedEstate;
 use run_model::options::RunOptions;
+use run_model::trial::is_trial;
 use run_step::environment::estate_inputs::EstateInputs;
 use run_step::environment::function::FunctionEnvironmentError;
 use run_step::error::StepError;
@@ -62,8 +63,12 @@ impl DeployedState {
         source: &Source,
         inputs: &EstateInputs,
     ) -> Result<DeployedState, StepError> {
-        let known = step.environment.known_estates(&checkout.bundle)?;
+        let mut known = step.environment.known_estates(&checkout.bundle)?;
         let project = Arc::new(known.project.clone());
+        if is_trial(&step.run.estate.0) {
+            // A trial has no other estates, and must leave no entry in the store's index.
+            known.project = Project::default();
+        }
         let estates = CommitEstates { project, owners: Arc::new(Owners::new(known)) };
         DeployedState::resolve_among(&estates, step, context, checkout, source, inputs).await
     }
