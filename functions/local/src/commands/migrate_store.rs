@@ -30,8 +30,8 @@ async fn migrate(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         return Err(UsageError::other("The -from option is required", detail).into());
     };
     let module = session.root_module()?;
-    let (source, destination) =
-        (source(&module, from, flags.value("from-estate"))?, module.configured()?);
+    let name = stored_name(session, &module, from, flags.value("from-estate")).await?;
+    let (source, destination) = (source(&module, from, name.as_deref())?, module.configured()?);
     if source.is_same_as(&destination) {
         let detail = "The source and destination are the same store. Set the new store in plumb.toml, and give the old one with -from.";
         return Err(Failure::error("Nothing to migrate", detail));
@@ -82,6 +82,25 @@ async fn migrate(session: &Session, flags: &Flags) -> Result<u8, Failure> {
 
 fn place(estate: &Estate) -> String {
     format!("{} (estate {})", estate.location(), estate.name())
+}
+
+/// The name that `-from-estate` gives, with the selected workspace if only that has records.
+async fn stored_name(
+    session: &Session,
+    module: &RootModule,
+    from: &str,
+    name: Option<&str>,
+) -> Result<Option<String>, Failure> {
+    let Some(estate) = name.filter(|_| !module.workspace.is_default()) else {
+        return Ok(name.map(str::to_owned));
+    };
+    for name in [estate.to_owned(), format!("{estate}..{}", module.workspace)] {
+        let origin = session.resolver().origin(&source(module, from, Some(&name))?).await?;
+        if origin.is_some_and(|it| it.has_history) {
+            return Ok(Some(name));
+        }
+    }
+    Ok(Some(estate.to_owned()))
 }
 
 /// The location that `-from` and `-from-estate` name.

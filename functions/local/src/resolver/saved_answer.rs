@@ -99,8 +99,6 @@ pub(super) async fn check(session: &Session, resolution: &Resolution) -> Result<
 
 async fn compare(session: &Session, resolution: &Resolution, saved: &Entry) -> Result<(), Failure> {
     let is_same = match (saved.is_at(resolution), saved.has_records()) {
-        // Records that are not next to a state name their backend, and check it themselves.
-        (true, true) if !resolution.location.is_next_to_state() => true,
         (true, _) => return check_backend(session, resolution, saved).await,
         (false, true) => have_records_moved(session, resolution, saved).await?,
         (false, false) => {

@@ -131,3 +131,26 @@ fn a_workspace_that_a_colleague_has_created_again_replaces_its_local_pointer() {
     other.succeed(&APPLY);
     own.succeed(&APPLY);
 }
+
+#[test]
+fn a_mistyped_key_is_refused_after_a_colleague_has_gone_back() {
+    let store = Scene::new(&[]);
+    let [own, other] = [(); 2].map(|()| repository(&store, "acme/shop", "net"));
+    let backend = add_backend(&own);
+    other.write("main.tf", backend.main_tf().as_bytes());
+    own.succeed(&APPLY);
+    other.succeed(&["migrate", "-back"]);
+    own.write("main.tf", backend.main_tf().replace("\"net\"", "\"nte\"").as_bytes());
+    own.run(&APPLY).assert_refused("Backend configuration changed");
+}
+
+#[test]
+fn the_old_name_is_enough_to_rename_an_estate_that_has_only_a_named_workspace() {
+    let store = Scene::new(&[]);
+    let scene = repository(&store, "acme/shop", "net");
+    declare(&scene, &store, &["net"], "workspace = 'prod'");
+    scene.succeed(&[APPLY[0], APPLY[1], "-new-estate"]);
+    declare(&scene, &store, &["vpc"], "workspace = 'prod'");
+    scene.succeed(&["migrate-store", "-from=plumb.toml", "-from-estate=net"]);
+    scene.succeed(&["plan", "-detailed-exitcode"]);
+}

@@ -50,7 +50,7 @@ const PHRASES: &[(&str, Meaning)] = &[
     ("same infrastructure", IfSameObjects),
     ("to use one", IfSameObjects),
     ("was renamed", IfChanged),
-    ("state has moved", IfChanged),
+    ("the state has moved", IfChanged),
     ("-transfer", IfTransferred),
 ];
 
