@@ -11,7 +11,8 @@ use backends::pointer::Pointer;
 use backends::terraform::{BackendError, BackendSettings, Held, LockHolder, StateBackend};
 use bytes::Bytes;
 use engine_model::state::existing_state::WORKSPACES_BESIDE;
-use engine_transaction::estate::Estate;
+use engine_model::state_file;
+use engine_transaction::estate::{Estate, EstateHeader};
 use language::diagnostics::Diagnostic;
 use project_settings::paths::normalize;
 use project_settings::workspace::WorkspaceName;
@@ -124,7 +125,38 @@ pub(crate) async fn update_pointer(session: &Session, estate: &Estate) -> Result
     if pointer.is_none_or(|pointer| Some(pointer.id) != handover) {
         return Ok(());
     }
-    let updated = match lock(session, &settings, "plumb migrate-store").await {
+    let summary = "The pointer in Terraform's state names the old store";
+    rewrite_pointer(session, estate, "plumb migrate-store", summary).await
+}
+
+/// Puts back the pointer that an apply by Terraform has dropped, if the records have since taken
+/// in that state. Another store could otherwise migrate it again.
+pub(crate) async fn renew_pointer(
+    session: &Session,
+    estate: &Estate,
+    header: &EstateHeader,
+) -> Result<(), Failure> {
+    if !header.has_written_pointer() {
+        return Ok(());
+    }
+    let file = content(session, &session.estate_backend()?).await;
+    let Some(file) = file.filter(|file| Pointer::find(file).is_none()) else { return Ok(()) };
+    let is_own =
+        state_file::read(&file).is_ok_and(|it| it.lineage.as_ref() == Some(&header.lineage));
+    if !is_own {
+        return Ok(());
+    }
+    rewrite_pointer(session, estate, "plumb apply", "The state does not point to the records").await
+}
+
+/// Writes the pointer into the state under its lock. A failure is a warning with this summary.
+async fn rewrite_pointer(
+    session: &Session,
+    estate: &Estate,
+    operation: &str,
+    summary: &str,
+) -> Result<(), Failure> {
+    let updated = match lock(session, &session.estate_backend()?, operation).await {
         Ok(backend) => {
             let updated = match backend.read().await {
                 Ok(Some(held)) => leave_pointer(session, &*backend, held, estate).await,
@@ -139,7 +171,6 @@ pub(crate) async fn update_pointer(session: &Session, estate: &Estate) -> Result
     if let Err(error) = updated {
         let detail =
             format!("{} To update it, run `{PLUMB} migrate`.", sentence(&error.to_string()));
-        let summary = "The pointer in Terraform's state names the old store";
         session.reporter.report([Diagnostic::warning(summary, detail)]);
     }
     Ok(())

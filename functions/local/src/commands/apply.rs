@@ -6,6 +6,7 @@ use crate::commands::rejections::rejections;
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
+use crate::handover;
 use crate::invocation::Invocation;
 use crate::reporter::OutputFormat;
 use crate::resolver::{CommandFacts, Purpose};
@@ -308,7 +309,14 @@ async fn execute(
         Registration { lookup: facts.lookup(), terraform, new_estate: operation.new_estate };
     let outcome = handlers::apply::register_and_apply(context, request, Some(registration)).await;
     session.reporter.work_ended();
-    Ok(outcome?)
+    let outcome = outcome?;
+    // The changes are recorded, and the next plan warns about a missing pointer.
+    if let Some(header) = &outcome.header
+        && Box::pin(handover::renew_pointer(session, &context.estate, header)).await.is_err()
+    {
+        tracing::debug!("the pointer was not renewed");
+    }
+    Ok(outcome)
 }
 
 fn is_stale(outcome: &ApplyOutcome) -> bool {

@@ -140,3 +140,15 @@ fn a_reader_finds_records_without_a_pointer_in_the_same_few_requests() {
     scene.succeed(&["-chdir=third", "migrate"]);
     assert_eq!(requests(), few);
 }
+
+#[test]
+fn an_apply_renews_the_pointer_that_terraform_has_dropped() {
+    let team = Team::http();
+    let scene = team.checkout(OWN_STORE);
+    scene.succeed(&["migrate"]);
+    team.terraform_apply("theirs");
+    scene.write("pulled", team.state().to_string().as_bytes());
+    scene.succeed(&["state", "push", "-force", "pulled"]);
+    scene.succeed(&APPLY);
+    team.checkout(OWN_STORE).run(&["migrate"]).assert_refused("was handed over");
+}
