@@ -5,7 +5,7 @@ use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
 use crate::project;
-use crate::resolver::saved_answer;
+use crate::resolver::{CommandFacts, saved_answer};
 use crate::session::Session;
 use backends::RunError;
 use backends::error::OpenError;
@@ -41,7 +41,8 @@ async fn migrate(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let (from, _) = session.open(&source, Opening::Existing).await?.ok_or_else(missing)?;
     // With -from-estate, the user has said whose records these are.
     let claim = if flags.value("from-estate").is_some() { Claim::Named } else { Claim::BySettings };
-    session.require_owner(&Resolution { module: module.clone(), location: source }, claim).await?;
+    let source = Resolution { module: module.clone(), location: source };
+    session.require_owner(&source, claim).await?;
     if !flags.switch("abandon", false) {
         session
             .require_store(&Resolution { module: module.clone(), location: destination.clone() })
@@ -64,6 +65,14 @@ async fn migrate(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         to.follow_backend().await.map_err(RunError::from)?;
     }
     to.replace_owner(&module.owner()?).await.map_err(RunError::from)?;
+    // Records in a checkout belong to its repository, even if they came along from another.
+    let moved = Resolution { module, location: destination };
+    let (facts, origin) =
+        (CommandFacts::new(session, &moved), to.origin().await.map_err(RunError::from)?);
+    let is_foreign = |origin| facts.lookup().ownership(&origin, Claim::Named).is_err();
+    if source.is_in_checkout() && migrated.records.is_some() && origin.is_some_and(is_foreign) {
+        facts.lookup().transfer(&to).await?;
+    }
     saved_answer::accept(session);
     session.reporter.report(migrated.warnings);
     Box::pin(crate::handover::update_pointer(session, &to)).await?;

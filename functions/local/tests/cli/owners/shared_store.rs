@@ -154,3 +154,14 @@ fn the_old_name_is_enough_to_rename_an_estate_that_has_only_a_named_workspace() 
     scene.succeed(&["migrate-store", "-from=plumb.toml", "-from-estate=net"]);
     scene.succeed(&["plan", "-detailed-exitcode"]);
 }
+
+#[test]
+fn records_that_came_along_in_a_checkout_move_to_a_shared_store() {
+    let store = Scene::new(&[]);
+    let [old, new] = ["acme/shop", "acme/net"].map(|address| repository(&store, address, "net"));
+    old.write("plumb.toml", b"[store.dir]\n[estates.net]\ndirectory = '.'\n");
+    old.succeed(&APPLY);
+    std::fs::rename(old.path().join(".plumb"), new.path().join(".plumb")).unwrap();
+    new.succeed(&["migrate-store", "-from=.plumb"]);
+    new.succeed(&["plan", "-detailed-exitcode"]);
+}
