@@ -154,7 +154,7 @@ fn merge(
         let record = now.outputs.get(name);
         let is_untouched = record.map(|it| &it.value) == previous.get(name).map(|it| &it.value);
         let change = walk.plan.changes.outputs.get(name);
-        let is_shown = change.is_some_and(|it| it.action != Action::NoOp);
+        let is_shown = is_shown(walk, name);
         // A value that only the apply computes, such as `timestamp()`, is not older than the record.
         let is_fresh = || change.is_some_and(|it| !it.after.is_wholly_known()) || is_affected(name);
         let is_evaluated = [&walk.context.working].into_iter().chain(derived).all(|working| {
@@ -195,6 +195,9 @@ fn merge(
 /// The root outputs for which this run has newer inputs than other runs. They refer to a resource
 /// that the plan changes, directly or as a side effect, or to one that it has read a new value of.
 /// A read does not count if the output has another data source whose newest result is unknown.
+///
+/// The read set has the arguments of data sources only for the outputs that the plan changes. Any
+/// other output is left out if it uses a new result, whose arguments may have changed since.
 fn affected_outputs(
     walk: &ApplyWalk,
     now: &State,
@@ -205,26 +208,36 @@ fn affected_outputs(
     let changes = walk.plan.changes.resources.iter().filter(|change| is_change(change));
     let changed = changes.map(|change| &change.address).chain(parents.iter().map(|(at, _)| at));
     let mut read = Vec::from_iter(walk.plan.drift.iter().map(|change| &change.address));
-    let mut unclear = Vec::new();
+    let (mut unclear, mut unverified) = (Vec::new(), Vec::new());
     for address in walk.plan.refreshed.keys() {
         match newest(walk, address, now) {
-            Some(Newest::Planned | Newest::Both) => read.push(address),
+            Some(Newest::Planned | Newest::Both) => {
+                read.push(address);
+                unverified.push(address);
+            }
             Some(Newest::Unknown) => unclear.push(address),
             Some(Newest::Recorded) | None => {}
         }
     }
-    let [changed, read, unclear] =
-        [changed.collect(), read, unclear].map(|addresses: Vec<&ResourceInstance>| {
+    unverified.extend(&unclear);
+    let [changed, read, unclear, unverified] =
+        [changed.collect(), read, unclear, unverified].map(|addresses: Vec<&ResourceInstance>| {
             let ids = addresses.iter().filter_map(|at| graph.id(&Vertex::Resource(at.config())));
             graph.depending(ids.collect())
         });
-    let is_affected = |index: usize| changed[index] || read[index] && !unclear[index];
-    let outputs =
-        graph.ids().filter(|id| is_affected(id.index())).filter_map(|id| match graph.vertex(id) {
-            Vertex::Output(module, name) if module.is_root() => Some(name.clone()),
-            _ => None,
-        });
+    let outputs = graph.ids().filter_map(|id| {
+        let Vertex::Output(module, name) = graph.vertex(id) else { return None };
+        let index = id.index();
+        let is_newer = changed[index] || read[index] && !unclear[index];
+        let is_verified = !unverified[index] || is_shown(walk, name);
+        (module.is_root() && is_newer && is_verified).then(|| name.clone())
+    });
     outputs.collect()
+}
+
+/// Whether the plan shows a change of the root output.
+fn is_shown(walk: &ApplyWalk, name: &str) -> bool {
+    walk.plan.changes.outputs.get(name).is_some_and(|change| change.action != Action::NoOp)
 }
 
 fn left_alone(name: &str) -> Diagnostic {

@@ -93,3 +93,26 @@ async fn a_new_result_waits_for_a_deferred_read_and_then_replaces_its_record() {
     assert_eq!([estate.apply(&x).await, estate.apply(&z).await], [[], []]);
     assert_eq!(output(&estate).await, "789 v0");
 }
+
+#[tokio::test]
+async fn renaming_a_data_source_does_not_undo_a_change_of_its_input() {
+    let commit = |x: u32, data: &str, other: &str| {
+        let moved = if other == "y" { "" } else { "moved {\nfrom = PLAIN.y\nto = PLAIN.z\n}" };
+        files(&format!(
+            "resource PLAIN x {{ a = {x} }}\nresource PLAIN {other} {{ a = 2 }}\n{moved}\n\
+             locals {{ x = PLAIN.x.a }}\ndata DOCUMENT {data} {{ a = local.x }}\n\
+             output o {{ value = \"${{data.DOCUMENT.{data}.a}}${{PLAIN.{other}.a}}\" }}\n"
+        ))
+    };
+    let estate = MemoryEstate::new(Dice::new(0));
+    assert_eq!(estate.apply(&estate.plan(&commit(1, "d", "y")).await).await, []);
+    let input = estate.plan(&commit(7, "d", "y")).await;
+    for other in ["y", "z"] {
+        let rename = estate.plan(&commit(1, "e", other)).await;
+        for [first, second] in [[&input, &rename], [&rename, &input]] {
+            let estate = estate.copy(Dice::new(1)).await;
+            assert_eq!([estate.apply(first).await, estate.apply(second).await], [[], []]);
+            assert_eq!(output(&estate).await, "72");
+        }
+    }
+}
