@@ -12,8 +12,10 @@ use backends::error::OpenError;
 use backends::resolver::{Claim, Location, Occasion, Resolution, RootModule, estates_in};
 use backends::terraform::NEXT_TO_STATE;
 use engine_model::record_format::key::{EstateName, encode};
+use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use engine_transaction::estate::Estate;
 use handlers::state_edits::migrate_store::StoreMigration;
+use project_settings::workspace::SEPARATOR;
 use project_settings::{Project, unnamed_estate};
 use records::Opening;
 use std::path::Path;
@@ -94,6 +96,9 @@ fn place(estate: &Estate) -> String {
 }
 
 /// The name that `-from-estate` gives, with the selected workspace if only that has records.
+///
+/// # Errors
+/// If both the selected and the default workspace have records, so that either could be meant.
 async fn stored_name(
     session: &Session,
     module: &RootModule,
@@ -103,13 +108,26 @@ async fn stored_name(
     let Some(estate) = name.filter(|_| !module.workspace.is_default()) else {
         return Ok(name.map(str::to_owned));
     };
-    for name in [estate.to_owned(), format!("{estate}..{}", module.workspace)] {
-        let origin = session.resolver().origin(&source(module, from, Some(&name))?).await?;
-        if origin.is_some_and(|it| it.has_history) {
-            return Ok(Some(name));
-        }
+    let has_records = async |name: &str| {
+        let origin = session.resolver().origin(&source(module, from, Some(name))?).await?;
+        Ok::<_, Failure>(origin.is_some_and(|it| it.has_history))
+    };
+    let default = format!("{SEPARATOR}{DEFAULT_WORKSPACE}");
+    if let Some(estate) = estate.strip_suffix(&default) {
+        return Ok(Some(estate.to_owned()));
     }
-    Ok(Some(estate.to_owned()))
+    let selected = format!("{estate}{SEPARATOR}{}", module.workspace);
+    if EstateName::new(&selected).is_err() || !has_records(&selected).await? {
+        return Ok(Some(estate.to_owned()));
+    }
+    if has_records(estate).await? {
+        let detail = format!(
+            "The estate {estate} has records in the selected workspace and in the default one. \
+             Choose with -from-estate={selected} or -from-estate={estate}{default}."
+        );
+        return Err(Failure::error("Ambiguous source", detail));
+    }
+    Ok(Some(selected))
 }
 
 /// The location that `-from` and `-from-estate` name.

@@ -9,6 +9,7 @@ use crate::pointer::Pointer;
 use crate::repository::Relation;
 use engine_model::state::existing_state::{DEFAULT_WORKSPACE, NewEstate};
 use engine_transaction::estate::Owner;
+use project_settings::workspace::estate_of;
 use values::remedy::PLUMB;
 use views::product::shell_word;
 
@@ -341,9 +342,4 @@ fn doubt(facts: StateFacts, has_empty_state: bool) -> Option<StateSourceError> {
         _ => return None,
     };
     Some(StateSourceError::NotProvenNew { doubt })
-}
-
-/// The name of an estate without its workspace.
-pub(crate) fn estate_of(name: &str) -> &str {
-    name.split_once("..").map_or(name, |(estate, _)| estate)
 }

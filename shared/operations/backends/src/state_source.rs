@@ -1,7 +1,7 @@
 //! The state that Terraform keeps for an estate: the facts about it, and its comparison with records.
 
 use crate::RunError;
-use crate::decision::{Decision, Facts, Intent, State, StateFacts, Target, decide, estate_of};
+use crate::decision::{Decision, Facts, Intent, State, StateFacts, Target, decide};
 use crate::error::StateSourceError;
 use crate::locked_mirror::{BackendMirror, LockedMirror};
 use crate::other_workspaces::OtherWorkspaces;
@@ -26,7 +26,7 @@ use engine_transaction::estate::{Estate, EstateError, EstateHeader, EstateOrigin
 use futures::stream::{self, StreamExt};
 use language::diagnostics::Diagnostic;
 use language::files::FileSystem;
-use project_settings::workspace::WorkspaceName;
+use project_settings::workspace::{WorkspaceName, estate_of};
 use records::MemoryStore;
 use std::collections::BTreeSet;
 use std::io;

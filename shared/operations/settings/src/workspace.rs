@@ -11,7 +11,17 @@ use std::sync::Arc;
 
 /// Separates the estate's name from the workspace's. Workspace names cannot contain it, so two
 /// workspaces never map to the same estate.
-pub(crate) const SEPARATOR: &str = "..";
+pub const SEPARATOR: &str = "..";
+
+/// The estate in a name of the form `ESTATE` or `ESTATE..WORKSPACE`.
+pub fn estate_of(name: &str) -> &str {
+    name.split_once(SEPARATOR).map_or(name, |(estate, _)| estate)
+}
+
+/// The workspace in a name of the form `ESTATE` or `ESTATE..WORKSPACE`.
+pub fn workspace_of(name: &str) -> &str {
+    name.split_once(SEPARATOR).map_or(DEFAULT_WORKSPACE, |(_, workspace)| workspace)
+}
 
 /// The name of a workspace.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]

@@ -9,6 +9,7 @@ use crate::flags::UsageError;
 use crate::project;
 use crate::reporter::to_stderr;
 use crate::session::Session;
+use project_settings::workspace::estate_of;
 use views::drift_report::EstateDrift;
 
 /// Checks the estate that `-estate` names, or else all of `plumb.toml`, or else the working directory.
@@ -35,7 +36,7 @@ pub(super) async fn check(session: &Session) -> Result<Vec<EstateDrift>, Failure
     let mut found = Vec::new();
     for target in &targets {
         // The selected estate may be a workspace of this one.
-        if selected.as_ref().is_none_or(|it| it.as_str().split("..").next() == Some(&target.name)) {
+        if selected.as_ref().is_none_or(|it| estate_of(it.as_str()) == target.name) {
             found.push(check_one(session, target).await);
         }
     }

@@ -14,6 +14,7 @@ use crate::project;
 use crate::reporter::to_stderr;
 use crate::session::Session;
 use project_settings::Project;
+use project_settings::workspace::estate_of;
 use run_api::client::RemoteApi;
 use run_api::responses::{EstateDependencies, EstateList, EstateView, RunView, Started};
 use run_model::status::Status;
@@ -116,7 +117,7 @@ async fn estates(api: &RemoteApi, project: &Project) -> Result<Vec<EstateView>, 
 
 /// An estate's name in `plumb.toml`. The estate of a workspace is named `ESTATE..WORKSPACE`.
 fn table_name(estate: &EstateView) -> &str {
-    estate.name.split("..").next().unwrap_or_default()
+    estate_of(&estate.name)
 }
 
 fn warn_of_missing(project: &Project, estates: &[EstateView]) {

@@ -12,7 +12,7 @@ use backends::terraform::BackendSettings;
 use engine_model::record_format::key::{Decoded, EstateName, decode};
 use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use project_settings::paths::normalize;
-use project_settings::workspace::WorkspaceName;
+use project_settings::workspace::{WorkspaceName, workspace_of};
 use project_settings::{EstateTable, Project, StoreTable};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -234,7 +234,7 @@ async fn workspaces_with_records(session: &Session, store: &Path) -> BTreeSet<Wo
         let Ok(estate) = EstateName::new(&name) else { continue };
         let location = Location::in_directory(store.to_owned(), estate);
         if matches!(session.resolver().records(&location).await, Ok(Some(_))) {
-            let workspace = name.split_once("..").map_or(DEFAULT_WORKSPACE, |(_, it)| it);
+            let workspace = workspace_of(&name);
             found.extend(WorkspaceName::new(workspace).ok());
         }
     }

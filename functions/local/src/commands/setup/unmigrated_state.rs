@@ -10,10 +10,10 @@ use backends::pointer::Pointer;
 use backends::resolver::{Location, estates_in};
 use backends::terraform::{BackendReader, BackendSettings, Confinement, NEXT_TO_STATE};
 use engine_model::record_format::key::{Decoded, EstateName, decode};
-use engine_model::state::existing_state::{DEFAULT_WORKSPACE, WORKSPACES_BESIDE};
+use engine_model::state::existing_state::WORKSPACES_BESIDE;
 use language::files::{ConfinedDisk, Disk};
 use project_settings::paths::normalize;
-use project_settings::workspace::WorkspaceName;
+use project_settings::workspace::{WorkspaceName, workspace_of};
 use project_settings::{EstateTable, Project, StoreTable};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -153,8 +153,7 @@ pub(crate) fn migrate_store(from: &str) -> String {
 async fn holds_records(session: &Session, store: &Path, workspace: &WorkspaceName) -> bool {
     for folder in estates_in(store) {
         let Some(Decoded::Text(name)) = decode(&folder) else { return true };
-        let is_other =
-            name.split_once("..").map_or(DEFAULT_WORKSPACE, |(_, it)| it) != workspace.as_str();
+        let is_other = workspace_of(&name) != workspace.as_str();
         let Ok(name) = EstateName::new(&name) else { return true };
         let origin =
             session.resolver().origin(&Location::in_directory(store.to_owned(), name)).await;

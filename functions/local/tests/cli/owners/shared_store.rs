@@ -156,6 +156,20 @@ fn the_old_name_is_enough_to_rename_an_estate_that_has_only_a_named_workspace() 
 }
 
 #[test]
+fn a_rename_does_not_give_a_named_workspace_the_records_of_the_default_one() {
+    let store = Scene::new(&[]);
+    let scene = repository(&store, "acme/shop", "net");
+    scene.succeed(&APPLY);
+    declare(&scene, &store, &["net"], "workspace = 'prod'");
+    scene.succeed(&[APPLY[0], APPLY[1], "-new-estate"]);
+    declare(&scene, &store, &["vpc"], "workspace = 'prod'");
+    let migration = |source| ["migrate-store", "-from=plumb.toml", source];
+    scene.run(&migration("-from-estate=net")).assert_refused("-from-estate=net..prod");
+    scene.succeed(&migration("-from-estate=net..prod"));
+    scene.succeed(&["plan", "-detailed-exitcode"]);
+}
+
+#[test]
 fn records_that_came_along_in_a_checkout_move_to_a_shared_store() {
     let store = Scene::new(&[]);
     let [old, new] = ["acme/shop", "acme/net"].map(|address| repository(&store, address, "net"));

@@ -4,13 +4,14 @@ use super::Lookup;
 use super::entry::{Entry, Sought};
 use super::owners::{Found, Unregistered, unreadable};
 use crate::RunError;
-use crate::decision::{Claimant, Tie, estate_of};
+use crate::decision::{Claimant, Tie};
 use crate::error::StateSourceError;
 use crate::pointer::Pointer;
 use crate::repository::{Relation, Repository, relation};
 use crate::state_content::{has_content, parse};
 use engine_transaction::estate::Estate;
 use project_settings::paths::normalize;
+use project_settings::workspace::estate_of;
 use std::sync::LazyLock;
 use values::address::ResourceMode;
 

@@ -5,8 +5,8 @@ use crate::RunError;
 use crate::error::StateSourceError;
 use crate::stores::{estates_in, name_of_folder};
 use engine_model::record_format::key::encode;
-use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use engine_transaction::estate::Estate;
+use project_settings::workspace::{estate_of, workspace_of};
 
 /// Records in a location that the settings no longer lead to. A plan that did not see them could create everything twice.
 pub enum Elsewhere {
@@ -89,8 +89,7 @@ impl Resolver {
             // only the names that no estate uses now.
             let names = module.project.estates.keys().map(String::as_str);
             let names: Vec<String> = names.chain([module.estate.as_str()]).map(encode).collect();
-            estates
-                .retain(|estate| !names.iter().any(|name| estate.split("..").next() == Some(name)));
+            estates.retain(|estate| !names.iter().any(|name| estate_of(estate) == name));
         }
         if location.directory().is_some_and(|it| it == former) {
             return None;
@@ -106,7 +105,7 @@ impl Resolver {
 
     /// False for an estate in `.plumb/` that is another workspace, and is empty or has moved away.
     async fn may_matter(&self, module: &RootModule, folder: &str) -> bool {
-        let workspace = folder.split_once("..").map_or(DEFAULT_WORKSPACE, |(_, name)| name);
+        let workspace = workspace_of(folder);
         let Some(name) =
             name_of_folder(folder).filter(|_| workspace != encode(module.workspace.as_str()))
         else {

@@ -7,7 +7,7 @@ use super::readers::DEFAULT_FILE;
 use super::root_module::{has_module, has_root_module, is_unit};
 use super::{DEFAULT_STORE, Lookup, Resolution, RootModule, is_denial};
 use crate::RunError;
-use crate::decision::{Decision, Facts, RecordFacts, decide, estate_of};
+use crate::decision::{Decision, Facts, RecordFacts, decide};
 use crate::pointer::Pointer;
 use crate::repository::{self, Relation, Repository};
 use crate::terraform::BackendSettings;
@@ -19,6 +19,7 @@ use language::module::{LoadInputs, Module, read_module_as};
 use language::source::Sources;
 use project_settings::EstateTable;
 use project_settings::paths::normalize;
+use project_settings::workspace::estate_of;
 use std::path::Path;
 
 /// The grounds on which an estate uses records.

@@ -3,7 +3,6 @@
 use super::KnownEstates;
 use super::entry::Entry;
 use super::index::{Index, Summary};
-use crate::decision::estate_of;
 use crate::error::StateSourceError;
 use crate::pointer::Pointer;
 use crate::state_content::is_empty;
@@ -14,7 +13,7 @@ use futures::future::BoxFuture;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use project_settings::StoreTable;
 use project_settings::paths::normalize;
-use project_settings::workspace::WorkspaceName;
+use project_settings::workspace::{SEPARATOR, WorkspaceName, estate_of};
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
 use std::path::Path;
@@ -239,13 +238,17 @@ impl Owners {
             Err(EstateError::Store(error)) if error.is_denial() => BTreeSet::new(),
             listed => listed?,
         };
-        Ok(workspaces.iter().map(|it| format!("{name}..{it}")).chain([name.to_owned()]).collect())
+        Ok(workspaces
+            .iter()
+            .map(|it| format!("{name}{SEPARATOR}{it}"))
+            .chain([name.to_owned()])
+            .collect())
     }
 
     fn entry(&self, name: &str, summary: Summary) -> Option<Entry> {
         let KnownEstates { project, root, .. } = &self.known;
         let estate = if project.estates.contains_key(name) { name } else { estate_of(name) };
-        let workspace = name.strip_prefix(estate)?.strip_prefix("..").map(WorkspaceName::new);
+        let workspace = name.strip_prefix(estate)?.strip_prefix(SEPARATOR).map(WorkspaceName::new);
         Some(Entry {
             name: EstateName::new(name).ok()?,
             workspace: workspace.transpose().ok()?.unwrap_or_default(),
