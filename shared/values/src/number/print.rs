@@ -61,39 +61,18 @@ impl Decimal {
         self.digits.get(i).copied().unwrap_or(b'0')
     }
 
-    /// Rounds to `n` significant digits, to nearest even.
-    fn round(&mut self, n: i64) {
-        let Ok(n) = usize::try_from(n) else { return self.round_down(0) };
-        if n >= self.digits.len() {
-            return;
-        }
-        let exactly_half = self.digits[n] == b'5' && n + 1 == self.digits.len();
-        let up = match exactly_half {
-            true => n > 0 && (self.digits[n - 1] - b'0') % 2 == 1,
-            false => self.digits[n] >= b'5',
+    /// The nearest multiple of `10^ten`, or the even multiple if two are equally near.
+    fn nearest_multiple(self, ten: i64) -> Decimal {
+        let Ok(length) = usize::try_from(self.point.saturating_sub(ten)) else {
+            return Decimal::default();
         };
-        if up { self.round_up(n) } else { self.round_down(n) }
-    }
-
-    fn round_down(&mut self, n: usize) {
-        self.digits.truncate(n);
-        self.trim();
-    }
-
-    fn round_up(&mut self, n: usize) {
-        if n >= self.digits.len() {
-            return;
-        }
-        match self.digits[..n].iter().rposition(|d| *d < b'9') {
-            Some(last) => {
-                self.digits.truncate(last + 1);
-                self.digits[last] += 1;
-            }
-            None => {
-                self.digits = vec![b'1'];
-                self.point += 1;
-            }
-        }
+        let Some((whole, fraction)) = self.digits.split_at_checked(length) else {
+            return self;
+        };
+        let count = UBig::from_str_radix(&String::from_utf8_lossy(whole), 10).unwrap_or_default();
+        // Without trailing zeros, fractions have the same order as their text.
+        let carry = (fraction, count.bit(0)) > (b"5".as_slice(), false);
+        Decimal::new(&(count + u8::from(carry)), ten)
     }
 
     /// The shortest decimal that parses back to the same number at this precision.
@@ -133,7 +112,15 @@ impl Decimal {
         Decimal::new(&rounded, ten)
     }
 
-    fn write_fixed(&self, out: &mut String, places: usize) {
+    /// Whether at most three zeros lie between the point and the first digit, and at most
+    /// `precision` digits (six by default) precede the point.
+    fn fits_without_exponent(&self, precision: Option<usize>) -> bool {
+        (-3..=precision.unwrap_or(6).max(1) as i64).contains(&self.point)
+    }
+
+    /// Writes `places` digits after the point, or by default as many as there are.
+    fn write_fixed(&self, out: &mut String, places: Option<usize>) {
+        let places = places.unwrap_or((self.digits.len() as i64 - self.point).max(0) as usize);
         if self.point > 0 {
             let whole = self.point as usize;
             (0..whole).for_each(|i| out.push(char::from(self.at(i))));
@@ -149,7 +136,9 @@ impl Decimal {
         }
     }
 
-    fn write_exponent(&self, out: &mut String, places: usize) {
+    /// Writes `places` digits after the first, or by default as many as there are.
+    fn write_exponent(&self, out: &mut String, places: Option<usize>) {
+        let places = places.unwrap_or(self.digits.len().saturating_sub(1));
         out.push(char::from(self.at(0)));
         if places > 0 {
             out.push('.');
@@ -186,52 +175,24 @@ impl Number {
             (Some(parts), None) => Decimal::shortest(&parts, self.precision()),
             (Some(parts), Some(_)) => Decimal::exact(&parts.mantissa, parts.exponent),
         };
-        match (format, precision) {
-            (NumberFormat::Fixed, Some(places)) => {
-                decimal.round(decimal.point.saturating_add(places as i64));
-                decimal.write_fixed(&mut out, places);
+        if let Some(precision) = precision {
+            let precision = precision as i64;
+            let last_place = match format {
+                NumberFormat::Fixed => precision.saturating_neg(),
+                NumberFormat::Exponent => (decimal.point - 1).saturating_sub(precision),
+                NumberFormat::General => decimal.point.saturating_sub(precision.max(1)),
+            };
+            decimal = decimal.nearest_multiple(last_place);
+        }
+        match format {
+            NumberFormat::Fixed => decimal.write_fixed(&mut out, precision),
+            NumberFormat::Exponent => decimal.write_exponent(&mut out, precision),
+            NumberFormat::General if decimal.fits_without_exponent(precision) => {
+                decimal.write_fixed(&mut out, None);
             }
-            (NumberFormat::Fixed, None) => {
-                let places = decimal.digits.len() as i64 - decimal.point;
-                decimal.write_fixed(&mut out, places.max(0) as usize);
-            }
-            (NumberFormat::Exponent, Some(places)) => {
-                decimal.round((places as i64).saturating_add(1));
-                decimal.write_exponent(&mut out, places);
-            }
-            (NumberFormat::Exponent, None) => {
-                let places = decimal.digits.len().saturating_sub(1);
-                decimal.write_exponent(&mut out, places);
-            }
-            (NumberFormat::General, precision) => {
-                if let Some(p) = precision {
-                    decimal.round(p.max(1) as i64);
-                }
-                decimal.write_general(&mut out, precision);
-            }
+            NumberFormat::General => decimal.write_exponent(&mut out, None),
         }
         out
-    }
-}
-
-impl Decimal {
-    fn write_general(&self, out: &mut String, precision: Option<usize>) {
-        let have = self.digits.len() as i64;
-        let mut digits = precision.map_or(have, |p| p.max(1) as i64);
-        let threshold = match precision {
-            None => 6,
-            Some(_) if digits > have && have >= self.point => have,
-            Some(_) => digits,
-        };
-        let exponent = self.point - 1;
-        if exponent < -4 || exponent >= threshold {
-            let places = digits.min(have) - 1;
-            return self.write_exponent(out, places.max(0) as usize);
-        }
-        if digits > self.point {
-            digits = have;
-        }
-        self.write_fixed(out, (digits - self.point).max(0) as usize);
     }
 }
 
