@@ -21,7 +21,17 @@ impl BundleFiles {
 
     /// The files in `folder` that are new or changed, compared with these files.
     pub fn changed_in(&self, folder: &Path) -> Result<BundleFiles, BundleError> {
-        let found = folder_files(folder, Bounds::default())?.into_iter();
+        self.changed_except(folder, &|_| false)
+    }
+
+    /// Like [`BundleFiles::changed_in`], without the skipped paths and everything below them.
+    #[doc(hidden)]
+    pub fn changed_except(
+        &self,
+        folder: &Path,
+        skips: &dyn Fn(&Path) -> bool,
+    ) -> Result<BundleFiles, BundleError> {
+        let found = files_except(folder, Bounds::default(), skips)?.into_iter();
         let found = found.map(|(path, file)| (path.to_string_lossy().into_owned(), file));
         let files = found.filter(|(path, file)| self.get(path) != Some(file)).collect();
         Ok(BundleFiles { files, ..BundleFiles::default() })
@@ -81,6 +91,14 @@ pub fn folder_files(
     root: &Path,
     bounds: Bounds,
 ) -> Result<Vec<(PathBuf, BundleFile)>, BundleError> {
+    files_except(root, bounds, &|_| false)
+}
+
+fn files_except(
+    root: &Path,
+    bounds: Bounds,
+    skips: &dyn Fn(&Path) -> bool,
+) -> Result<Vec<(PathBuf, BundleFile)>, BundleError> {
     let failed =
         |path: &Path, source| BundleError::Files { path: path.display().to_string(), source };
     let (mut found, mut bytes, mut entries) = (Vec::new(), 0_u64, 0_u64);
@@ -99,6 +117,9 @@ pub fn folder_files(
                 return Err(BundleError::TooLarge { limit: bounds.entries, unit: "entries" });
             }
             let path = folder.join(entry.file_name());
+            if skips(&path) {
+                continue;
+            }
             let metadata = match fs::metadata(&at) {
                 Ok(metadata) if metadata.is_dir() || metadata.is_file() => metadata,
                 Err(error)

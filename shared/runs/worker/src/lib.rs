@@ -39,3 +39,4 @@ mod unconfigured_drift;
 mod unfinished_apply;
 pub mod validate;
 mod written_files;
+mod written_links;

@@ -3,12 +3,15 @@
 
 use crate::outside_files::OutsideFiles;
 use crate::terragrunt::Unit;
+use crate::written_links::WrittenLinks;
 
 use run_model::deployment::Tool;
 use run_step::error::StepError;
 use serde::{Deserialize, Serialize};
 
 const FORMAT: u32 = 1;
+/// Earlier releases refuse this format, instead of applying the plan without its links.
+const FORMAT_WITH_LINKS: u32 = 2;
 
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -25,17 +28,22 @@ pub(crate) struct Preparation {
 struct Versioned<P> {
     format: u32,
     preparation: P,
+    #[serde(default, skip_serializing_if = "WrittenLinks::is_empty")]
+    links: WrittenLinks,
 }
 
 impl Preparation {
-    pub(crate) fn to_json(&self) -> Result<Vec<u8>, StepError> {
-        let json = serde_json::to_vec(&Versioned { format: FORMAT, preparation: self });
+    pub(crate) fn to_json(&self, links: WrittenLinks) -> Result<Vec<u8>, StepError> {
+        let format = if links.is_empty() { FORMAT } else { FORMAT_WITH_LINKS };
+        let json = serde_json::to_vec(&Versioned { format, preparation: self, links });
         json.map_err(|error| StepError::Machine { what: "the preparation", source: error.into() })
     }
 
-    pub(crate) fn parse(json: &[u8]) -> Result<Preparation, StepError> {
+    pub(crate) fn parse(json: &[u8]) -> Result<(Preparation, WrittenLinks), StepError> {
         match serde_json::from_slice(json) {
-            Ok(Versioned { format: FORMAT, preparation }) => Ok(preparation),
+            Ok(Versioned { format: FORMAT | FORMAT_WITH_LINKS, preparation, links }) => {
+                Ok((preparation, links))
+            }
             _ => Err(StepError::Preparation(
                 "the plan was prepared by a newer version of Plumbline. Start a new run".to_owned(),
             )),

@@ -3,6 +3,7 @@
 
 use crate::checkout::Checkout;
 use crate::preparation_record::Preparation;
+use crate::written_links::WrittenLinks;
 
 use modules::bundle::{ArchiveLayout, Bounds, BundleFile, BundleFiles};
 use run_model::artifact::ArtifactReference;
@@ -22,12 +23,16 @@ pub(crate) async fn collect(
     step: &Step<'_>,
     checkout: &Checkout,
 ) -> Result<Option<BundleFiles>, StepError> {
-    let mut written =
-        read(step, step.bundle_reference()?).await?.changed_in(&checkout.bundle.root)?;
-    if written.iter().next().is_none() && checkout.preparation == Preparation::default() {
+    let archive = read(step, step.bundle_reference()?).await?;
+    let (mut written, links) = find(&archive, &checkout.bundle.root)?;
+    if written.iter().next().is_none()
+        && links.is_empty()
+        && checkout.preparation == Preparation::default()
+    {
         return Ok(None);
     }
-    let file = BundleFile { content: checkout.preparation.to_json()?.into(), executable: false };
+    let file =
+        BundleFile { content: checkout.preparation.to_json(links)?.into(), executable: false };
     written.extend([(PREPARATION.to_owned(), file)]);
     let outside = checkout.preparation.outside.stored.iter().enumerate();
     written.extend(outside.map(|(index, file)| {
@@ -55,7 +60,7 @@ pub(crate) async fn restore(
     let stored = read(step, &ArtifactReference { key: key(plan_key), digest }).await?;
     // Plans of earlier releases were stored without a `Preparation`.
     let preparation = stored.get(PREPARATION).map(|file| Preparation::parse(&file.content));
-    let mut preparation = preparation.transpose()?.unwrap_or_default();
+    let (mut preparation, links) = preparation.transpose()?.unwrap_or_default();
     for (index, file) in preparation.outside.stored.iter_mut().enumerate() {
         let entry = stored.get(&outside_entry(index)).ok_or(StepError::Mismatched)?;
         file.content = entry.content.clone();
@@ -64,24 +69,37 @@ pub(crate) async fn restore(
     let files = stored.iter().filter(|(path, _)| !path.starts_with(PREPARATION));
     let mut written = BundleFiles::default();
     written.extend(files.map(|(path, file)| (path.to_owned(), file.clone())));
-    change(&bundle.root, &preparation.removed, &written)?;
+    change(&bundle.root, &preparation.removed, &written, &links)?;
     Ok(preparation)
 }
 
-/// Unpacks a prepared checkout again, as later steps will: links become copies, modes are normalized and empty directories
-/// vanish. A zip of it would otherwise differ between plan and apply. Returns the files that the preparation deleted.
+/// Unpacks a prepared checkout again, as later steps will: links that leave it become copies,
+/// modes are normalized and empty directories vanish. A zip of it would otherwise differ between
+/// plan and apply. Returns the files that the preparation deleted.
 pub(crate) async fn settle(step: &Step<'_>, bundle: &OpenBundle) -> Result<Vec<String>, StepError> {
     let (archive, root) = (read(step, step.bundle_reference()?).await?, &bundle.root);
-    let written = archive.changed_in(root)?;
+    let (written, links) = find(&archive, root)?;
     let is_gone = |path: &&str| !root.join(path).symlink_metadata().is_ok_and(|it| !it.is_dir());
     let removed: Vec<String> =
         archive.iter().map(|(path, _)| path).filter(is_gone).map(str::to_owned).collect();
     archive.replace(root)?;
-    change(root, &removed, &written)?;
+    change(root, &removed, &written, &links)?;
     Ok(removed)
 }
 
-fn change(root: &Path, removed: &[String], written: &BundleFiles) -> Result<(), StepError> {
+/// The files and links that were written since `archive` was unpacked.
+fn find(archive: &BundleFiles, root: &Path) -> Result<(BundleFiles, WrittenLinks), StepError> {
+    let links = WrittenLinks::find(root).map_err(link_error)?;
+    let files = archive.changed_except(root, &|path| links.contains(path))?;
+    Ok((files, links))
+}
+
+fn change(
+    root: &Path,
+    removed: &[String],
+    written: &BundleFiles,
+    links: &WrittenLinks,
+) -> Result<(), StepError> {
     for path in removed.iter().map(Path::new) {
         if !is_inside(path) {
             return Err(StepError::Mismatched);
@@ -92,7 +110,12 @@ fn change(root: &Path, removed: &[String], written: &BundleFiles) -> Result<(), 
         // Stops at the first directory that is not empty.
         let _ = folders.try_for_each(|folder| std::fs::remove_dir(root.join(folder)));
     }
-    Ok(written.write_over(root)?)
+    written.write_over(root)?;
+    links.create(root).map_err(link_error)
+}
+
+fn link_error(source: std::io::Error) -> StepError {
+    StepError::Machine { what: "the checkout's symbolic links", source }
 }
 
 /// The entry with the content of one of the [`Preparation`]'s outside files.

@@ -123,6 +123,35 @@ enforcement = "advisory"
 }
 
 #[test]
+fn links_that_a_preparation_creates_stay_links_unless_they_leave_the_checkout() {
+    let folder = Scene::new(&[]);
+    folder.write("outside", b"planned\n");
+    let out = folder.path().display();
+    let deployed = format!(
+        r#"[commands.build]
+run = """
+mkdir bin package empty; echo tool > package/tool; ln -s ../package/tool bin/tool
+ln -s "$PWD/empty" output; ln -sf package/tool committed; ln -s {out}/outside outside
+"""
+"#
+    );
+    let team = Team::new(&[("app", "prepare = \"build\"", &deployed)]);
+    team.laptop.scene.write("app/committed", b"old");
+    let script = "readlink bin/tool; echo new > output/file; cat empty/file committed outside";
+    let configuration = format!(
+        r#"resource "terraform_data" "it" {{
+  input = file("bin/tool")
+  provisioner "local-exec" {{ command = "({script}) > {out}/applied" }}
+}}"#
+    );
+    team.push(&[("app", &configuration)]);
+    let waiting = team.waiting("app");
+    folder.write("outside", b"later\n");
+    team.decide(&waiting, "approve", "applied");
+    assert_eq!(folder.read("applied"), b"../package/tool\nnew\ntool\nplanned\n");
+}
+
+#[test]
 fn programs_that_are_not_allowed_or_do_not_finish_stop_the_run() {
     let folder = Scene::new(&[]);
     let altered = tool(&folder, "hello") + "estates = [\"altered\"]\n";

@@ -1,0 +1,88 @@
+//! Symbolic links that programs create within a checkout. A copy cannot replace them: a script in
+//! `node_modules/.bin`, for example, finds its package by resolving its own path.
+
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::os::unix::fs::symlink;
+use std::path::{Component, Path, PathBuf};
+use std::{fs, io, iter};
+
+/// The final target of each link. Both paths start at the checkout's root.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct WrittenLinks(BTreeMap<PathBuf, PathBuf>);
+
+impl WrittenLinks {
+    /// Finds the links that lead to a file or directory of the checkout.
+    pub(crate) fn find(root: &Path) -> io::Result<WrittenLinks> {
+        let root = root.canonicalize()?;
+        let (mut links, mut unread) = (BTreeMap::new(), vec![PathBuf::new()]);
+        while let Some(folder) = unread.pop() {
+            for entry in fs::read_dir(root.join(&folder))? {
+                let entry = entry?;
+                let (path, kind) = (folder.join(entry.file_name()), entry.file_type()?);
+                if kind.is_dir() && is_storable(&path) {
+                    unread.push(path);
+                } else if kind.is_symlink()
+                    && is_storable(&path)
+                    && let Ok(real) = entry.path().canonicalize()
+                    && (real.is_file() || real.is_dir())
+                    && let Ok(target) = real.strip_prefix(&root)
+                    && is_storable(target)
+                {
+                    links.insert(path, target.to_owned());
+                }
+            }
+        }
+        Ok(WrittenLinks(links))
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(crate) fn contains(&self, path: &Path) -> bool {
+        self.0.contains_key(path)
+    }
+
+    /// Creates the links in a newly unpacked checkout, replacing anything at their paths. Call it
+    /// after all files are written, so that none is written through a link.
+    pub(crate) fn create(&self, root: &Path) -> io::Result<()> {
+        for (link, target) in &self.0 {
+            // Below another link, `..` would start from a different directory.
+            let is_confined = is_storable(link)
+                && is_storable(target)
+                && !link.ancestors().skip(1).any(|it| self.contains(it));
+            let Some(folder) = link.parent().filter(|_| is_confined) else {
+                return Err(io::Error::other(format!("{} may leave the checkout", link.display())));
+            };
+            let location = root.join(link);
+            match location.symlink_metadata() {
+                Ok(found) if found.is_dir() => fs::remove_dir_all(&location)?,
+                Ok(_) => fs::remove_file(&location)?,
+                Err(_) => fs::create_dir_all(root.join(folder))?,
+            }
+            // Directories without files are not stored.
+            if !root.join(target).exists() {
+                fs::create_dir_all(root.join(target))?;
+            }
+            symlink(relative(folder, target), location)?;
+        }
+        Ok(())
+    }
+}
+
+/// Whether a path consists of names in UTF-8, and is outside `.git`, whose files are not stored.
+fn is_storable(path: &Path) -> bool {
+    path.to_str().is_some()
+        && path.components().all(|part| matches!(part, Component::Normal(name) if name != ".git"))
+}
+
+/// The shortest path from `folder` to `target`.
+fn relative(folder: &Path, target: &Path) -> PathBuf {
+    if folder == target {
+        return PathBuf::from(".");
+    }
+    let shared = iter::zip(folder, target).take_while(|(a, b)| a == b).count();
+    let up = folder.components().skip(shared).map(|_| Component::ParentDir);
+    up.chain(target.components().skip(shared)).collect()
+}
