@@ -5,7 +5,7 @@ use super::actions::add_invocations;
 use super::check_results::unchecked;
 use super::deletion_order::{self, Part};
 use super::members::put_aside;
-use super::targeting::Selection;
+use super::targeting::{Selection, will_skip};
 use engine_evaluate::evaluation::EvalContext;
 use engine_evaluate::graph::vertex::{
     ConfigurationEdges, Replaced, Vertex, Work, direct_resources,
@@ -19,6 +19,7 @@ use engine_model::plan::{Plan, PlanMode};
 use engine_model::target::Target;
 use engine_plan::planner::leading_instance;
 use engine_transaction::transaction::Progress;
+use language::diagnostics::Diagnostic;
 use language::module::Configuration;
 use std::collections::BTreeSet;
 use values::address::{ConfigResource, InstanceKey, ResourceInstance, ResourceMode};
@@ -54,6 +55,18 @@ pub(crate) fn rehearse(
     targets: &[Target],
 ) -> Graph<Vertex> {
     assemble(configuration, plan, targets, None, || DeposedKey::new([0; 4])).graph
+}
+
+/// A warning that lists the planned changes that an apply with these targets skips, if any.
+pub fn skipped_changes_warning(
+    configuration: &Configuration,
+    plan: &Plan,
+    targets: &[Target],
+) -> Option<Diagnostic> {
+    if targets.is_empty() {
+        return None;
+    }
+    will_skip(&assemble(configuration, plan, targets, None, || DeposedKey::new([0; 4])).skipped)
 }
 
 fn assemble(
@@ -92,7 +105,7 @@ fn assemble(
     if !changed.is_empty() {
         order_through_unchanged(configuration, &mut graph, &changed);
     }
-    let skipped = selection.skipped_calls();
+    let skipped = selection.skipped_calls(&deposed);
     if !skipped.is_empty() {
         let vertices = graph.ids().map(|id| graph.vertex(id));
         let keep = Vec::from_iter(

@@ -6,13 +6,14 @@
 
 use engine_evaluate::graph::vertex::Vertex;
 use engine_evaluate::graph::{Graph, VertexId};
-use engine_model::hashing::HashSet;
+use engine_model::hashing::{HashMap, HashSet};
+use engine_model::object::DeposedKey;
 use engine_model::plan::Plan;
 use engine_model::target::Target;
 use language::diagnostics::Diagnostic;
 use language::module::Configuration;
 use std::collections::BTreeSet;
-use values::address::ResourceMode;
+use values::address::{ResourceInstance, ResourceMode};
 use values::remedy::PLUMB;
 
 /// The differences between a targeted plan and its apply.
@@ -56,9 +57,19 @@ impl Selection {
         selection
     }
 
-    /// The names of the skipped changes and actions.
-    pub(super) fn skipped_calls(&self) -> BTreeSet<String> {
-        self.skipped.iter().filter(|it| it.makes_calls()).map(Vertex::to_string).collect()
+    /// The names of the skipped changes and actions. They omit the keys of the objects that
+    /// replacements will depose, which are not known while planning.
+    pub(super) fn skipped_calls(
+        &self,
+        deposed: &HashMap<ResourceInstance, DeposedKey>,
+    ) -> BTreeSet<String> {
+        let name = |vertex: &Vertex| match vertex {
+            Vertex::Destroy(address, Some(key)) if deposed.get(address) == Some(key) => {
+                format!("{address} (destroy the replaced object)")
+            }
+            _ => vertex.to_string(),
+        };
+        self.skipped.iter().filter(|it| it.makes_calls()).map(name).collect()
     }
 }
 
@@ -105,9 +116,25 @@ fn modules_with_leftovers(
     leftovers.filter_map(|it| graph.id(&Vertex::WholeModule(it.module.path()))).collect()
 }
 
+fn listed(skipped: &BTreeSet<String>) -> String {
+    skipped.iter().map(|step| format!("\n  - {step}")).collect()
+}
+
+/// The warning for a plan that shows more changes than its apply makes.
+pub(super) fn will_skip(skipped: &BTreeSet<String>) -> Option<Diagnostic> {
+    (!skipped.is_empty()).then(|| {
+        let detail = format!(
+            "The plan shows and counts these changes, but the apply skips them, because no target \
+             waits for them:{}\n\nTo apply them, target them too, or plan without -target.",
+            listed(skipped)
+        );
+        Diagnostic::warning("Some planned changes will not be applied", detail)
+    })
+}
+
 /// The warning after applying a targeted plan.
 pub(super) fn incomplete(skipped: &BTreeSet<String>) -> Diagnostic {
-    let mut list: String = skipped.iter().map(|step| format!("\n  - {step}")).collect();
+    let mut list = listed(skipped);
     if !list.is_empty() {
         list.insert_str(
             0,

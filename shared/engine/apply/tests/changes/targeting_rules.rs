@@ -2,7 +2,7 @@
 
 use crate::cloud::Cloud;
 use crate::harness::{TestEstate, actions};
-use engine_apply::applying::TimeBudget;
+use engine_apply::applying::{TimeBudget, skipped_changes_warning};
 use engine_model::durations::Estimator;
 use engine_model::plan::{Plan, PlanMode};
 use engine_plan::planner::PlanOptions;
@@ -59,6 +59,27 @@ async fn a_dependency_is_changed_only_if_a_target_waits_for_it() {
         let (files, options) = ([("main.tf", &*text)], only("terraform_data.user"));
         assert_eq!(actions(&planned(&estate, &files, options.clone()).await).len(), shown);
         assert_eq!(applied(&estate, &files, options).await, expected, "{arguments}");
+    }
+}
+
+#[tokio::test]
+async fn the_changes_that_an_apply_will_skip_are_listed() {
+    let user = block("user", "input = terraform_data.a[0].id");
+    for (arguments, skipped) in [
+        ("count = 2", "terraform_data.a[1]"),
+        (
+            "count = 1; triggers_replace = 1; lifecycle { create_before_destroy = true }",
+            "terraform_data.a[0] (destroy the replaced object)",
+        ),
+    ] {
+        let estate = created(&[("main.tf", &block("a", "count = 1"))]).await;
+        let text = block("a", &format!("input = 1; {arguments}")) + &user;
+        let options = only("terraform_data.user");
+        let (configuration, plan, _) =
+            estate.plan_with(&[("main.tf", &text)], &[], options.clone()).await;
+        let warning = skipped_changes_warning(&configuration, &plan, &options.targets).unwrap();
+        let list = format!("waits for them:\n  - {skipped}\n\n");
+        assert!(warning.detail.contains(&list), "{warning:#?}");
     }
 }
 

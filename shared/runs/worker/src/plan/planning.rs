@@ -7,6 +7,7 @@ use crate::apply_overlap::overlaps_apply;
 use crate::live_log::LiveLog;
 use crate::long_runner::refuse_interrupted;
 use crate::{dependencies, inventory, resolution};
+use engine_apply::applying::skipped_changes_warning;
 use engine_model::plan::clean::RefreshScope;
 use engine_model::saved_plan::SavedPlan;
 use engine_model::verdict::Verdict;
@@ -49,6 +50,7 @@ pub(super) async fn plan(
     let request = request(step, purpose, prepared).await?;
     // Advice against `-target` does not apply to targets that the deployment has chosen.
     let advice = request.options.targeting_warning().filter(|_| kind.has_chosen_targets());
+    let targets = request.options.targets.clone();
     let Prepared { context, source, is_scratch, warnings, inputs, checkout, .. } = prepared;
     // A check can print any value of the state, also of a data source that no change shows.
     if !deployment.checks_of(&step.run.estate.0).is_empty() {
@@ -83,6 +85,13 @@ pub(super) async fn plan(
     let mut diagnostics = std::mem::take(warnings);
     diagnostics.extend(outcome.diagnostics.iter().cloned());
     diagnostics.extend(options.unmatched(outcome.plan()));
+    if purpose != Purpose::Check && !diagnostics.has_errors() {
+        diagnostics.extend(skipped_changes_warning(
+            &source.configuration,
+            outcome.plan(),
+            &targets,
+        ));
+    }
     let bundle = &checkout.bundle;
     if let Ok(project) = &bundle.project(&step.run.estate.0) {
         let settings = PlanSettings {
