@@ -1,5 +1,6 @@
 """Finds the cases on which two programs differ, and makes them small."""
 
+import re
 from dataclasses import dataclass
 
 from .case import Case
@@ -7,6 +8,7 @@ from .console import Console, Outcome, Stopped
 
 SHRINKING_ROUNDS = 10
 SHRUNK_OF_EACH_KIND = 4
+MOST_DIGITS = 19_000
 
 
 @dataclass(frozen=True)
@@ -17,10 +19,14 @@ class Difference:
 
     def is_listed(self) -> bool:
         """Whether Plumbline reported one of the limits in compatibility.md."""
-        if isinstance(self.plumb, Stopped) and "(U+FEFF)" in self.plumb.message:
-            return True
-        is_refused = isinstance(self.plumb, Stopped) and "limit" in self.plumb.message
-        return self.case.exceeds_limit and is_refused
+        if not isinstance(self.plumb, Stopped):
+            return False
+        message = " ".join(self.plumb.message.split())
+        return (
+            "(U+FEFF)" in message
+            or (self.case.exceeds_limit and "limit" in message)
+            or (f"limit of {MOST_DIGITS} digits" in message and _is_long_number(self.terraform))
+        )
 
     def __str__(self) -> str:
         return (
@@ -29,6 +35,14 @@ class Difference:
             f"  terraform: {self.terraform!r:.600}\n"
             f"  plumb:     {self.plumb!r:.600}"
         )
+
+
+def _is_long_number(outcome: Outcome) -> bool:
+    """Whether the result is a number with too many digits before or after its point."""
+    if isinstance(outcome, Stopped):
+        return False
+    number = re.fullmatch(r"-?(\d+)\.?(\d*),", outcome.strip())
+    return number is not None and max(map(len, number.groups())) > MOST_DIGITS
 
 
 @dataclass(frozen=True)
