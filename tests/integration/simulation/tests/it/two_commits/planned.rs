@@ -47,12 +47,13 @@ impl<'a> Planned<'a> {
         self.commit.definition(output) != self.base.definition(output)
     }
 
-    /// The commit, with the other's arguments for the data sources that it has not edited itself.
+    /// The commit, with the other's arguments for the data sources whose arguments it has kept.
     pub(super) fn with_data_sources_of(&self, other: &Planned<'_>) -> Commit {
         let mut commit = self.commit.clone();
         for (id, theirs) in &other.commit.blocks {
             let own = commit.blocks.entry(*id).or_insert_with(|| theirs.clone());
-            if own.kind == Kind::Data && self.base.blocks.get(id) == Some(own) {
+            let earlier = self.base.blocks.get(id).map(|it| (it.a, it.b));
+            if own.kind == Kind::Data && earlier == Some((own.a, own.b)) {
                 (own.a, own.b) = (theirs.a, theirs.b);
                 if let Term::Variable(index) = own.a
                     && self.commit.variables[index] == self.base.variables[index]
