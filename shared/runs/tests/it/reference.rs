@@ -4,6 +4,7 @@ mod schema;
 mod settings_page;
 
 use crate::assert_is_generated;
+use engine_model::provider_facts::{LookupMethod, ProviderFacts};
 use serde_json::Value;
 
 fn assert_page(name: &str, source: &str, body: &str) {
@@ -87,23 +88,30 @@ fn allowed_values(parameter: &Value) -> String {
 
 #[test]
 fn the_lookup_keys_are_generated() {
-    let mut keys = engine_apply::applying::lookup_keys();
-    keys.sort_by(|a, b| a.ty.cmp(&b.ty));
-    assert!(keys.windows(2).all(|pair| pair[0].ty != pair[1].ty), "a type has two rules");
+    let rules = ProviderFacts::all().flat_map(|(_, facts)| &facts.lookups);
+    let mut keys = Vec::from_iter(rules.flat_map(|it| it.types.iter().map(move |ty| (ty, it))));
+    keys.sort_by_key(|(ty, _)| *ty);
+    assert!(keys.windows(2).all(|pair| pair[0].0 != pair[1].0), "a type has two rules");
     let section = |is_repeatable: bool| {
-        let rows = keys.iter().filter(|key| key.is_repeatable == is_repeatable).map(|key| {
-            let method = match key.import_ids {
-                [] => format!("Its data source, with `{}`", key.arguments.join("` and `")),
-                ids => format!("An import of `{}`", ids.join("` or `")),
-            };
-            [format!("`{}`", key.ty), method]
-        });
+        let rows =
+            keys.iter().filter(|(_, it)| it.is_repeatable == is_repeatable).map(|(ty, rule)| {
+                let mut method = match &rule.method {
+                    LookupMethod::DataSource { arguments, .. } => {
+                        format!("Its data source, with `{}`", arguments.join("` and `"))
+                    }
+                    LookupMethod::ImportId(ids) => format!("An import of `{}`", ids.join("` or `")),
+                };
+                if !rule.unless.is_empty() {
+                    method += &format!(", unless `{}` is set", rule.unless.join("` or `"));
+                }
+                [format!("`{ty}`"), method]
+            });
         table(["Type", "Found by"], rows)
     };
     let page = format!(
-        "# Lookup keys\n\n[Adoption](adoption.md) explains how these keys of hashicorp/aws are used.\n\n## Found by name\n{}\n## Sent again\n{}",
+        "# Lookup keys\n\n[Adoption](adoption.md) explains how these keys are used.\n\n## Found by name\n{}\n## Sent again\n{}",
         section(false),
         section(true),
     );
-    assert_page("lookup-keys", "shared/engine/apply/src/applying/lookup/aws.rs", &page);
+    assert_page("lookup-keys", "shared/engine/model/providers", &page);
 }

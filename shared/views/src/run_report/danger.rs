@@ -1,6 +1,7 @@
 //! Rates changes by what they may destroy.
 
 use engine_model::plan::changes::Action;
+use engine_model::provider_facts::ProviderFacts;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -41,104 +42,6 @@ impl Danger {
     }
 }
 
-/// Type prefixes of the major providers, with the kind of data that they hold; an empty kind means none. The first match
-/// wins, so longer prefixes come first.
-const STATEFUL: &[(&str, &str)] = &[
-    ("aws_backup_vault_", ""),
-    ("aws_backup_vault", "backups"),
-    ("aws_cloudwatch_log_group", "logs"),
-    ("aws_cognito_user_pool_", ""),
-    ("aws_cognito_user_pool", "users"),
-    ("aws_db_cluster_snapshot", "database"),
-    ("aws_db_instance", "database"),
-    ("aws_db_snapshot", "database"),
-    ("aws_docdb_cluster_parameter_group", ""),
-    ("aws_docdb_cluster", "database"),
-    ("aws_dynamodb_global_table", "database"),
-    ("aws_dynamodb_table_item", ""),
-    ("aws_dynamodb_table", "database"),
-    ("aws_ebs_snapshot", "volume"),
-    ("aws_ebs_volume", "volume"),
-    ("aws_ecr_repository_", ""),
-    ("aws_ecr_repository", "images"),
-    ("aws_efs_file_system_", ""),
-    ("aws_efs_file_system", "file system"),
-    ("aws_elasticache_cluster", "database"),
-    ("aws_elasticache_replication_group", "database"),
-    ("aws_elasticsearch_domain_", ""),
-    ("aws_elasticsearch_domain", "database"),
-    ("aws_fsx_", "file system"),
-    ("aws_keyspaces_", "database"),
-    ("aws_kinesis_stream", "stream"),
-    ("aws_kms_key", "key"),
-    ("aws_memorydb_cluster", "database"),
-    ("aws_msk_cluster", "stream"),
-    ("aws_neptune_cluster_parameter_group", ""),
-    ("aws_neptune_cluster", "database"),
-    ("aws_opensearch_domain_", ""),
-    ("aws_opensearch_domain", "database"),
-    ("aws_rds_cluster_parameter_group", ""),
-    ("aws_rds_cluster_role_association", ""),
-    ("aws_rds_cluster_endpoint", ""),
-    ("aws_rds_", "database"),
-    ("aws_redshift_cluster", "database"),
-    ("aws_route53_zone_", ""),
-    ("aws_route53_zone", "DNS zone"),
-    ("aws_s3_bucket_", ""),
-    ("aws_s3_bucket", "bucket"),
-    ("aws_s3_directory_bucket", "bucket"),
-    ("aws_s3tables_", "bucket"),
-    ("aws_secretsmanager_secret_", ""),
-    ("aws_secretsmanager_secret", "secret"),
-    ("aws_sqs_queue_", ""),
-    ("aws_sqs_queue", "queue"),
-    ("aws_timestreamwrite_", "database"),
-    ("azurerm_cosmosdb_", "database"),
-    ("azurerm_key_vault_", ""),
-    ("azurerm_key_vault", "keys"),
-    ("azurerm_kusto_", "database"),
-    ("azurerm_log_analytics_workspace", "logs"),
-    ("azurerm_managed_disk", "volume"),
-    ("azurerm_mssql_database", "database"),
-    ("azurerm_mssql_managed_", "database"),
-    ("azurerm_mssql_server", "database"),
-    ("azurerm_mysql_flexible_", "database"),
-    ("azurerm_postgresql_", "database"),
-    ("azurerm_redis_cache", "database"),
-    ("azurerm_storage_account_", ""),
-    ("azurerm_storage_account", "bucket"),
-    ("azurerm_storage_container", "bucket"),
-    ("azurerm_storage_share", "file system"),
-    ("google_alloydb_", "database"),
-    ("google_artifact_registry_repository", "images"),
-    ("google_bigquery_dataset", "database"),
-    ("google_bigquery_table", "database"),
-    ("google_bigtable_", "database"),
-    ("google_compute_disk", "volume"),
-    ("google_compute_region_disk", "volume"),
-    ("google_dns_managed_zone", "DNS zone"),
-    ("google_filestore_", "file system"),
-    ("google_firestore_database", "database"),
-    ("google_kms_crypto_key", "key"),
-    ("google_kms_key_ring", "key"),
-    ("google_redis_", "database"),
-    ("google_secret_manager_secret", "secret"),
-    ("google_spanner_", "database"),
-    ("google_sql_database", "database"),
-    ("google_storage_bucket_", ""),
-    ("google_storage_bucket", "bucket"),
-    ("kubernetes_namespace", "namespace"),
-    ("kubernetes_persistent_volume", "volume"),
-    ("kubernetes_stateful_set", "volume"),
-    ("mongodbatlas_cluster", "database"),
-    ("mongodbatlas_advanced_cluster", "database"),
-    ("cloudflare_r2_bucket", "bucket"),
-    ("digitalocean_database_", "database"),
-    ("digitalocean_spaces_bucket", "bucket"),
-    ("digitalocean_volume", "volume"),
-    ("hcloud_volume", "volume"),
-    ("tls_private_key", "key"),
-];
 /// Words that suggest data in the type names of other providers.
 const WORDS: &[(&str, &str)] =
     &[("database", "database"), ("bucket", "bucket"), ("volume", "volume")];
@@ -170,14 +73,8 @@ const SETTINGS: &[&str] = &[
 /// The kind of data that a managed resource type holds, judging by its name: `database`, `bucket`, `volume` and so on.
 pub fn stateful(ty: &str) -> Option<&'static str> {
     let is_setting = |words: &str| words.split('_').any(|word| SETTINGS.contains(&word));
-    let mut listed = STATEFUL.iter();
-    let listed = listed.find_map(|(beginning, kind)| Some((ty.strip_prefix(beginning)?, *kind)));
-    if let Some((rest, kind)) = listed {
+    if let Some((kind, rest)) = ProviderFacts::of_type(ty).data_held_by(ty) {
         return (!kind.is_empty() && !is_setting(rest)).then_some(kind);
-    }
-    // For these providers, only the list counts.
-    if ["aws_", "azurerm_", "google_"].iter().any(|known| ty.starts_with(known)) {
-        return None;
     }
     // The first word is the provider's name.
     let (_, words) = ty.split_once('_')?;

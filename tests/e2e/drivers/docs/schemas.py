@@ -57,6 +57,8 @@ def errors(name: str, text: str) -> list[str]:
 def documented() -> Iterator[tuple[str, str, str]]:
     """Each example's page, file name if it gives one, and text."""
     for page in [*Path().glob("*.md"), *Path("docs").rglob("*.md")]:
+        if page.name == "provider-facts.md":  # Its examples are not settings.
+            continue
         content = page.read_text(encoding="utf-8")
         for name, text in BLOCK.findall(content) + HEREDOC.findall(content):
             yield str(page), name, text

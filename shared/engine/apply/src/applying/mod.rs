@@ -53,7 +53,6 @@ pub(crate) use adoption::complete_adopted;
 use engine_evaluate::removed::RemovedProvisioners;
 use engine_model::applied::{Applied, Ending};
 pub(crate) use graph::rehearse;
-pub use lookup::aws::{LookupKey, lookup_keys};
 pub(crate) use object_keys::record_object_keys;
 pub use options::{ApplyOptions, PollConfig};
 pub(crate) use parents::Parents;

@@ -9,6 +9,7 @@ use engine_model::durations::has_remote_effects;
 use engine_model::locking::write;
 use engine_model::plan::Plan;
 use engine_model::plan::changes::ResourceInstanceChange;
+use engine_model::provider_facts::ProviderFacts;
 use engine_model::saved_plan::inputs::{ObjectKeys, key_digest};
 use providers::TypedSchema;
 use serde_json::{Value as Json, json};
@@ -78,7 +79,7 @@ pub(super) fn key_of(
         let Some(value) = value_at(object, path) else { continue };
         if value.is_wholly_known() {
             let text = values::json::encode(&value.unmark_deep()).ok()?;
-            key.insert(format!("/{path}"), serde_json::from_str(&text).ok()?);
+            key.insert(pointer(path), serde_json::from_str(&text).ok()?);
         } else if block.config.attribute(path).is_some() {
             return None;
         }
@@ -92,7 +93,8 @@ fn key_paths<'a>(ty: &str, schema: &'a TypedSchema, object: &Value) -> Option<Ve
     let is_set = |path: &str| {
         value_at(object, path).is_some_and(|value| value.is_wholly_known() && !value.is_null())
     };
-    if let Some(names) = aws::key_attributes(ty, &is_set) {
+    let facts = ProviderFacts::of_type(ty);
+    if let Some(names) = lookup_paths(facts, ty, &is_set) {
         return Some(names);
     }
     if let Some(identity) = schema.identity() {
@@ -102,14 +104,8 @@ fn key_paths<'a>(ty: &str, schema: &'a TypedSchema, object: &Value) -> Option<Ve
             return Some(identity.attributes.keys().map(|name| &**name).collect());
         }
     }
-    if ty.starts_with("kubernetes_") && is_set("metadata/0/name") {
-        return Some(vec![
-            "api_version",
-            "kind",
-            "field_manager",
-            "metadata/0/name",
-            "metadata/0/namespace",
-        ]);
+    if facts.object_key.first().is_some_and(|name| is_set(name)) {
+        return Some(facts.object_key.iter().map(String::as_str).collect());
     }
     let arguments = schema.block.attributes.iter().filter(|(name, it)| {
         (it.required || it.optional) && it.implied_type() == Type::String && &***name != "id"
@@ -123,9 +119,30 @@ fn key_paths<'a>(ty: &str, schema: &'a TypedSchema, object: &Value) -> Option<Ve
     is_set(name).then_some(arguments)
 }
 
+/// The attributes in a type's lookup key. `None` if it has no rule, or too few of them are set.
+fn lookup_paths<'a>(
+    facts: &'a ProviderFacts,
+    ty: &str,
+    is_set: &dyn Fn(&str) -> bool,
+) -> Option<Vec<&'a str>> {
+    let rule = facts.lookup(ty)?;
+    let alternatives = rule.method.alternatives();
+    let has_value = |name: &&str| is_set(name) || facts.placeholders.contains_key(*name);
+    let is_usable = alternatives.iter().any(|names| names.iter().all(has_value));
+    let places = rule.unless.iter().map(String::as_str);
+    is_usable.then(|| alternatives.into_iter().flatten().chain(places).collect())
+}
+
+/// The JSON pointer for a path such as `metadata.name`, whose blocks are lists of one element.
+fn pointer(path: &str) -> String {
+    format!("/{}", path.replace('.', "/0/"))
+}
+
 fn value_at(object: &Value, path: &str) -> Option<Value> {
-    path.split('/').try_fold(object.clone(), |value, step| match step.parse::<usize>() {
-        Ok(index) => value.as_slice()?.get(index).cloned(),
-        Err(_) => value.attribute(step),
+    pointer(path).split('/').skip(1).try_fold(object.clone(), |value, step| {
+        match step.parse::<usize>() {
+            Ok(index) => value.as_slice()?.get(index).cloned(),
+            Err(_) => value.attribute(step),
+        }
     })
 }

@@ -159,7 +159,7 @@ async fn aws_types_without_a_judged_estimate_get_the_limit_of_their_waiters() {
     let without_waiter = Change { private: DECLARED, ..create("aws_athena_named_query", &[]) };
     assert_eq!(without_waiter.needs().await, "30s");
     assert_eq!(create("aws_dsql_cluster", &[]).needs().await, "30m");
-    // The type's row in `table.txt` only marks it as depending on size.
+    // The type's row in `aws.toml` only marks it as depending on size.
     assert_eq!(create("aws_msk_cluster", &[]).needs().await, "2h");
     // For this type, an argument of the resource sets the time limit.
     assert_eq!(create("aws_elastic_beanstalk_environment", &[]).needs().await, "1h");
@@ -308,4 +308,66 @@ async fn resources_without_remote_effects_take_only_their_sleep_or_provisioner()
     assert!(provisioned.estimate().await.starts_with("1h (it runs a provisioner"));
     provisioned.recorded = r#""terraform_data.a": {"create": {"*": 20}}"#;
     assert_eq!(provisioned.needs().await, "40s");
+}
+
+fn flag(name: &'static str, value: bool) -> (&'static str, Value) {
+    (name, Value::from(value))
+}
+
+/// A block that occurs once, with one argument.
+fn nested(block: &'static str, name: &str, value: &str) -> (&'static str, Value) {
+    (block, Value::tuple(vec![Value::object([(name, Value::string(value))])]))
+}
+
+#[tokio::test]
+async fn a_call_waits_only_if_its_arguments_say_so() {
+    let balanced = flag("wait_for_load_balancer", true);
+    let service = |ty| vec![balanced.clone(), nested("spec", "type", ty)];
+    for (ty, arguments, expected) in [
+        ("kubernetes_config_map_v1", vec![], "10s"),
+        ("kubernetes_deployment_v1", vec![flag("wait_for_rollout", false)], "10s"),
+        ("kubernetes_deployment_v1", vec![flag("wait_for_rollout", true)], "10m"),
+        ("kubernetes_service_v1", service("ClusterIP"), "10s"),
+        ("kubernetes_service_v1", service("LoadBalancer"), "10m"),
+        ("kubernetes_service_v1", vec![balanced.clone(), unknown("spec")], "10m"),
+        ("kubernetes_ingress_v1", vec![], "10s"),
+        ("kubernetes_ingress_v1", vec![balanced.clone()], "20m"),
+        ("kubernetes_ingress_v1", vec![balanced.clone(), timeout("create", "4m")], "4m"),
+        ("kubernetes_manifest", vec![blocks("wait", 0)], "30s"),
+        ("kubernetes_manifest", vec![blocks("wait", 1)], "10m"),
+        ("kubernetes_manifest", vec![blocks("wait", 1), nested("timeouts", "create", "2h")], "2h"),
+        ("postgresql_database", vec![unknown("template")], "2m"),
+        ("postgresql_database", vec![("template", Value::string("template0"))], "2m"),
+        ("postgresql_database", vec![text("template")], "1h"),
+        ("vault_policy", vec![], "15s"),
+    ] {
+        assert_eq!(create(ty, &arguments).needs().await, expected, "{ty}: {arguments:?}");
+    }
+}
+
+#[tokio::test]
+async fn history_never_shortens_a_wait() {
+    let rollout =
+        update("kubernetes_deployment", &[text("spec")], &[flag("wait_for_rollout", true)]);
+    let quick = r#""kubernetes_deployment": {"update": {"spec": 1}}"#;
+    assert_eq!(rollout.after_history(quick).needs().await, "10m");
+}
+
+#[tokio::test]
+async fn a_helm_release_may_wait_for_its_timeout_argument() {
+    let limit = |seconds: i64| ("timeout", Value::number(seconds));
+    for (arguments, expected) in [
+        (vec![limit(300), flag("wait", true)], "6m"),
+        (vec![limit(600), flag("atomic", true)], "21m"),
+        (vec![limit(7200), timeout("create", "5m")], "2h1m"),
+        (vec![limit(1800), flag("wait", false)], "31m"),
+        (vec![limit(1800), flag("wait", false), flag("disable_webhooks", true)], "1m"),
+        (vec![limit(0)], "1h1m"),
+        (vec![unknown("timeout")], "1h1m"),
+    ] {
+        let release = Change { block: "timeout = 1", ..create("helm_release", &arguments) };
+        assert_eq!(release.needs().await, expected, "{arguments:?}");
+    }
+    let uninstall = delete("helm_release", &[limit(900)]);
+    assert_eq!(uninstall.estimate().await, "16m (the waits that its timeout argument allows)");
 }

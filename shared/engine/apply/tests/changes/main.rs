@@ -13,6 +13,7 @@ mod harness;
 mod importing;
 mod module_outputs;
 mod moving;
+mod provider_facts;
 mod reads;
 mod refresh_only;
 mod removing;

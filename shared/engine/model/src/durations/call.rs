@@ -1,12 +1,15 @@
 //! The facts about a planned provider call that its duration depends on.
 
+use super::PlanFacts;
 use super::estimate::SLOW;
 use super::table::{self, Condition, Listing};
-use super::{PlanFacts, parse};
+use super::waits::{self, WaitLimit};
 use crate::durations::call_kind::CallKind;
 use crate::durations::plan_facts::{differs, has, is_set};
 use crate::plan::actions::ActionInvocation;
 use crate::plan::changes::ResourceInstanceChange;
+use crate::provider_facts::argument_at;
+use crate::provider_facts::durations::parse;
 use language::module::Configuration;
 use language::syntax::ast::Body;
 use std::collections::BTreeSet;
@@ -71,6 +74,7 @@ pub(super) struct RemoteWork {
     /// The provider's default timeout.
     pub(super) declared_timeout: Option<Duration>,
     pub(super) listing: Listing,
+    pub(super) wait: Option<WaitLimit>,
     /// The table's estimate, if the call changes only tags and that is quick for its type.
     pub(super) tag_update: Option<Duration>,
 }
@@ -101,8 +105,12 @@ impl PlannedCall {
                     }
                     Condition::PlanRemoves(removal) => facts.removes(removal),
                 });
+                let wait =
+                    waits::longest(&ty, kind, object, |name| is_computed(object, name, block));
                 let tag_update = listing.tag_update.filter(|_| {
-                    kind == CallKind::Update && are_quick(&attributes, &listing, object, block)
+                    kind == CallKind::Update
+                        && wait.is_none()
+                        && are_quick(&attributes, &listing, object, block)
                 });
                 let attributes = match kind {
                     CallKind::Update if tag_update.is_some() => {
@@ -112,7 +120,7 @@ impl PlannedCall {
                             .chain([TAGS_ONLY.into()])
                             .collect()
                     }
-                    CallKind::Delete if listing.conditional.is_some() => {
+                    CallKind::Delete if listing.conditional.is_some() || wait.is_some() => {
                         [CONDITIONAL_DELETE.into()].into()
                     }
                     _ => attributes,
@@ -123,6 +131,7 @@ impl PlannedCall {
                     configured_timeout: configured_timeout(object, kind),
                     declared_timeout: declared_timeout(&change.private, kind),
                     listing,
+                    wait,
                     tag_update,
                 }))
             }
@@ -142,6 +151,7 @@ impl PlannedCall {
                 configured_timeout: configured_timeout(&invocation.config, CallKind::Invoke),
                 declared_timeout: None,
                 listing: Listing::default(),
+                wait: None,
                 tag_update: None,
             })),
         }
@@ -215,11 +225,7 @@ fn sleep(ty: &str, kind: CallKind, object: &Value) -> Duration {
 
 /// The timeout in the `timeouts` block. One that is not known while planning counts as slow.
 fn configured_timeout(object: &Value, kind: CallKind) -> Option<Duration> {
-    let timeouts = object.attribute("timeouts")?.unmark_deep();
-    if !timeouts.is_known() {
-        return Some(SLOW);
-    }
-    let of = |name: &str| match timeouts.attribute(name)? {
+    let of = |name: &str| match argument_at(object, &format!("timeouts.{name}"))? {
         value if value.is_known() => parse(value.as_str()?),
         _ => Some(SLOW),
     };

@@ -13,6 +13,21 @@ pub enum CallKind {
 }
 
 impl CallKind {
+    /// The value for this operation. An action has none.
+    pub(super) fn select<T>(
+        self,
+        create: Option<T>,
+        update: Option<T>,
+        delete: Option<T>,
+    ) -> Option<T> {
+        match self {
+            CallKind::Create => create,
+            CallKind::Update => update,
+            CallKind::Delete => delete,
+            CallKind::Invoke => None,
+        }
+    }
+
     /// The verb, which is also the name of the argument in a `timeouts` block.
     pub(crate) fn as_str(self) -> &'static str {
         match self {

@@ -19,6 +19,9 @@ pub(super) enum Source {
     Sleep,
     Provisioner,
     ConfiguredTimeout,
+    Wait,
+    /// The argument that limits a wait.
+    WaitArgument(&'static str),
     TagUpdate,
     Table,
     ConditionalRow,

@@ -3,6 +3,7 @@
 use crate::durations::call::{PlannedCall, RemoteWork, Work};
 use crate::durations::call_kind::CallKind;
 use crate::durations::estimate::{Estimate, SLOW, Source, UNKNOWN};
+use crate::durations::waits::{self, WaitLimit};
 use crate::durations::{RecordedDurations, table};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -63,7 +64,8 @@ impl Estimator {
             Work::Remote(work) if estimate.source != Source::Setting => {
                 // A short timeout ends the provider's wait, but not the creation of the object.
                 let listed = from(work.listing.usual, Source::Table);
-                without_history(work).longer(listed).longer(Some(estimate))
+                let wait = from(work.wait.map(|wait| wait.duration), Source::Wait);
+                without_history(work).longer(listed).longer(wait).longer(Some(estimate))
             }
             _ => estimate,
         }
@@ -76,7 +78,11 @@ impl Estimator {
             let recorded = self.recorded.longest(ty, CallKind::Create);
             let listing = table::lookup(ty, CallKind::Create, |_| true);
             let usual = from(listing.usual, Source::Table).unwrap_or(UNKNOWN);
-            usual.longer(from(listing.conditional, Source::ConditionalRow)).longer(recorded)
+            let wait = from(waits::longest_default(ty, CallKind::Create), Source::Wait);
+            usual
+                .longer(from(listing.conditional, Source::ConditionalRow))
+                .longer(wait)
+                .longer(recorded)
         })
     }
 
@@ -105,8 +111,22 @@ fn provider_time(work: &RemoteWork) -> Estimate {
         .or(from(work.listing.usual, Source::Table))
         .or(from(work.declared_timeout, Source::DeclaredTimeout))
         .unwrap_or(UNKNOWN);
+    let estimate = estimate.longer(work.wait.and_then(|wait| waiting_time(work, wait)));
     // Providers extend the timeout in such cases, so a shorter one does not limit the call.
     estimate.longer(from(work.listing.conditional, Source::ConditionalRow))
+}
+
+/// The estimate for a call that waits. `None` if its `timeouts` block limits the wait.
+fn waiting_time(work: &RemoteWork, wait: WaitLimit) -> Option<Estimate> {
+    match wait.argument {
+        // Such an argument limits only the wait, and not the rest of the call.
+        Some(name) => {
+            let total = wait.duration.saturating_add(work.listing.usual.unwrap_or_default());
+            Some(Estimate::new(total, Source::WaitArgument(name)))
+        }
+        None if work.configured_timeout.is_some() => None,
+        None => Some(Estimate::new(wait.duration, Source::Wait)),
+    }
 }
 
 /// The estimate that quick earlier calls cannot lower, because they were made for other objects or in other circumstances.
@@ -115,6 +135,7 @@ fn minimum(work: &RemoteWork) -> Option<Estimate> {
         return None;
     }
     let is_binding = work.configured_timeout.is_some()
+        || work.wait.is_some()
         || work.listing.depends_on_size
         || work.listing.conditional.is_some();
     is_binding.then(|| provider_time(work))

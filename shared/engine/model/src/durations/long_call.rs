@@ -109,6 +109,7 @@ impl fmt::Display for LongCall {
                 return f.write_str("the remaining changes, none of which finished in the last invocations (slow provider blocks, ephemeral resources or the wait for an interrupted call can cause this)");
             }
         };
+        let by_argument: String;
         let source = match source {
             Source::Setting => "set in [durations]",
             Source::Recorded => "twice as long as earlier calls took",
@@ -116,6 +117,11 @@ impl fmt::Display for LongCall {
             Source::Sleep => "its configured sleep",
             Source::Provisioner => "it runs a provisioner whose duration is not recorded yet",
             Source::ConfiguredTimeout => "its timeouts block",
+            Source::Wait => "with these arguments, it waits until the operation has finished",
+            Source::WaitArgument(name) => {
+                by_argument = format!("the waits that its {name} argument allows");
+                by_argument.as_str()
+            }
             Source::Table => "the built-in estimate for this type",
             Source::TagUpdate => {
                 "the built-in estimate for an update of tags or other quick attributes"

@@ -13,6 +13,7 @@ mod plan_facts;
 mod recorded;
 mod schedule;
 mod table;
+mod waits;
 
 pub use call::{PlannedCall, has_remote_effects};
 pub use call_kind::CallKind;
@@ -25,13 +26,7 @@ pub use recorded::RecordedDurations;
 pub use schedule::CallSchedule;
 pub use schedule::{Admission, CallEnd};
 
-use jiff::SignedDuration;
 use std::time::Duration;
-
-/// Parses a duration as Go writes it, such as `90s` or `1h30m`.
-fn parse(text: &str) -> Option<Duration> {
-    Duration::try_from(text.parse::<SignedDuration>().ok()?).ok()
-}
 
 /// Formats a duration in whole seconds, rounded up, as `-deadline` accepts it: `45s`, `1h30m`.
 pub fn format(duration: Duration) -> String {

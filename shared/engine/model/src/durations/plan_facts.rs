@@ -1,8 +1,9 @@
 //! The facts about a whole plan that the duration of one of its calls can depend on.
 
-use super::table::{self, Removal};
 use crate::plan::Plan;
 use crate::plan::changes::{Action, ResourceInstanceChange};
+use crate::provider_facts::ProviderFacts;
+use crate::provider_facts::durations::Removal;
 use std::collections::BTreeSet;
 use values::Value;
 
@@ -10,27 +11,31 @@ use values::Value;
 #[derive(Clone, Debug)]
 pub struct PlanFacts {
     /// The deletes in this plan that make other calls slower, according to the built-in table of estimates.
-    removals: BTreeSet<Removal>,
+    removals: BTreeSet<&'static Removal>,
 }
 
 impl PlanFacts {
     pub fn of(plan: &Plan) -> PlanFacts {
-        let mut removals: BTreeSet<Removal> = table::removals().collect();
-        removals.retain(|removal| plan.changes.resources.iter().any(|c| makes(c, *removal)));
+        let mut removals = BTreeSet::new();
+        for change in plan.changes.resources.iter().filter(|it| it.action != Action::NoOp) {
+            let cases = &ProviderFacts::of_type(&change.address.resource.ty).slow_cases;
+            let listed = cases.iter().flat_map(|case| &case.plan_removes);
+            removals.extend(listed.filter(|removal| makes(change, removal)));
+        }
         PlanFacts { removals }
     }
 
-    pub(super) fn removes(&self, removal: Removal) -> bool {
-        self.removals.contains(&removal)
+    pub(super) fn removes(&self, removal: &Removal) -> bool {
+        self.removals.contains(removal)
     }
 }
 
-fn makes(change: &ResourceInstanceChange, removal: Removal) -> bool {
-    if &*change.address.resource.ty != removal.ty {
+fn makes(change: &ResourceInstanceChange, removal: &Removal) -> bool {
+    if *change.address.resource.ty != *removal.ty {
         return false;
     }
     let deletes = change.action == Action::Delete || change.action.is_replace();
-    let Some(attribute) = removal.attribute else { return deletes };
+    let Some(attribute) = &removal.attribute else { return deletes };
     let changes = change.action == Action::Update && differs(change, attribute);
     has(&change.before, attribute) && (deletes || changes)
 }

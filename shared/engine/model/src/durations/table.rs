@@ -1,17 +1,17 @@
-//! The built-in estimates: the curated rows of `table.txt`, which describes the format, and the generated ones of
+//! The built-in estimates: the rows of the providers' data files, and the generated ones of
 //! `derived_aws.txt`.
 
 use super::call_kind::CallKind;
-use super::parse;
+use crate::provider_facts::ProviderFacts;
+use crate::provider_facts::durations::{Removal, SlowCase, TagUpdate, Time, UsualDuration, parse};
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-const JUDGED_TEXT: &str = include_str!("table.txt");
-const DERIVED_TEXT: &str = include_str!("derived_aws.txt");
+const DERIVED_TEXT: &str = include_str!("../../providers/derived_aws.txt");
 
-static JUDGED: LazyLock<Table> = LazyLock::new(|| Table::parse(JUDGED_TEXT));
-static DERIVED: LazyLock<Table> = LazyLock::new(|| Table::parse(DERIVED_TEXT));
+static DERIVED: LazyLock<BTreeMap<&str, UsualDuration>> =
+    LazyLock::new(|| derived_lines().filter_map(derived_row).collect());
 
 /// The estimate for an update of tags alone, unless a row has another. It leaves time for the tags to propagate.
 const TAG_UPDATE: Duration = Duration::from_secs(2 * 60);
@@ -24,14 +24,7 @@ pub(super) enum Condition {
     /// The object has this attribute set, whether or not the call changes it.
     Has(&'static str),
     /// The same plan deletes such an object somewhere.
-    PlanRemoves(Removal),
-}
-
-/// The delete of an object of a type. With an attribute, the object must have it set, and changing it counts too.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Removal {
-    pub(super) ty: &'static str,
-    pub(super) attribute: Option<&'static str>,
+    PlanRemoves(&'static Removal),
 }
 
 /// Everything that the tables say about one call.
@@ -50,115 +43,54 @@ pub(super) struct Listing {
 
 /// Looks up a call. `holds` says whether a condition is true of it.
 pub(super) fn lookup(ty: &str, kind: CallKind, holds: impl Fn(Condition) -> bool) -> Listing {
-    let prefixes = ty.rmatch_indices('_').map(|(at, _)| JUDGED.rows(&format!("{}_*", &ty[..at])));
-    let rows = JUDGED.rows(ty).iter().chain(prefixes.flatten()).chain(DERIVED.rows(ty));
-    // Partitioning keeps both lists of rows in order of precedence.
-    let (general, conditional): (Vec<&Row>, Vec<&Row>) =
-        rows.partition(|row| row.conditions.is_empty());
-    let applying = conditional.iter().filter(|row| row.conditions.iter().any(|c| holds(*c)));
+    let facts = ProviderFacts::of_type(ty);
+    let prefixes = ty.rmatch_indices('_').map(|(at, _)| format!("{}_*", &ty[..at]));
+    let by_prefix = prefixes.filter_map(|prefix| facts.durations.get(&prefix));
+    let derived = if ty.starts_with("aws_") { DERIVED.get(ty) } else { None };
+    // In order of precedence.
+    let rows = Vec::from_iter(facts.durations.get(ty).into_iter().chain(by_prefix).chain(derived));
+    let cases = facts.slow_cases.iter();
+    let applying = cases.filter(|&case| case.types.contains(ty) && conditions(case).any(&holds));
+    let slow = applying.filter_map(|case| kind.select(case.create, case.update, case.delete));
+    let usual = rows.iter().find_map(|row| kind.select(row.create, row.update, row.delete));
     Listing {
-        usual: general.iter().find_map(|row| row.duration(kind)),
-        conditional: applying.filter_map(|row| row.duration(kind)).max(),
-        depends_on_size: general.iter().any(|row| row.depends_on_size),
-        tag_update: match general.iter().find_map(|row| row.tags) {
+        usual: usual.map(|time| time.0),
+        conditional: slow.map(|time| time.0).max(),
+        depends_on_size: rows.iter().any(|row| row.size),
+        tag_update: match rows.iter().find_map(|row| row.tags) {
             None => Some(TAG_UPDATE),
-            Some(TagUpdate::Takes(duration)) => Some(duration),
+            Some(TagUpdate::Takes(time)) => Some(time.0),
             Some(TagUpdate::Slow) => None,
         },
-        quick_attributes: general.iter().flat_map(|row| &row.quick_attributes).copied().collect(),
+        quick_attributes: rows.into_iter().flat_map(|row| &row.quick).map(String::as_str).collect(),
     }
 }
 
-/// The removals that some row depends on.
-pub(super) fn removals() -> impl Iterator<Item = Removal> {
-    let conditions = JUDGED.0.values().flatten().flat_map(|row| &row.conditions);
-    conditions.filter_map(|condition| match condition {
-        Condition::PlanRemoves(removal) => Some(*removal),
-        Condition::Sets(_) | Condition::Has(_) => None,
-    })
+fn conditions(case: &'static SlowCase) -> impl Iterator<Item = Condition> {
+    let sets = case.sets.iter().map(String::as_str).map(Condition::Sets);
+    let has = case.has.iter().map(String::as_str).map(Condition::Has);
+    sets.chain(has).chain(case.plan_removes.iter().map(Condition::PlanRemoves))
 }
 
-/// Rows by type or `prefix_*`.
-struct Table(BTreeMap<&'static str, Vec<Row>>);
+fn derived_lines() -> impl Iterator<Item = &'static str> {
+    DERIVED_TEXT.lines().filter(|line| !line.starts_with('#'))
+}
 
-impl Table {
-    fn parse(text: &'static str) -> Table {
-        let mut table = BTreeMap::<_, Vec<_>>::new();
-        for (pattern, row) in lines(text).filter_map(Row::parse) {
-            table.entry(pattern).or_default().push(row);
-        }
-        Table(table)
+fn derived_row(line: &str) -> Option<(&str, UsualDuration)> {
+    let mut words = line.split_whitespace();
+    let (ty, mut row) = (words.next()?, UsualDuration::default());
+    for column in [&mut row.create, &mut row.update, &mut row.delete] {
+        *column = match words.next()? {
+            "-" => None,
+            duration => Some(Time(parse(duration)?)),
+        };
     }
-
-    fn rows(&self, pattern: &str) -> &[Row] {
-        self.0.get(pattern).map_or(&[], Vec::as_slice)
-    }
-}
-
-fn lines(text: &'static str) -> impl Iterator<Item = &'static str> {
-    text.lines().filter(|line| !line.is_empty() && !line.starts_with('#'))
-}
-
-#[derive(Clone, Copy)]
-enum TagUpdate {
-    Takes(Duration),
-    Slow,
-}
-
-#[derive(Default)]
-struct Row {
-    create: Option<Duration>,
-    update: Option<Duration>,
-    delete: Option<Duration>,
-    /// The row applies if this is empty, or if one of the conditions holds.
-    conditions: Vec<Condition>,
-    depends_on_size: bool,
-    tags: Option<TagUpdate>,
-    quick_attributes: Vec<&'static str>,
-}
-
-impl Row {
-    fn parse(line: &'static str) -> Option<(&'static str, Row)> {
-        let mut words = line.split_whitespace();
-        let pattern = words.next()?;
-        let mut row = Row::default();
-        for column in [&mut row.create, &mut row.update, &mut row.delete] {
-            *column = match words.next()? {
-                "-" => None,
-                duration => Some(parse(duration)?),
-            };
-        }
-        for option in words {
-            let (name, value) = option.split_once('=').unwrap_or((option, ""));
-            let values = value.split(',');
-            match (name, value) {
-                ("size", "") => row.depends_on_size = true,
-                (_, "") => return None,
-                ("tags", "slow") => row.tags = Some(TagUpdate::Slow),
-                ("tags", _) => row.tags = Some(TagUpdate::Takes(parse(value)?)),
-                ("quick", _) => row.quick_attributes.extend(values),
-                ("sets", _) => row.conditions.extend(values.map(Condition::Sets)),
-                ("has", _) => row.conditions.extend(values.map(Condition::Has)),
-                ("plan-removes", _) => row.conditions.extend(values.map(plan_removes)),
-                _ => return None,
-            }
-        }
-        Some((pattern, row))
-    }
-
-    fn duration(&self, kind: CallKind) -> Option<Duration> {
-        match kind {
-            CallKind::Create => self.create,
-            CallKind::Update => self.update,
-            CallKind::Delete => self.delete,
-            CallKind::Invoke => None,
-        }
-    }
-}
-
-fn plan_removes(text: &'static str) -> Condition {
-    let (ty, attribute) = text.split_once('.').map_or((text, None), |(ty, a)| (ty, Some(a)));
-    Condition::PlanRemoves(Removal { ty, attribute })
+    row.tags = match words.next() {
+        None => None,
+        Some("tags=slow") => Some(TagUpdate::Slow),
+        Some(_) => return None,
+    };
+    Some((ty, row))
 }
 
 #[cfg(test)]
@@ -166,23 +98,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_line_parses_and_no_type_has_two_general_rows() {
-        let mut all = lines(JUDGED_TEXT).chain(lines(DERIVED_TEXT));
-        assert_eq!(all.find(|line| Row::parse(line).is_none()), None);
-        for (pattern, rows) in JUDGED.0.iter().chain(&DERIVED.0) {
-            assert!(rows.iter().filter(|row| row.conditions.is_empty()).count() <= 1, "{pattern}");
-        }
-    }
-
-    #[test]
-    fn every_judged_aws_type_exists() {
-        let patterns = JUDGED.0.keys().copied().chain(removals().map(|removal| removal.ty));
-        for pattern in patterns.filter(|pattern| pattern.starts_with("aws_")) {
-            let exists = match pattern.strip_suffix('*') {
-                Some(prefix) => DERIVED.0.keys().any(|ty| ty.starts_with(prefix)),
-                None => DERIVED.0.contains_key(pattern),
-            };
-            assert!(exists, "{pattern}");
-        }
+    fn every_derived_line_parses_and_has_its_own_type() {
+        assert_eq!(derived_lines().find(|line| derived_row(line).is_none()), None);
+        assert_eq!(derived_lines().count(), DERIVED.len());
     }
 }

@@ -3,11 +3,8 @@
 //! Some resource types read their parent, change it and write it back. A provider guards that only
 //! inside its own process, so the applies of an estate take turns for such calls.
 
-mod table;
-
-pub use table::edits_a_parent;
-
 use crate::environment::clock::moment;
+use crate::provider_facts::ProviderFacts;
 use crate::record_format::body::TurnBody;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeSet;
@@ -37,6 +34,11 @@ impl Turn {
     }
 }
 
+/// Whether calls for a resource type may need the turn of a parent.
+pub fn edits_a_parent(provider: &ProviderAddress, ty: &str) -> bool {
+    !ProviderFacts::of(provider).parents.named_by(ty).is_empty()
+}
+
 /// One provider call, as far as its turns depend on it.
 pub struct Edit<'a> {
     pub provider: &'a ProviderAddress,
@@ -51,7 +53,7 @@ impl Edit<'_> {
     /// The turns of the parents that the call edits, except those whose IDs are unknown.
     pub fn turns(&self) -> BTreeSet<Turn> {
         let mut turns = BTreeSet::new();
-        for row in table::rows(self.provider, self.ty) {
+        for row in ProviderFacts::of(self.provider).parents.named_by(self.ty) {
             // No other call can edit a parent before it exists.
             let after = self.after.filter(|_| !row.is_parent);
             let ids = self.before.into_iter().chain(after).flat_map(|object| row.ids(object));

@@ -15,13 +15,12 @@ use engine_model::object::{Object, ObjectStatus};
 use engine_model::plan::PlanMode;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::plan::clean::{CleanIndex, Fingerprint, Observation};
+use engine_model::provider_facts::ProviderFacts;
 use engine_transaction::estate::EstateReading;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock, RwLock};
 use values::address::ResourceInstance;
 use values::{Type, Value};
-
-const CLOCK_DEPENDENT_TYPES: &str = include_str!("clock_dependent.txt");
 
 /// The clean instances of one planning walk.
 pub struct CleanTracker {
@@ -135,7 +134,7 @@ impl CleanTracker {
         config: &Value,
     ) -> Option<Fingerprint> {
         let (schema, provider) = (&declared.schema, &declared.provider_address);
-        if CLOCK_DEPENDENT_TYPES.lines().any(|ty| ty == &*address.resource.ty) {
+        if ProviderFacts::of_type(&address.resource.ty).is_clock_dependent(&address.resource.ty) {
             return None;
         }
         // Nothing derived from a write-only argument is stored.

@@ -3,7 +3,7 @@
 //! A role lists the text of each `aws_iam_role_policy` in `inline_policy`. The copy has no mark, and the service may have
 //! reformatted it, so it can be recognized only by where it is.
 
-use super::aws::PARTS;
+use super::parts::parts_of;
 use engine_model::plan::Plan;
 use std::collections::BTreeSet;
 use values::{Marks, Path};
@@ -15,13 +15,12 @@ pub fn mark_copies_of_secrets(plan: &mut Plan) {
     let secret = changes
         .filter(|it| it.before.deep_marks().is_secret() || it.after.deep_marks().is_secret());
     let secret: BTreeSet<_> = secret.map(|change| change.address.resource.ty.clone()).collect();
-    let parts = PARTS.iter().filter(|part| part.children.iter().any(|it| secret.contains(it.ty)));
-    let parts: Vec<_> = parts.map(|part| (part.parents, Path::attribute(part.attribute))).collect();
     for change in plan.changes.resources.iter_mut().chain(&mut plan.drift) {
-        let ty = &*change.address.resource.ty;
-        for (_, path) in parts.iter().filter(|(parents, _)| parents.contains(&ty)) {
+        let parts = parts_of(&change.address.resource.ty);
+        for part in parts.filter(|part| part.children.iter().any(|it| secret.contains(&*it.ty))) {
+            let path = Path::attribute(part.attribute.as_str());
             for value in [&mut change.before, &mut change.after] {
-                *value = value.mark_paths([(path, Marks::SENSITIVE)]);
+                *value = value.mark_paths([(&path, Marks::SENSITIVE)]);
             }
         }
     }

@@ -3,9 +3,9 @@
 
 use super::attributes::{member, strings, text};
 use super::aws;
-use super::parts::{Child, Form, Manages, Part};
+use engine_model::provider_facts::{Child, Form, Manages, Part};
 use sha2::{Digest, Sha256};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use values::{Kind, PathStep, Value};
 
 /// The key of a resource that manages all entries of an attribute.
@@ -35,19 +35,36 @@ pub(super) struct Entry {
     pub(super) shown: Option<Value>,
 }
 
-impl Part {
+/// The entries of a [`Part`], and their keys.
+pub(super) trait Entries {
     /// The entries of this attribute in an object, except those that a service has filled in.
-    pub(super) fn entries(&self, parent: &Value) -> Vec<Entry> {
-        let Some(value) = parent.attribute(self.attribute) else { return Vec::new() };
+    fn entries(&self, parent: &Value) -> Vec<Entry>;
+
+    /// The keys of the resources that could manage this entry. A record with any one of them accounts for the entry.
+    fn explaining_keys(&self, entry: &Entry) -> Vec<String>;
+
+    /// The [explaining keys](Self::explaining_keys) of each entry that an object has gained.
+    fn keys_of_additions(&self, old: &Value, new: &Value) -> Vec<Vec<String>>;
+
+    /// The keys of the entries that one separate resource, such as a security group rule, manages in the object `parent`.
+    fn keys_of(&self, child: &Child, record: &Value, parent: &str) -> Vec<String>;
+}
+
+impl Entries for Part {
+    fn entries(&self, parent: &Value) -> Vec<Entry> {
+        let Some(value) = parent.attribute(&self.attribute) else { return Vec::new() };
         let id = member(parent, &["id"]).unwrap_or_default();
         let entry = |key: &str, content: &str, element: Option<&Value>, shown| Entry {
-            key: self.key(key),
-            digest: digest(&[&id, self.attribute, content]),
+            key: key_in(self, key),
+            digest: digest(&[&id, &self.attribute, content]),
             element: element.cloned(),
             shown,
         };
         let elements = value.as_slice().unwrap_or_default().iter();
-        match self.form {
+        match &self.form {
+            _ if self.filled_by_service_if.as_ref().is_some_and(|it| has_values(parent, it)) => {
+                Vec::new()
+            }
             Form::Rules => {
                 let sources = elements.flat_map(|rule| {
                     sources(rule, &id).into_iter().map(move |source| (rule, source))
@@ -62,50 +79,63 @@ impl Part {
             Form::Elements(names) => {
                 let elements = elements.filter(|it| !aws::is_root_volume(parent, it));
                 let entries = elements.filter_map(|element| {
-                    let key = if names.is_empty() { text(element) } else { member(element, names) };
+                    let key = if names.is_empty() {
+                        text(element)
+                    } else {
+                        text(&first_set(element, names)?)
+                    };
                     Some(entry(&key?, &content(element), Some(element), Some(element.clone())))
                 });
                 entries.collect()
             }
             _ if content(&value).is_empty() => Vec::new(),
-            Form::Setting(is_default) if is_default(parent, &value) => Vec::new(),
+            Form::Setting(default) if aws::is_default(default, parent, &value) => Vec::new(),
             Form::Setting(_) => vec![entry("setting", &content(&value), None, None)],
             Form::Document => vec![entry(ALL, &content(&value), None, None)],
         }
     }
 
-    /// The keys of the resources that could manage this entry. A record with any one of them accounts for the entry.
-    pub(super) fn explaining_keys(&self, entry: &Entry) -> Vec<String> {
-        vec![entry.key.clone(), self.key(ALL)]
+    fn explaining_keys(&self, entry: &Entry) -> Vec<String> {
+        vec![entry.key.clone(), key_in(self, ALL)]
     }
 
-    /// The [explaining keys](Self::explaining_keys) of each entry that an object has gained.
-    pub(super) fn keys_of_additions(&self, old: &Value, new: &Value) -> Vec<Vec<String>> {
+    fn keys_of_additions(&self, old: &Value, new: &Value) -> Vec<Vec<String>> {
         if !matches!(self.form, Form::Elements(_)) {
-            return vec![vec![self.key(ALL)]];
+            return vec![vec![key_in(self, ALL)]];
         }
         let known: BTreeSet<_> = self.entries(old).into_iter().map(|entry| entry.digest).collect();
         let added = self.entries(new).into_iter().filter(|entry| !known.contains(&entry.digest));
         added.map(|entry| self.explaining_keys(&entry)).collect()
     }
 
-    /// The keys of the entries that one separate resource, such as a security group rule, manages in the object `parent`.
-    pub(super) fn keys_of(&self, child: &Child, record: &Value, parent: &str) -> Vec<String> {
-        let has = |(name, value)| member(record, &[name]).as_deref() == Some(value);
-        let keys = match child.manages {
-            _ if !child.only_if.is_none_or(has) => Vec::new(),
+    fn keys_of(&self, child: &Child, record: &Value, parent: &str) -> Vec<String> {
+        let keys = match &child.manages {
+            _ if !has_values(record, &child.only_if) => Vec::new(),
             Manages::All => vec![ALL.to_owned()],
-            Manages::Element(names) => member(record, names).into_iter().collect(),
+            Manages::Element(names) => {
+                let Some(named) = first_set(record, names) else { return Vec::new() };
+                let elements = named.as_slice().unwrap_or(std::slice::from_ref(&named));
+                elements.iter().filter_map(text).collect()
+            }
             Manages::Rules => {
                 sources(record, parent).iter().map(|source| rule_key(record, source)).collect()
             }
         };
-        keys.iter().map(|key| self.key(key)).collect()
+        keys.iter().map(|key| key_in(self, key)).collect()
     }
+}
 
-    fn key(&self, key: &str) -> String {
-        format!("{} {key}", self.attribute)
-    }
+fn key_in(part: &Part, key: &str) -> String {
+    format!("{} {key}", part.attribute)
+}
+
+fn has_values(object: &Value, values: &BTreeMap<String, String>) -> bool {
+    values.iter().all(|(name, value)| member(object, &[name.as_str()]).as_ref() == Some(value))
+}
+
+/// The value of the first of these attributes that is set.
+fn first_set(object: &Value, names: &[String]) -> Option<Value> {
+    names.iter().filter_map(|name| object.attribute(name)).find(|value| text(value).is_some())
 }
 
 fn sources(rule: &Value, group: &str) -> BTreeSet<String> {
@@ -200,89 +230,4 @@ pub(super) fn content(value: &Value) -> String {
 
 pub(super) fn digest(parts: &[&str]) -> String {
     hex::encode(&Sha256::digest(parts.join("\0"))[..8])
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::drift::explanations::{Explanations, identifiers};
-    use serde_json::json;
-
-    fn value(json: &serde_json::Value) -> Value {
-        values::json::decode(json.to_string().as_bytes()).unwrap()
-    }
-
-    fn unexplained(
-        ty: &str,
-        parent: serde_json::Value,
-        children: &[(&str, serde_json::Value)],
-    ) -> Vec<String> {
-        let (parent, mut known) = (value(&parent), Explanations::default());
-        children.iter().for_each(|(ty, record)| known.add(ty, &value(record)));
-        let of_part = |part: &Part| {
-            let mut entries = part.entries(&parent);
-            entries.retain(|it| !known.has_any(&identifiers(&parent), &part.explaining_keys(it)));
-            entries
-        };
-        aws::parts_of(ty).flat_map(of_part).map(|entry| entry.key).collect()
-    }
-
-    #[test]
-    fn a_rule_explains_only_its_own_group_direction_ports_and_source() {
-        let https = json!({"protocol": "tcp", "from_port": 443, "to_port": 443, "self": true,
-            "cidr_blocks": ["10.0.0.0/8", "0.0.0.0/0"], "security_groups": ["111122223333/sg-2"]});
-        let all =
-            json!({"protocol": "-1", "from_port": 0, "to_port": 0, "cidr_blocks": ["0.0.0.0/0"]});
-        let controller = |cidr| {
-            json!({"protocol": "udp", "from_port": 53, "to_port": 53, "cidr_blocks": [cidr],
-            "description": "elbv2.k8s.aws/targetGroupBinding=shared"})
-        };
-        let group = json!({"id": "sg-1", "ingress": [https, all, controller("10.0.0.0/8"), controller("0.0.0.0/0")], "egress": [all]});
-        let new = |group, source: &str, value| {
-            let rule = json!({"security_group_id": group, "ip_protocol": "6", "from_port": 443, "to_port": 443, source: value});
-            ("aws_vpc_security_group_ingress_rule", rule)
-        };
-        let egress = json!({"security_group_id": "sg-1", "type": "egress", "protocol": "all", "from_port": 0,
-            "to_port": 65535, "cidr_blocks": ["0.0.0.0/0"]});
-        let rules = [
-            new("sg-1", "cidr_ipv4", "10.0.0.0/8"),
-            new("sg-1", "referenced_security_group_id", "sg-1"),
-            new("sg-1", "referenced_security_group_id", "sg-2"),
-            new("sg-3", "cidr_ipv4", "0.0.0.0/0"),
-            ("aws_security_group_rule", egress),
-        ];
-        let expected = [
-            "ingress tcp 443 443 0.0.0.0/0",
-            "ingress -1   0.0.0.0/0",
-            "ingress udp 53 53 0.0.0.0/0",
-        ];
-        assert_eq!(unexplained("aws_security_group", group, &rules), expected);
-    }
-
-    #[test]
-    fn an_attachment_explains_one_policy_of_one_role() {
-        let role = json!({"id": "app", "managed_policy_arns": ["read", "list", "admin"],
-            "inline_policy": [{"name": "logs", "policy": "{}"}, {"name": "extra", "policy": "{}"}]});
-        let children = [
-            ("aws_iam_role_policy_attachment", json!({"role": "app", "policy_arn": "read"})),
-            ("aws_iam_role_policy_attachment", json!({"role": "other", "policy_arn": "admin"})),
-            ("aws_iam_policy_attachment", json!({"roles": ["other", "app"], "policy_arn": "list"})),
-            ("aws_iam_role_policy", json!({"role": "app", "name": "logs"})),
-        ];
-        let expected = ["managed_policy_arns admin", "inline_policy extra"];
-        assert_eq!(unexplained("aws_iam_role", role, &children), expected);
-    }
-
-    #[test]
-    fn the_defaults_of_a_service_are_no_entries() {
-        let key = |principal: &str| {
-            let policy = json!({"Statement": [{"Principal": {"AWS": principal}}]}).to_string();
-            json!({"id": "k", "arn": "arn:aws:kms:eu-west-1:111122223333:key/k", "policy": policy})
-        };
-        assert!(unexplained("aws_kms_key", key("arn:aws:iam::111122223333:root"), &[]).is_empty());
-        assert_eq!(unexplained("aws_kms_key", key("*"), &[]), ["policy setting"]);
-        let bucket = json!({"id": "b", "policy": "", "request_payer": "BucketOwner",
-            "versioning": [{"enabled": false}], "grant": [{"type": "CanonicalUser"}, {"type": "Group"}]});
-        assert_eq!(unexplained("aws_s3_bucket", bucket, &[]), ["grant setting"]);
-    }
 }

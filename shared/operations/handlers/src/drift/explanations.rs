@@ -1,7 +1,9 @@
 //! Decides whether the records of an estate account for a change of an object.
 
 use super::attributes::{member, strings};
-use super::aws::{is_child, managed_parts, managed_parts_of};
+use super::entries::Entries;
+use super::parts::{is_child, managed_parts_of};
+use engine_model::provider_facts::parts;
 use engine_model::state::State;
 use serde::{Deserialize, Serialize};
 use std::collections::{HashMap, HashSet};
@@ -92,9 +94,9 @@ impl Explanations {
 
     /// Adds one managed object, whose value is unmarked.
     pub fn add(&mut self, ty: &str, record: &Value) {
-        for part in managed_parts() {
+        for part in parts(ty) {
             for child in part.children.iter().filter(|child| child.ty == ty) {
-                for parent in record.attribute(child.parent).iter().flat_map(strings) {
+                for parent in record.attribute(&child.parent).iter().flat_map(strings) {
                     let keys = part.keys_of(child, record, &parent);
                     self.keys.entry(parent).or_default().extend(keys);
                 }
@@ -122,5 +124,100 @@ impl Explanations {
     pub(super) fn has_any(&self, identifiers: &[String], keys: &[String]) -> bool {
         let mut known = identifiers.iter().filter_map(|it| self.keys.get(it));
         known.any(|known| keys.iter().any(|key| known.contains(key)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::drift::parts::{Part, parts_of};
+    use serde_json::json;
+
+    fn value(json: &serde_json::Value) -> Value {
+        values::json::decode(json.to_string().as_bytes()).unwrap()
+    }
+
+    fn unexplained(
+        ty: &str,
+        parent: serde_json::Value,
+        children: &[(&str, serde_json::Value)],
+    ) -> Vec<String> {
+        let (parent, mut known) = (value(&parent), Explanations::default());
+        children.iter().for_each(|(ty, record)| known.add(ty, &value(record)));
+        let of_part = |part: &Part| {
+            let mut entries = part.entries(&parent);
+            entries.retain(|it| !known.has_any(&identifiers(&parent), &part.explaining_keys(it)));
+            entries
+        };
+        parts_of(ty).flat_map(of_part).map(|entry| entry.key).collect()
+    }
+
+    #[test]
+    fn a_rule_explains_only_its_own_group_direction_ports_and_source() {
+        let https = json!({"protocol": "tcp", "from_port": 443, "to_port": 443, "self": true,
+            "cidr_blocks": ["10.0.0.0/8", "0.0.0.0/0"], "security_groups": ["111122223333/sg-2"]});
+        let all =
+            json!({"protocol": "-1", "from_port": 0, "to_port": 0, "cidr_blocks": ["0.0.0.0/0"]});
+        let controller = |cidr| {
+            json!({"protocol": "udp", "from_port": 53, "to_port": 53, "cidr_blocks": [cidr],
+            "description": "elbv2.k8s.aws/targetGroupBinding=shared"})
+        };
+        let group = json!({"id": "sg-1", "ingress": [https, all, controller("10.0.0.0/8"), controller("0.0.0.0/0")], "egress": [all]});
+        let new = |group, source: &str, value| {
+            let rule = json!({"security_group_id": group, "ip_protocol": "6", "from_port": 443, "to_port": 443, source: value});
+            ("aws_vpc_security_group_ingress_rule", rule)
+        };
+        let egress = json!({"security_group_id": "sg-1", "type": "egress", "protocol": "all", "from_port": 0,
+            "to_port": 65535, "cidr_blocks": ["0.0.0.0/0"]});
+        let rules = [
+            new("sg-1", "cidr_ipv4", "10.0.0.0/8"),
+            new("sg-1", "referenced_security_group_id", "sg-1"),
+            new("sg-1", "referenced_security_group_id", "sg-2"),
+            new("sg-3", "cidr_ipv4", "0.0.0.0/0"),
+            ("aws_security_group_rule", egress),
+        ];
+        let expected = [
+            "ingress tcp 443 443 0.0.0.0/0",
+            "ingress -1   0.0.0.0/0",
+            "ingress udp 53 53 0.0.0.0/0",
+        ];
+        assert_eq!(unexplained("aws_security_group", group, &rules), expected);
+    }
+
+    #[test]
+    fn an_attachment_explains_one_policy_of_one_role() {
+        let role = json!({"id": "app", "managed_policy_arns": ["read", "list", "admin"],
+            "inline_policy": [{"name": "logs", "policy": "{}"}, {"name": "extra", "policy": "{}"}]});
+        let children = [
+            ("aws_iam_role_policy_attachment", json!({"role": "app", "policy_arn": "read"})),
+            ("aws_iam_role_policy_attachment", json!({"role": "other", "policy_arn": "admin"})),
+            ("aws_iam_policy_attachment", json!({"roles": ["other", "app"], "policy_arn": "list"})),
+            ("aws_iam_role_policy", json!({"role": "app", "name": "logs"})),
+        ];
+        let expected = ["managed_policy_arns admin", "inline_policy extra"];
+        assert_eq!(unexplained("aws_iam_role", role, &children), expected);
+    }
+
+    #[test]
+    fn the_defaults_of_a_service_are_no_entries() {
+        let key = |principal: &str| {
+            let policy = json!({"Statement": [{"Principal": {"AWS": principal}}]}).to_string();
+            json!({"id": "k", "arn": "arn:aws:kms:eu-west-1:111122223333:key/k", "policy": policy})
+        };
+        assert!(unexplained("aws_kms_key", key("arn:aws:iam::111122223333:root"), &[]).is_empty());
+        assert_eq!(unexplained("aws_kms_key", key("*"), &[]), ["policy setting"]);
+        let bucket = json!({"id": "b", "policy": "", "request_payer": "BucketOwner",
+            "versioning": [{"enabled": false}], "grant": [{"type": "CanonicalUser"}, {"type": "Group"}]});
+        assert_eq!(unexplained("aws_s3_bucket", bucket, &[]), ["grant setting"]);
+    }
+
+    #[test]
+    fn a_list_of_members_explains_each_of_them_and_logins_fill_an_external_group() {
+        let group = |ty| json!({"id": "g", "type": ty, "member_entity_ids": ["a", "b", "c"]});
+        let members = json!({"group_id": "g", "member_entity_ids": ["a", "b"]});
+        let children = [("vault_identity_group_member_entity_ids", members)];
+        let internal = unexplained("vault_identity_group", group("internal"), &children);
+        assert_eq!(internal, ["member_entity_ids c"]);
+        assert!(unexplained("vault_identity_group", group("external"), &[]).is_empty());
     }
 }

@@ -19,6 +19,7 @@ use engine_evaluate::objects::codec;
 use engine_evaluate::provider::diagnostics::{CallFailure, accepted, not_deferred};
 use engine_model::hashing::HashMap;
 use engine_model::object::Object;
+use engine_model::provider_facts::{LookupMethod, LookupRule, ProviderFacts, argument_at};
 use engine_model::record_format::body::Claim;
 use locator::Locator;
 use providers::{ImportResourceRequest, ProviderDiagnostic, ReadDataSourceRequest};
@@ -26,41 +27,6 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use values::address::ProviderConfigAddress;
 use values::{Type, Value};
-
-/// How to find an object of a type whose identity is missing, or chosen by the remote system.
-#[derive(Clone, Copy)]
-struct Rule {
-    method: Method,
-    /// Whether the create is idempotent, so that it can simply be sent again.
-    is_repeatable: bool,
-    /// A set that the remote system fills on creation and the provider then empties.
-    cleared: Option<&'static str>,
-    /// Whether the object is read by its id without an import, because the import refuses ids of
-    /// custom endpoints.
-    skips_import: bool,
-}
-
-#[derive(Clone, Copy)]
-enum Method {
-    /// Import with the first of these templates whose `{placeholders}` all have values.
-    ImportId(&'static [&'static str]),
-    /// Read the data source of the same type with these attributes, and import by its attribute `id`. A data source can report
-    /// absence only by an error, which contains one of `not_found`.
-    DataSource {
-        arguments: &'static [&'static str],
-        id: &'static str,
-        not_found: &'static [&'static str],
-    },
-}
-
-/// A value that a data source reports about a provider configuration.
-struct Fact {
-    name: &'static str,
-    data_source: &'static str,
-    attribute: &'static str,
-    /// An argument to set to `true`.
-    flag: Option<&'static str>,
-}
 
 /// A cache of the values, such as the account id, that one apply has read from data sources to build import ids.
 #[derive(Default)]
@@ -102,7 +68,7 @@ impl NewObject<'_> {
 }
 
 pub(super) fn text(object: &Value, name: &str) -> Option<String> {
-    let value = object.attribute(name)?.unmark();
+    let value = argument_at(object, name)?;
     value.as_str().filter(|text| !text.is_empty()).map(str::to_owned)
 }
 
@@ -111,8 +77,8 @@ pub(super) fn in_region(id: String, region: Option<&String>) -> String {
 }
 
 impl Settling<'_> {
-    fn rule(&self) -> Option<Rule> {
-        (&*self.configured.provider.ty == "aws").then(|| aws::rule(&self.address.resource.ty))?
+    fn rule(&self) -> Option<&'static LookupRule> {
+        ProviderFacts::of(&self.configured.provider).lookup(&self.address.resource.ty)
     }
 
     /// Whether an unanswered create can be sent again without making a second object.
@@ -123,7 +89,7 @@ impl Settling<'_> {
 
     /// The configuration that makes a found object equal to a newly created one.
     pub(super) fn adoption_config(&self, config: &Value) -> Value {
-        let unset = self.rule().and_then(|rule| rule.cleared).and_then(|name| {
+        let unset = self.rule().and_then(|rule| rule.cleared.as_deref()).and_then(|name| {
             let value = config.attribute(name).filter(Value::is_null)?;
             let Type::Set(element) = &value.ty() else { return None };
             Some((name, Value::set(Type::clone(element), Vec::new())))
@@ -139,7 +105,8 @@ impl Settling<'_> {
     pub(super) async fn search_for(&self, new: &NewObject<'_>) -> Result<Search, CallFailure> {
         let rule = self.rule();
         let locator = match rule {
-            Some(rule) => self.locator_by(rule.method, new).await,
+            Some(rule) if rule.unless.iter().any(|it| text(new.config, it).is_some()) => None,
+            Some(rule) => self.locator_by(&rule.method, new).await,
             None => Locator::identity(self.schema, new.config),
         };
         let is_repeatable = rule.is_some_and(|rule| rule.is_repeatable);
@@ -180,9 +147,9 @@ impl Settling<'_> {
         }
     }
 
-    async fn locator_by(&self, method: Method, new: &NewObject<'_>) -> Option<Locator> {
+    async fn locator_by(&self, method: &LookupMethod, new: &NewObject<'_>) -> Option<Locator> {
         match method {
-            Method::ImportId(templates) => {
+            LookupMethod::ImportId(templates) => {
                 for template in templates {
                     if let Some(id) = self.fill(template, new).await {
                         return Some(Locator::ImportId(in_region(id, new.region().as_ref())));
@@ -190,10 +157,10 @@ impl Settling<'_> {
                 }
                 None
             }
-            Method::DataSource { arguments, .. } => {
+            LookupMethod::DataSource { arguments, .. } => {
                 let mut values = BTreeMap::new();
                 for name in arguments {
-                    values.insert((*name).to_owned(), self.placeholder(name, new).await?);
+                    values.insert(name.clone(), self.placeholder(name, new).await?);
                 }
                 values.extend(new.region().map(|region| (aws::REGION.to_owned(), region)));
                 Some(Locator::DataSource(values))
@@ -218,16 +185,17 @@ impl Settling<'_> {
         if let Some(planned) = text(new.planned, name) {
             return Some(planned);
         }
-        let fact = aws::FACTS.iter().find(|fact| fact.name == name)?;
+        let listed = &ProviderFacts::of(&self.configured.provider).placeholders;
+        let (name, fact) = listed.get_key_value(name)?;
         let region = new.region().filter(|_| fact.flag.is_some());
-        let key = (self.configured.clone(), fact.name, region.clone());
+        let key = (self.configured.clone(), name.as_str(), region.clone());
         if let Some(known) = new.facts.known().get(&key) {
             return Some(known.clone());
         }
-        let arguments = (fact.flag.map(|flag| (flag, Value::from(true))).into_iter())
+        let arguments = (fact.flag.as_deref().map(|flag| (flag, Value::from(true))).into_iter())
             .chain(region.map(|region| (aws::REGION, Value::string(region))));
-        let read = self.read_data(fact.data_source, arguments.collect()).await.ok()?;
-        let value = text(&read, fact.attribute)?;
+        let read = self.read_data(&fact.data_source, arguments.collect()).await.ok()?;
+        let value = text(&read, &fact.attribute)?;
         new.facts.known().insert(key, value.clone());
         Some(value)
     }
@@ -276,8 +244,8 @@ impl Settling<'_> {
             Locator::ImportId(id) => Some(id),
             Locator::DataSource(arguments) => {
                 // The import may take another attribute than `id`.
-                let imported_by = match self.rule().map(|rule| rule.method) {
-                    Some(Method::DataSource { id, .. }) => text(&object.value, id),
+                let imported_by = match self.rule().map(|rule| &rule.method) {
+                    Some(LookupMethod::DataSource { id, .. }) => text(&object.value, id),
                     _ => None,
                 };
                 imported_by.or(own_id).map(|id| in_region(id, arguments.get(aws::REGION)))
@@ -316,7 +284,8 @@ impl Settling<'_> {
         &self,
         arguments: &BTreeMap<String, String>,
     ) -> Result<Option<String>, CallFailure> {
-        let Some(Method::DataSource { id, not_found, .. }) = self.rule().map(|rule| rule.method)
+        let Some(LookupMethod::DataSource { id, not_found, .. }) =
+            self.rule().map(|rule| &rule.method)
         else {
             return Err(unsupported());
         };

@@ -1,31 +1,21 @@
 //! The providers whose refreshes adapt, and the service that each of their resource types calls.
 
-use std::sync::LazyLock;
+use engine_model::provider_facts::ProviderFacts;
 use values::address::ProviderAddress;
 
-/// Each line as a provider's type and the rest.
-static LINES: LazyLock<Vec<(&str, &str)>> = LazyLock::new(|| {
-    let lines = include_str!("services.txt").lines().filter(|line| !line.starts_with('#'));
-    lines.filter_map(|line| line.split_once(' ')).collect()
-});
 const NAMESPACES: [&str; 2] = ["hashicorp", "opentofu"];
 
-/// The provider's lines, each as a service followed by its prefixes.
-fn lines_of(provider: &ProviderAddress) -> impl Iterator<Item = &'static str> {
-    let is_official = NAMESPACES.contains(&&*provider.namespace);
-    LINES.iter().filter(move |(ty, _)| is_official && *ty == &*provider.ty).map(|(_, rest)| *rest)
+fn official_facts(provider: &ProviderAddress) -> Option<&'static ProviderFacts> {
+    NAMESPACES.contains(&&*provider.namespace).then(|| ProviderFacts::of(provider))
 }
 
 /// Whether the provider is listed: it tolerates many reads at once, and they have no effects on this machine.
 pub fn is_cloud_provider(provider: &ProviderAddress) -> bool {
-    lines_of(provider).next().is_some()
+    official_facts(provider).is_some_and(ProviderFacts::lists_rate_limits)
 }
 
 pub(super) fn service_of<'t>(provider: &ProviderAddress, ty: &'t str) -> &'t str {
-    let listed = lines_of(provider).find_map(|line| {
-        let (service, prefixes) = line.split_once(' ')?;
-        prefixes.split(' ').any(|prefix| ty.starts_with(prefix)).then_some(service)
-    });
+    let listed = official_facts(provider).and_then(|facts| facts.service_of(ty));
     listed.or_else(|| ty.split('_').nth(1)).unwrap_or(ty)
 }
 

@@ -1,31 +1,24 @@
-//! Data sources whose read has effects: those that `effects.txt` lists, those that run a
+//! Data sources whose read has effects: those that a data file lists, those that run a
 //! program, and those that take a lease.
 
 use super::PlanInputs;
 use crate::plan::Plan;
+use crate::provider_facts::{Effect, ProviderFacts};
 use language::module::ResourceBlock;
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::LazyLock;
+use std::collections::BTreeSet;
 use values::Value;
 use values::address::{Resource, ResourceInstance, ResourceMode};
 
 /// The arguments and blocks in which a data source is given a program, as in `external`, `local_command` and `shell_script`.
 const PROGRAM_ARGUMENTS: [&str; 4] = ["program", "command", "lifecycle_commands", "os_commands"];
 
-/// The words of each row of `effects.txt`, by its first word.
-static ROWS: LazyLock<BTreeMap<&str, Vec<&str>>> = LazyLock::new(|| {
-    let lines = include_str!("effects.txt").lines().filter(|line| !line.starts_with('#'));
-    let rows = lines.map(str::split_whitespace);
-    rows.filter_map(|mut words| Some((words.next()?, words.collect()))).collect()
-});
-
-fn row(resource: &Resource) -> Option<&'static [&'static str]> {
-    ROWS.get(&*resource.ty).map(Vec::as_slice)
+fn effect(resource: &Resource) -> Option<&'static Effect> {
+    ProviderFacts::of_type(&resource.ty).effects.get(&*resource.ty)
 }
 
 /// The argument that names the file which a data source writes.
 pub(super) fn path_argument(resource: &Resource) -> Option<&'static str> {
-    let ["writes", argument] = row(resource)? else { return None };
+    let Effect::Writes(argument) = effect(resource)? else { return None };
     Some(argument)
 }
 
@@ -48,7 +41,7 @@ pub fn leased(plan: &Plan) -> BTreeSet<String> {
     let leased = data.filter(|(address, read)| {
         let id = read.current.as_ref().and_then(|it| it.value.attribute("lease_id"));
         id.as_ref().and_then(Value::as_str).is_some_and(|id| !id.is_empty())
-            || matches!(row(&address.resource), Some(["leases"]))
+            || matches!(effect(&address.resource), Some(Effect::Leases))
     });
     leased.map(|(address, _)| address.to_string()).collect()
 }
@@ -69,17 +62,17 @@ impl PlanInputs {
         arguments: &Value,
         purpose: ReadFor,
     ) -> bool {
-        let has_effects = match row(&address.resource) {
-            Some(["unless", argument, harmless @ ..]) => {
+        let has_effects = match effect(&address.resource) {
+            Some(Effect::Unless { argument, values: harmless }) => {
                 let value = arguments.attribute(argument);
                 let value = value.as_ref().and_then(Value::as_str);
                 value.is_some_and(|value| !harmless.iter().any(|it| it.eq_ignore_ascii_case(value)))
             }
-            Some(["leases"]) | None => {
+            Some(Effect::Leases) | None => {
                 self.programs.contains(&address.config().to_string())
                     || purpose == ReadFor::Changes && self.leased.contains(&address.to_string())
             }
-            Some(_) => true,
+            Some(Effect::Always | Effect::Writes(_)) => true,
         };
         let ty = &*address.resource.ty;
         self.read_once.contains(ty) || has_effects && !self.read_again.contains(ty)
