@@ -43,7 +43,7 @@ pub struct ProviderFacts {
     pub(super) alternatives: BTreeMap<String, Vec<PathPattern>>,
     pub lookups: Vec<LookupRule>,
     pub placeholders: BTreeMap<String, Placeholder>,
-    /// Attributes that other resources fill. A create leaves them empty, unless they are configured.
+    /// Attributes that other resources fill. A create leaves them empty unless they are set.
     pub empty_at_first: BTreeMap<String, Vec<String>>,
     /// The arguments that identify an object without a lookup rule, if the first of them is set.
     pub object_key: Vec<String>,
