@@ -10,11 +10,12 @@ use super::{ConfigurationEdit, Finding, FindingKind, short_digest};
 use crate::diff::{DiffRow, Mark, RowValue};
 use crate::visible::named;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::provider_facts::computed_fields;
 use engine_model::saved_plan::SavedPlan;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
-use values::Path;
 use values::quote::shell_quoted;
+use values::{Path, PathStep};
 
 pub(crate) const LABEL: &str = "changed outside, not in the configuration";
 
@@ -31,6 +32,8 @@ pub struct UnconfiguredChange {
     /// The resource type that manages the attribute, if it has one. Setting the attribute itself would remove the entries of
     /// such resources.
     pub manager: Option<&'static str>,
+    /// If the configuration sets a part of the attribute: the digest and path of each changed value.
+    pub nested: BTreeMap<String, Path>,
 }
 
 impl Finding {
@@ -57,18 +60,22 @@ pub fn unconfigured<'a>(
 ) -> Vec<Finding> {
     let classifier = Classifier::new(saved);
     let finding = |change: &UnconfiguredChange| {
-        let UnconfiguredChange { difference, attribute, is_entry, manager } = change;
+        let UnconfiguredChange { difference, attribute, is_entry, manager, nested } = change;
         let path = Path::attribute(attribute.as_str());
         let mut finding = classifier.finding(FindingKind::Changed, difference, Action::NoOp, &path);
         if *is_entry {
             finding.id = short_digest(&[finding.id.as_bytes(), finding.fingerprint.as_bytes()]);
         }
+        if !nested.is_empty() {
+            identify_nested(&mut finding, saved, change);
+        }
+        let argument = unset_argument(change);
         let manage = manager.map_or_else(
             || "add it to the configuration".to_owned(),
             |ty| format!("manage it with a separate `{ty}` resource"),
         );
         let instruction = format!(
-            "No apply would revert this change, because the configuration does not set `{attribute}`. Undo it where it was \
+            "No apply would revert this change, because the configuration does not set {argument}. Undo it where it was \
              made, {manage}, or accept it by applying with `-refresh-only -target={}`.",
             shell_quoted(&difference.address)
         );
@@ -76,6 +83,31 @@ pub fn unconfigured<'a>(
         Finding { configuration: Some(edit), ..finding }
     };
     changes.into_iter().map(finding).collect()
+}
+
+/// Makes a finding independent of the rest of its attribute, which rollouts and applies change.
+fn identify_nested(finding: &mut Finding, saved: &SavedPlan, change: &UnconfiguredChange) {
+    // Without a salt, the digest of a secret could be guessed.
+    if let Some(lineage) = &saved.lineage {
+        let digests: String = change.nested.keys().map(String::as_str).collect();
+        finding.fingerprint = short_digest(&[lineage.0.as_bytes(), digests.as_bytes()]);
+    }
+    // The configured part may have a finding of its own. A manifest keeps its released ID.
+    if computed_fields(&change.difference.address.resource.ty).is_none() {
+        finding.id = short_digest(&[finding.id.as_bytes(), b"nested"]);
+    }
+}
+
+/// Names the first argument that has changed, without the keys of a sensitive value.
+fn unset_argument(change: &UnconfiguredChange) -> String {
+    let Some(path) = change.nested.values().min() else { return format!("`{}`", change.attribute) };
+    let attribute = change.difference.after.attribute(&change.attribute);
+    if attribute.is_some_and(|it| it.deep_marks().is_secret()) {
+        return format!("this part of `{}`", change.attribute);
+    }
+    let steps = path.0.iter().take_while(|step| !matches!(step, PathStep::Key(_)));
+    let path = Path(steps.cloned().collect()).to_string();
+    format!("`{}`", named(path.trim_start_matches('.')))
 }
 
 /// Adds the findings from [`unconfigured`] to those from [`classify`](super::classify), replacing

@@ -10,6 +10,8 @@ use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::plan::reads::LookedAt;
 use engine_model::plan::{Plan, Seen};
 use engine_model::saved_plan::configurable_attributes;
+use engine_model::unset::Arguments;
+use engine_model::value_paths::changed_paths;
 use engine_model::verdict::{RejectCode, Stage, Verdict};
 use engine_plan::planner::ignored_paths;
 use engine_plan::validation::Subject;
@@ -70,7 +72,9 @@ impl ApplyWalk {
             (Intent::Delete(_), _) if now.is_none() => return false,
             (Intent::Delete(deposed), _) => (deposed, filled_by_others(&schema.block)),
             (Intent::Update(config), change) => {
-                (None, change.map(|it| not_determined(config, &it.after)).unwrap_or_default())
+                let paths =
+                    change.zip(now).map(|(it, now)| not_determined(it, config, planned, now));
+                (None, paths.unwrap_or_default())
             }
         };
         if let Some(block) = self.context.configuration.resource(&resource) {
@@ -113,14 +117,22 @@ fn filled_by_others(block: &Block) -> Vec<Path> {
     computed.chain(block.blocks.keys()).map(|name| Path::attribute(&**name)).collect()
 }
 
-/// The arguments that the configuration leaves to other resources, or takes from the results of this apply.
-fn not_determined(config: &Value, planned: &Value) -> Vec<Path> {
-    let (config, planned) = (config.unmark_deep(), planned.unmark_deep());
-    let open = config.as_map().into_iter().flatten().filter(|(name, value)| {
-        let is_unset = value.is_null() || value.as_slice().is_some_and(<[Value]>::is_empty);
-        is_unset || planned.attribute(name).is_some_and(|planned| !planned.is_wholly_known())
-    });
-    open.map(|(name, _)| Path::attribute(&**name)).collect()
+/// The changed paths that the configuration leaves to others, and the arguments that it takes from
+/// the results of this apply.
+fn not_determined(
+    change: &ResourceInstanceChange,
+    config: &Value,
+    old: &Object,
+    new: &Object,
+) -> Vec<Path> {
+    let ty = &change.address.resource.ty;
+    let arguments = Arguments::of(ty, config);
+    let mut paths = changed_paths(None, &old.value.unmark_deep(), &new.value.unmark_deep());
+    paths.retain(|path| arguments.at(ty, &path.0).is_left_to_others());
+    let planned = change.after.as_map().into_iter().flatten();
+    let unknown = planned.filter(|(_, value)| !value.is_wholly_known());
+    paths.extend(unknown.map(|(name, _)| Path::attribute(&**name)));
+    paths
 }
 
 fn drift_error(verdict: &Verdict) -> Diagnostic {

@@ -5,9 +5,11 @@ use engine_model::object::{Object, StoredObject};
 use engine_model::plan::Plan;
 use engine_model::record_format::body::ClaimedAction;
 use engine_model::state::{InstanceState, State};
+use engine_model::unset::Arguments;
 use engine_transaction::recorder::RecordError;
 use engine_transaction::transaction::InFlight;
 use providers::TypedSchema;
+use std::sync::Arc;
 use values::Value;
 use values::address::{ProviderConfigAddress, ResourceInstance};
 
@@ -24,6 +26,9 @@ pub struct ObjectChange {
 /// Remembers which recorded values were set outside Plumbline, so that recording them does not accept them.
 #[async_trait]
 pub trait DriftLog: Send + Sync {
+    /// The paths that an instance's configuration sets; none if the plan has not evaluated it.
+    fn arguments(&self, address: &ResourceInstance) -> Arc<Arguments>;
+
     /// These objects differ from their records, and no call of this invocation can be the cause.
     async fn changed_outside(&self, changes: &[ObjectChange]) -> Result<(), RecordError>;
 

@@ -4,10 +4,11 @@
 //! not set, may have changed since the plan without refusing it. An update from the object that the plan read would then
 //! write the old value back.
 
-use engine_evaluate::change_rules::{Untouched, changed_unset_paths, ignore_changes, is_empty};
+use engine_evaluate::change_rules::{Untouched, changed_unset_paths, ignore_changes};
 use engine_model::object::Object;
 use engine_model::plan::changes::ResourceInstanceChange;
 use engine_model::saved_plan::configurable_attributes;
+use engine_model::unset::is_empty;
 use engine_model::value_paths::restore_path;
 use values::schema::Block;
 use values::{Path, PathStep, Value};
@@ -37,7 +38,8 @@ impl<'a> Rebase<'a> {
         let has_changed =
             |path: &&Path| ignore_changes(&new, &old, std::slice::from_ref(*path)) != old;
         let ignored: Vec<Path> = ignored.iter().filter(has_changed).cloned().collect();
-        let unset = changed_unset_paths(schema, config, &old, &new).into_iter();
+        let ty = &change.address.resource.ty;
+        let unset = changed_unset_paths(ty, schema, config, &old, &new).into_iter();
         let unset = unset.filter(|path| !ignored.iter().any(|other| path.starts_with(other)));
         let unset = unset.filter_map(|path| {
             let untouched = Untouched::at(&path, &old, &change.after)?;
@@ -71,7 +73,10 @@ impl<'a> Rebase<'a> {
             // A map that has lost its only key may be planned as null or as empty.
             let Some((PathStep::Key(_), map)) = path.0.split_last() else { continue };
             let map = Path(map.to_vec());
-            if [&expected, planned].iter().all(|value| map.get(value).is_some_and(is_empty)) {
+            if [&expected, planned]
+                .iter()
+                .all(|value| map.get(value).is_some_and(|it| is_empty(&it)))
+            {
                 expected = restore_path(&expected, planned, &map);
             }
         }

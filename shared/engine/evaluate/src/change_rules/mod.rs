@@ -12,7 +12,7 @@ pub use ignore_changes::{all_configurable, ignore_changes};
 pub(crate) use plan_valid::assert_plan_valid;
 pub use proposed::planned_unknown;
 pub use storable::{assert_write_only_null, with_empty_blocks, without_write_only};
-pub use unset::{Untouched, changed_unset_paths, is_empty};
+pub use unset::{Untouched, changed_unset_paths};
 
 use std::collections::BTreeSet;
 use values::{Path, Value};

@@ -3,6 +3,7 @@
 
 use super::changes_at;
 use super::proposed::proposed_new;
+use engine_model::unset::{Arguments, Setting};
 use engine_model::value_paths::changed_paths;
 use values::schema::Block;
 use values::{Path, Value};
@@ -32,28 +33,29 @@ impl Untouched {
 ///
 /// The schema does not say which blocks are computed. The caller must therefore check that the provider leaves these values
 /// [untouched](Untouched).
-pub fn changed_unset_paths(schema: &Block, config: &Value, old: &Value, new: &Value) -> Vec<Path> {
+pub fn changed_unset_paths(
+    ty: &str,
+    schema: &Block,
+    config: &Value,
+    old: &Value,
+    new: &Value,
+) -> Vec<Path> {
     if old == new {
         return Vec::new();
     }
     let [config, old, new] = [config, old, new].map(Value::unmark_deep);
-    let is_omitted =
-        |path: &Path| prefixes(path).any(|prefix| prefix.get(&config).is_some_and(is_empty));
+    let arguments = Arguments::of(ty, &config);
     // A path cannot point into a set, so sets are compared whole. If merging the configuration with each read gives back that read's
     // own set, the two sets differ only in attributes that the configuration does not set.
     let proposals = [&old, &new].map(|read| (read, proposed_new(schema, read, &config)));
     let is_computed =
         |path: &Path| proposals.iter().all(|(read, proposed)| !changes_at(path, read, proposed));
     let mut paths = changed_paths(None, &old, &new);
-    paths.retain(|path| is_omitted(path) || is_computed(path));
+    paths.retain(|path| match arguments.at(ty, &path.0) {
+        Setting::Partial => is_computed(path),
+        setting => setting.is_left_to_others(),
+    });
     paths
-}
-
-/// Whether a value is null or a collection without elements.
-pub fn is_empty(value: Value) -> bool {
-    value.is_null()
-        || value.as_slice().is_some_and(<[Value]>::is_empty)
-        || value.as_map().is_some_and(|members| members.is_empty())
 }
 
 /// The path and the paths that lead to it, without the root.

@@ -65,7 +65,7 @@ fn show(plan: &mut Plan, unaccepted: &BTreeMap<ResourceInstance, ObjectDrift>) {
         let explained = |attribute: &str| {
             own.explained_entries(&recorded, &Path::attribute(attribute), provider)
         };
-        let attributes = recorded.unset(&[]);
+        let attributes = recorded.arguments();
         let open = attributes.iter().map(|name| &**name).filter(|name| {
             let values = values_of(Some(listed), name);
             values.iter().any(|(_, value)| !value.unaccepted.is_subset(&explained(name)))

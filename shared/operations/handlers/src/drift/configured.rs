@@ -1,29 +1,41 @@
-//! The attributes that the configuration of an instance sets or ignores.
+//! Stores with a plan which paths the configurations of its instances set.
 
-use super::aws::parts_of;
+use engine_model::durations::has_remote_effects;
 use engine_model::environment::hooks::Hook;
 use engine_model::plan::Plan;
 use engine_model::plan::changes::Action;
 use engine_model::saved_plan::Bundle;
-use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use engine_model::unset::Arguments;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 use values::address::ResourceInstance;
 use values::schema::Block;
-use values::{Path, PathStep, Value};
+use values::{Path, Value};
 
 /// The file in a plan's bundle. It is left out if it would be empty.
 const BUNDLED_PATH: &str = ".terraform/plumbline-configured.json";
 
-/// By instance address, the top-level attributes and blocks that are set or under `ignore_changes`. A plan has them for the
-/// instances that have outside changes, unless it evaluates no arguments, as with `-refresh-only`.
-#[derive(Default, Serialize, Deserialize)]
-pub(super) struct Configured(BTreeMap<String, Vec<Arc<str>>>);
+/// The file's content: each distinct set of arguments, with the addresses of its instances.
+type Stored = Vec<(Arguments, Vec<String>)>;
+/// The content in plans of earlier releases: by address, the set or ignored top-level attributes.
+type Released = BTreeMap<String, Vec<Arc<str>>>;
+
+/// The arguments of the instances that have outside changes or may be parents. A plan that
+/// evaluates no arguments, as with `-refresh-only`, has none.
+#[derive(Default)]
+pub(super) struct Configured(BTreeMap<String, Arc<Arguments>>);
 
 impl Configured {
     pub(super) fn of(bundle: &Bundle) -> Configured {
-        let json = bundle.files.get(BUNDLED_PATH);
-        json.and_then(|json| serde_json::from_slice(json).ok()).unwrap_or_default()
+        let Some(json) = bundle.files.get(BUNDLED_PATH) else { return Configured::default() };
+        let stored: Stored = serde_json::from_slice(json).unwrap_or_else(|_| {
+            let released: Released = serde_json::from_slice(json).unwrap_or_default();
+            released.into_iter().map(|(at, names)| (Arguments::named(names), vec![at])).collect()
+        });
+        let instances = stored.into_iter().flat_map(|(arguments, addresses)| {
+            addresses.into_iter().zip(std::iter::repeat(Arc::new(arguments)))
+        });
+        Configured(instances.collect())
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -31,60 +43,51 @@ impl Configured {
     }
 
     /// `None` if the plan does not say.
-    pub(super) fn attributes(&self, address: &ResourceInstance) -> Option<&[Arc<str>]> {
-        self.0.get(&address.to_string()).map(Vec::as_slice)
+    pub(super) fn arguments(&self, address: &ResourceInstance) -> Option<Arc<Arguments>> {
+        self.0.get(&address.to_string()).cloned()
     }
 }
 
-/// Collects [`Configured`] while planning. It needs evaluated values, because modules often pass null to an argument or generate no
-/// block.
+/// Collects [`Configured`] while planning. It needs evaluated values, because modules often pass
+/// null to an argument or generate no block.
 #[derive(Default)]
-pub(crate) struct ConfiguredCollector(Mutex<BTreeMap<ResourceInstance, Vec<Arc<str>>>>);
+pub(crate) struct ConfiguredCollector(Mutex<BTreeMap<Arguments, BTreeSet<ResourceInstance>>>);
 
 impl ConfiguredCollector {
-    /// Adds to a plan's bundle the instances that have drifted, the `unaccepted` ones, and the parents that it updates.
+    /// Adds to a plan's bundle the instances that have drifted, the `unaccepted` ones, and all of
+    /// the providers that make remote changes: only the apply knows which of those are parents.
     pub(super) fn store<'a>(
         &self,
         plan: &'a Plan,
         unaccepted: impl Iterator<Item = &'a ResourceInstance>,
         bundle: &mut Bundle,
     ) {
-        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let updated = plan.changes.resources.iter().filter(|change| {
-            change.action == Action::Update
-                && parts_of(&change.address.resource.ty).next().is_some()
-        });
+        let providers = plan.effective_changes().map(|change| &change.provider.provider);
+        let providers: BTreeSet<_> = providers.filter(|it| has_remote_effects(it)).collect();
+        let changes = plan.changes.resources.iter();
+        let parents = changes.filter(|change| providers.contains(&change.provider.provider));
         let drifted = plan.drift.iter().filter(|change| change.action == Action::Update);
-        let wanted = updated.chain(drifted).map(|change| &change.address).chain(unaccepted);
-        let kept = wanted.filter_map(|at| Some((at.to_string(), all.get(at)?.clone())));
-        let kept = Configured(kept.collect());
-        if !kept.0.is_empty() {
-            // A map with string keys always has a JSON form.
-            let json = serde_json::to_vec(&kept).unwrap_or_default();
+        let wanted: BTreeSet<_> =
+            parents.chain(drifted).map(|change| &change.address).chain(unaccepted).collect();
+        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let stored = all.iter().filter_map(|(arguments, addresses)| {
+            let addresses = addresses.iter().filter(|at| wanted.contains(at));
+            let addresses: Vec<_> = addresses.map(ToString::to_string).collect();
+            (!addresses.is_empty()).then(|| (arguments.clone(), addresses))
+        });
+        let stored: Stored = stored.collect();
+        if !stored.is_empty() {
+            // Lists of strings always have a JSON form.
+            let json = serde_json::to_vec(&stored).unwrap_or_default();
             bundle.files.insert(BUNDLED_PATH.into(), json.into());
         }
     }
 }
 
 impl Hook for ConfiguredCollector {
-    fn configured(
-        &self,
-        address: &ResourceInstance,
-        schema: &Block,
-        config: &Value,
-        ignored: &[Path],
-    ) {
-        let is_set = |name: &str, value: &Value| {
-            let is_block = schema.blocks.contains_key(name);
-            !(value.is_null() || is_block && value.as_slice().is_some_and(<[Value]>::is_empty))
-        };
-        let is_ignored = |name: &Arc<str>| {
-            let mut first_steps = ignored.iter().filter_map(|path| path.0.first());
-            first_steps.any(|step| matches!(step, PathStep::Attribute(own) if own == name))
-        };
-        let members = config.as_map().into_iter().flatten();
-        let members = members.filter(|(name, value)| is_set(name, value) || is_ignored(name));
-        let names = members.map(|(name, _)| name.clone()).collect();
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(address.clone(), names);
+    fn configured(&self, address: &ResourceInstance, _: &Block, config: &Value, ignored: &[Path]) {
+        let arguments = Arguments::of(&address.resource.ty, config).ignoring(ignored);
+        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        all.entry(arguments).or_default().insert(address.clone());
     }
 }

@@ -3,9 +3,9 @@
 use super::acceptance::Accepted;
 use super::configured::Configured;
 use super::own::OwnExplanations;
-use super::snapshot::{Addition, Snapshot, attribute_of};
-use super::suspects::is_kept;
+use super::snapshot::{Addition, Snapshot};
 use super::unaccepted::{add_accepted, add_unaccepted, by_instance};
+use super::watched::Watched;
 use async_trait::async_trait;
 use engine_apply::applying::drift_log::{DriftLog, ObjectChange, decode_record};
 use engine_model::plan::changes::Action;
@@ -14,6 +14,7 @@ use engine_model::plan::{Plan, PlanMode};
 use engine_model::record_format::body::fields::ObjectDrift;
 use engine_model::saved_plan::SavedPlan;
 use engine_model::state::State;
+use engine_model::unset::Arguments;
 use engine_transaction::estate::unaccepted_drift::UnacceptedDrift;
 use engine_transaction::estate::{Estate, EstateError, EstateHeader, EstateReading};
 use engine_transaction::recorder::RecordError;
@@ -21,8 +22,8 @@ use providers::TypedSchema;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 use tokio::sync::Mutex;
-use values::Value;
 use values::address::{ResourceInstance, ResourceMode};
+use values::{Path, Value};
 use views::findings::changed_paths;
 
 /// Maintains the estate's list of unaccepted changes during one invocation of an apply.
@@ -140,7 +141,7 @@ impl EstateDriftLog {
     /// Removes the values that the plan accepts or finds configured, and with `is_alone` those that are gone.
     fn remove_resolved(&self, object: &mut ObjectDrift, change: &ObjectChange, is_alone: bool) {
         let (recorded, real) = snapshots(change);
-        let unset = real.unset(&self.as_configured(&change.address));
+        let watched = self.watched(&change.address);
         object.values.retain_mut(|value| {
             let Ok(path) = value.path.to_path() else { return false };
             let (in_record, in_object) = (recorded.digests(&path), real.digests(&path));
@@ -156,7 +157,7 @@ impl EstateDriftLog {
                     value.accepted.retain(|it| in_object.contains(it) && !in_record.contains(it));
                 }
             }
-            unset.iter().any(|name| attribute_of(&path) == Some(&**name))
+            watched.is_listed(&path)
         });
     }
 
@@ -175,23 +176,30 @@ impl EstateDriftLog {
         })
     }
 
-    /// The attributes that the configuration is known to set or ignore.
-    fn configured(&self, address: &ResourceInstance) -> &[Arc<str>] {
-        self.configured.attributes(address).unwrap_or_default()
+    fn watched<'a>(&self, address: &'a ResourceInstance) -> Watched<'a> {
+        let change = self.changes.get(address).and_then(|at| self.plan.changes.resources.get(*at));
+        let record = self.plan.prior.instances.get(address).and_then(|it| it.current.as_ref());
+        Watched::new(&address.resource.ty, self.arguments(address), change, record)
     }
 
-    /// Those of them that the plan does not change. The others keep their outside values if the call fails.
-    fn as_configured(&self, address: &ResourceInstance) -> Vec<Arc<str>> {
-        let change = self.changes.get(address).and_then(|at| self.plan.changes.resources.get(*at));
-        let configured = self.configured(address).iter();
-        configured.filter(|name| change.is_none_or(|it| is_kept(it, name))).cloned().collect()
+    /// The additions at the wanted paths, and the object after them.
+    fn additions<'a>(
+        &self,
+        change: &'a ObjectChange,
+        is_wanted: fn(&Watched<'a>, &Path) -> bool,
+    ) -> (Found<'a>, Snapshot<'a>) {
+        let (address, (old, new)) = (&change.address, snapshots(change));
+        let (watched, attributes) = (self.watched(address), new.arguments());
+        let additions = attributes.iter().flat_map(|name| watched.additions(&old, &new, name));
+        let additions = additions.filter(|it| is_wanted(&watched, &it.path)).collect();
+        (Found { address, old, additions }, new)
     }
 
     /// The additions that no resource of this estate accounts for.
     fn unexplained<'a>(&self, changes: impl Iterator<Item = &'a ObjectChange>) -> Vec<Found<'a>> {
         let changes = changes.filter(|change| change.before != change.after);
         let found = changes.map(|change| {
-            let (mut found, new) = additions(change, &self.as_configured(&change.address));
+            let (mut found, new) = self.additions(change, Watched::is_listed);
             for Addition { path, added, .. } in &mut found.additions {
                 if new.part(path).is_some() {
                     let explained =
@@ -231,13 +239,6 @@ impl EstateDriftLog {
     }
 }
 
-/// The additions to all attributes but the `skipped` ones.
-fn additions<'a>(change: &'a ObjectChange, skipped: &[Arc<str>]) -> (Found<'a>, Snapshot<'a>) {
-    let (address, (old, new)) = (&change.address, snapshots(change));
-    let additions = new.unset(skipped).iter().flat_map(|name| new.additions(&old, name)).collect();
-    (Found { address, old, additions }, new)
-}
-
 /// Whether the list has all of these values, as accepted or not.
 fn is_listed(drift: &UnacceptedDrift, found: &[Found<'_>]) -> bool {
     found.iter().all(|Found { address, additions, .. }| {
@@ -266,6 +267,10 @@ fn snapshots(change: &ObjectChange) -> (Snapshot<'_>, Snapshot<'_>) {
 
 #[async_trait]
 impl DriftLog for EstateDriftLog {
+    fn arguments(&self, address: &ResourceInstance) -> Arc<Arguments> {
+        self.configured.arguments(address).unwrap_or_default()
+    }
+
     async fn changed_outside(&self, changes: &[ObjectChange]) -> Result<(), RecordError> {
         let found = self.unexplained(changes.iter());
         self.list(&found, add_unaccepted).await
@@ -279,7 +284,7 @@ impl DriftLog for EstateDriftLog {
     ) -> Result<(), RecordError> {
         let own = OwnExplanations::of_records(&self.plan, &[&self.plan.prior, records], &|_| true);
         let found = changes.iter().map(|change| {
-            let (mut found, new) = additions(change, self.configured(&change.address));
+            let (mut found, new) = self.additions(change, Watched::is_unset);
             found.additions.retain(|addition| new.part(&addition.path).is_some());
             for Addition { path, added, replaced } in &mut found.additions {
                 let explained = own.explained_entries(&new, path, &change.provider);
@@ -295,7 +300,7 @@ impl DriftLog for EstateDriftLog {
 
     async fn left_unrecorded(&self, changes: &[ObjectChange]) -> Result<(), RecordError> {
         let found = changes.iter().map(|change| {
-            let (mut found, new) = additions(change, self.configured(&change.address));
+            let (mut found, new) = self.additions(change, Watched::is_unset);
             // Records explain the others.
             found.additions.retain(|addition| new.part(&addition.path).is_none());
             found

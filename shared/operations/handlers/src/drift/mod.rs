@@ -19,6 +19,7 @@ mod parts;
 mod snapshot;
 mod suspects;
 mod unaccepted;
+mod watched;
 
 pub(crate) use acceptance::complete_plan;
 pub(crate) use configured::ConfiguredCollector;

@@ -1,7 +1,8 @@
 //! Finds the resources of an estate that explain a change to another of its objects.
 
-use super::aws::{is_child, managed_parts_of};
+use super::entries::Entries;
 use super::explanations::{Explanations, identifiers};
+use super::parts::{is_child, managed_parts_of};
 use super::snapshot::Snapshot;
 use engine_model::plan::Plan;
 use engine_model::state::State;

@@ -1,14 +1,13 @@
 //! Finds the values that were added to an object between two reads. Each value has a digest, by which it is recognised later.
 
-use super::aws::parts_of;
-use super::entries::{content, digest};
-use super::parts::Part;
+use super::entries::{Entries, content, digest};
+use super::parts::{Part, parts_of};
+use engine_model::provider_facts::{computed_fields, lists_service_values};
 use engine_model::saved_plan::configurable_attributes;
-use engine_model::service_values::is_set_by_service;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use values::schema::{Block, Nesting};
-use values::{Path, PathStep, Value};
+use values::schema::{AttributeType, Block, Nesting};
+use values::{Kind, Path, PathStep, Value};
 use views::findings::changed_paths;
 
 /// An object at one time.
@@ -21,7 +20,8 @@ pub(super) struct Snapshot<'a> {
     configurable: Value,
 }
 
-/// New values at one path, or new elements of the collection there.
+/// New values at one path, or new elements of the collection there. A path into a set of blocks
+/// continues with names only, and stands for that argument of all the blocks.
 pub(super) struct Addition {
     pub(super) path: Path,
     pub(super) added: BTreeSet<String>,
@@ -36,17 +36,47 @@ impl<'a> Snapshot<'a> {
         Snapshot { ty, schema, marked, value, configurable }
     }
 
-    /// The top-level attributes and blocks that a configuration could set, except those that a service sets and the `configured` ones.
-    pub(super) fn unset(&self, configured: &[Arc<str>]) -> Vec<Arc<str>> {
-        let optional = self.schema.attributes.iter().filter(|(_, attribute)| attribute.optional);
-        let names = optional.map(|(name, _)| name).chain(self.schema.blocks.keys());
-        let unset = names.filter(|it| !configured.contains(it) && !is_set_by_service(self.ty, it));
-        unset.cloned().collect()
+    /// The top-level attributes and blocks that a configuration can leave unset, wholly or in part.
+    pub(super) fn arguments(&self) -> Vec<Arc<str>> {
+        let attributes = self.schema.attributes.iter().filter(|(_, it)| {
+            it.optional || it.required && matches!(it.ty, AttributeType::Nested(_))
+        });
+        attributes.map(|(name, _)| name).chain(self.schema.blocks.keys()).cloned().collect()
+    }
+
+    /// The set that a path leads into, or else the path itself.
+    pub(super) fn holder(&self, path: &Path) -> Path {
+        let mut prefixes = (1..path.0.len()).map(|length| Path(path.0[..length].to_vec()));
+        prefixes.find(|it| self.size_of_set(it).is_some()).unwrap_or_else(|| path.clone())
+    }
+
+    fn size_of_set(&self, path: &Path) -> Option<usize> {
+        match path.get(&self.value)?.kind() {
+            Kind::Set(_, elements) => Some(elements.len()),
+            _ => None,
+        }
+    }
+
+    /// The values of each argument in a set of blocks, except null.
+    fn arguments_in(&self, set: &Path) -> BTreeMap<Path, Vec<Value>> {
+        let mut found = BTreeMap::<_, Vec<_>>::new();
+        let mut open = Vec::from_iter(set.get(&self.configurable).map(|it| (set.clone(), it)));
+        while let Some((path, value)) = open.pop() {
+            if let Some(elements) = value.as_slice() {
+                found.entry(path.clone()).or_default();
+                open.extend(elements.iter().map(|it| (path.clone(), it.clone())));
+            } else if matches!(value.kind(), Kind::Object(_)) {
+                value.for_each_child(|step, it| open.push((path.child(step), it.clone())));
+            } else if !value.is_null() {
+                found.entry(path).or_default().push(value);
+            }
+        }
+        found
     }
 
     /// Set if separate resources fill the attribute that this path leads to or into.
     pub(super) fn part(&self, path: &Path) -> Option<&'static Part> {
-        parts_of(self.ty).find(|part| attribute_of(path) == Some(part.attribute))
+        parts_of(self.ty).find(|part| attribute_of(path) == Some(part.attribute.as_str()))
     }
 
     /// The digest of the value at a path, or those of its elements. Empty values have none.
@@ -54,13 +84,24 @@ impl<'a> Snapshot<'a> {
         if let Some(part) = self.part(path) {
             return part.entries(&self.value).into_iter().map(|entry| entry.digest).collect();
         }
+        let content_of = |value: &Value| {
+            Some(content(value)).filter(|it| !it.is_empty() || value.as_bool().is_some())
+        };
+        let (holder, name) = (self.holder(path), path.to_string());
+        if holder != *path {
+            // Equal values are numbered, so that a block that takes another's value is a change.
+            let mut counts = BTreeMap::<String, usize>::new();
+            let values = self.arguments_in(&holder).remove(path).unwrap_or_default();
+            let digests = values.iter().filter_map(content_of).map(|content| {
+                let count = counts.entry(content.clone()).or_default();
+                *count += 1;
+                digest(&[&name, &content, &count.to_string()])
+            });
+            return digests.collect();
+        }
         let Some(value) = path.get(&self.configurable) else { return BTreeSet::new() };
         let values = value.as_slice().unwrap_or(std::slice::from_ref(&value));
-        let contents = values.iter().filter_map(|value| {
-            Some(content(value)).filter(|it| !it.is_empty() || value.as_bool().is_some())
-        });
-        let path = path.to_string();
-        contents.map(|content| digest(&[&path, &content])).collect()
+        values.iter().filter_map(content_of).map(|content| digest(&[&name, &content])).collect()
     }
 
     /// The values of an attribute that `old` lacks.
@@ -91,13 +132,25 @@ impl<'a> Snapshot<'a> {
             return BTreeSet::new();
         }
         let changed = changed_paths(&before, &after).into_iter();
-        let changed = changed.filter(|path| !path.get(&before).is_some_and(|it| it.is_null()));
+        // In a manifest, null means that the server has no such field, not that it was never read.
+        let is_manifest = computed_fields(self.ty).is_some_and(|it| *it.result == **attribute);
+        let is_first = |path: &Path| path.get(&before).is_some_and(|it| it.is_null());
+        let changed = changed.filter(|path| is_manifest || !is_first(path));
         let whole = changed.map(|mut path| {
             // An element is recognised by its content, wherever it is in its list.
             path.0.pop_if(|step| matches!(step, PathStep::Index(_)));
             Path(top.0.iter().cloned().chain(path.0).collect())
         });
-        whole.collect()
+        let mut paths = BTreeSet::new();
+        for path in whole {
+            // If a set has as many blocks as before, they were probably edited.
+            let sizes = old.size_of_set(&path).zip(self.size_of_set(&path));
+            if lists_service_values(self.ty) && sizes.is_some_and(|(old, new)| old == new) {
+                paths.extend(old.arguments_in(&path).into_keys());
+            }
+            paths.insert(path);
+        }
+        paths
     }
 }
 

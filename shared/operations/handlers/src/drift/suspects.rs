@@ -1,22 +1,24 @@
 //! Finds the changes of unset attributes that are not accepted, and that the estate's own records do not explain.
 
-use super::aws::managed_parts_of;
 use super::configured::Configured;
-use super::entries::{with_attribute, with_elements};
+use super::entries::{Entries, with_attribute, with_elements};
 use super::explanations::Question;
 use super::own::OwnExplanations;
+use super::parts::managed_parts_of;
 use super::snapshot::Snapshot;
 use super::unaccepted::{as_accepted, by_instance, values_of};
+use super::watched::Watched;
 use crate::context::OperationContext;
 use backends::RunError;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::record_format::body::fields::ObjectDrift;
 use engine_model::saved_plan::SavedPlan;
+use engine_model::value_paths::restore_path;
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::{Path, Value};
-use views::findings::{UnconfiguredChange, changed_paths};
+use views::findings::UnconfiguredChange;
 
 /// An outside change that is reported as drift, unless a resource of another estate accounts for it.
 pub struct Suspect {
@@ -51,23 +53,26 @@ pub async fn suspects(
         // with.
         if !matches!(change.action, Action::NoOp | Action::Update)
             || plan.imports.contains_key(address)
+            || !drift.contains_key(address) && !unaccepted.contains_key(address)
         {
             continue;
         }
         let schema = plan.schemas.get(&change.provider.provider, resource.mode, &resource.ty);
-        let Some((schema, configured)) = schema.zip(configured.attributes(address)) else {
+        let Some((schema, arguments)) = schema.zip(configured.arguments(address)) else {
             continue;
         };
         let record = drift.get(address).copied().unwrap_or(&change.before);
+        let stored = plan.prior.instances.get(address).and_then(|it| it.current.as_ref());
         let instance = Instance {
             change,
+            watched: Watched::new(&resource.ty, arguments, Some(change), stored),
             recorded: Snapshot::new(&resource.ty, &schema.block, record),
             real: Snapshot::new(&resource.ty, &schema.block, &change.before),
             unaccepted: unaccepted.get(address),
         };
-        let unset = instance.real.unset(configured);
-        let kept = unset.iter().filter(|attribute| is_kept(change, attribute));
-        for mut suspect in kept.flat_map(|attribute| instance.suspects(attribute)) {
+        for mut suspect in
+            instance.real.arguments().iter().flat_map(|attribute| instance.suspects(attribute))
+        {
             if let Some(own) = own.of_object(&instance.real, &change.provider) {
                 own.answer(&mut suspect.question);
             }
@@ -77,49 +82,54 @@ pub async fn suspects(
     Ok(found)
 }
 
-/// Whether a planned change leaves an attribute as it is, or lets the provider read it again.
-pub(super) fn is_kept(change: &ResourceInstanceChange, attribute: &str) -> bool {
-    let [before, after] = [&change.before, &change.after].map(|it| it.attribute(attribute));
-    change.action == Action::NoOp
-        || before.zip(after).is_some_and(|(before, after)| {
-            changed_paths(&before.unmark_deep(), &after.unmark_deep()).is_empty()
-        })
-}
-
 struct Instance<'a> {
     change: &'a ResourceInstanceChange,
+    watched: Watched<'a>,
     recorded: Snapshot<'a>,
     real: Snapshot<'a>,
     unaccepted: Option<&'a ObjectDrift>,
 }
 
 impl Instance<'_> {
-    /// The outside changes of one attribute: one for each new rule or attachment, and otherwise at most one.
-    fn suspects(&self, attribute: &Arc<str>) -> Vec<Suspect> {
+    /// The digests of an attribute's values that need attention, each with its path.
+    fn outside(&self, attribute: &Arc<str>) -> BTreeMap<String, Path> {
         let listed = values_of(self.unaccepted, attribute);
-        let mut outside = BTreeSet::new();
-        for addition in self.real.additions(&self.recorded, attribute) {
+        let mut outside = BTreeMap::new();
+        for addition in self.watched.additions(&self.recorded, &self.real, attribute) {
             let accepted = listed.iter().find(|(path, _)| *path == addition.path);
             let is_accepted =
                 |it: &String| accepted.is_some_and(|(_, at)| at.accepted.contains(it));
-            outside.extend(addition.added.into_iter().filter(|it| !is_accepted(it)));
+            let added = addition.added.into_iter().filter(|it| !is_accepted(it));
+            outside.extend(added.map(|digest| (digest, addition.path.clone())));
         }
         for (path, value) in &listed {
-            outside.extend(&self.real.digests(path) & &value.unaccepted);
+            let remaining = &self.real.digests(path) & &value.unaccepted;
+            outside.extend(remaining.into_iter().map(|digest| (digest, path.clone())));
         }
+        outside.retain(|_, path| self.watched.is_reported(path));
+        outside
+    }
+
+    /// The outside changes of one attribute: one for each new rule or attachment, and otherwise at most one.
+    fn suspects(&self, attribute: &Arc<str>) -> Vec<Suspect> {
+        let outside = self.outside(attribute);
         if outside.is_empty() {
             return Vec::new();
         }
-        let old = as_accepted(&self.recorded, attribute, &listed);
+        let old = as_accepted(&self.recorded, attribute, &values_of(self.unaccepted, attribute));
         let Some((old, new)) = old.zip(self.real.value.attribute(attribute)) else {
             return Vec::new();
         };
-        let Some(part) = self.real.part(&Path::attribute(attribute.clone())) else {
+        let top = Path::attribute(attribute.clone());
+        if !self.watched.is_unset(&top) {
+            return vec![self.nested_suspect(attribute, &old, new, outside)];
+        }
+        let Some(part) = self.real.part(&top) else {
             let open = self.explaining_keys(attribute, &old);
             return vec![self.suspect(attribute, (old, new), false, open)];
         };
         let entries = part.entries(&self.real.value).into_iter();
-        let suspects = entries.filter(|entry| outside.contains(&entry.digest)).map(|entry| {
+        let suspects = entries.filter(|entry| outside.contains_key(&entry.digest)).map(|entry| {
             let (open, is_entry) = (vec![part.explaining_keys(&entry)], entry.shown.is_some());
             let values = match entry.shown {
                 Some(element) => {
@@ -130,6 +140,26 @@ impl Instance<'_> {
             self.suspect(attribute, values, is_entry, open)
         });
         suspects.collect()
+    }
+
+    /// The change of a partly configured attribute. It shows only the values that need attention.
+    fn nested_suspect(
+        &self,
+        attribute: &str,
+        accepted: &Value,
+        new: Value,
+        outside: BTreeMap<String, Path>,
+    ) -> Suspect {
+        let holders: BTreeSet<_> = outside.values().map(|path| self.real.holder(path)).collect();
+        let old = holders.into_iter().fold(new.clone(), |value, path| {
+            restore_path(&value, accepted, &Path(path.0.into_iter().skip(1).collect()))
+        });
+        let open = self.explaining_keys(attribute, &old);
+        let Suspect { change, question } = self.suspect(attribute, (old, new), false, open);
+        Suspect {
+            change: UnconfiguredChange { nested: outside, manager: None, ..change },
+            question,
+        }
     }
 
     /// For each value that the attribute has gained since it was `old`, the keys of the resources that would explain it.
@@ -162,13 +192,14 @@ impl Instance<'_> {
             ..self.change.clone()
         };
         let part = managed_parts_of(self.real.ty).find(|it| it.attribute == attribute);
-        let manager = part.and_then(|part| part.children.first()).map(|child| child.ty);
+        let manager = part.and_then(|part| part.children.first()).map(|child| child.ty.as_str());
         Suspect {
             change: UnconfiguredChange {
                 difference,
                 attribute: attribute.to_owned(),
                 is_entry,
                 manager,
+                nested: BTreeMap::new(),
             },
             question: Question::new(self.real.ty, &self.real.value, open),
         }

@@ -4,8 +4,8 @@
 //! listed in the estate's record, and drift checks treat them as if the records lacked them.
 
 use super::attributes::member;
-use super::aws::parts_of;
-use super::entries::{retained, with_attribute};
+use super::entries::{Entries, retained, with_attribute};
+use super::parts::parts_of;
 use super::snapshot::{Addition, Snapshot, attribute_of};
 use engine_model::plan::moves::MovedInstances;
 use engine_model::record_format::body::PathBody;
@@ -69,7 +69,7 @@ fn add_released(
             for digest in entries.filter(|digest| digests.contains(digest)) {
                 let object = found.entry(address.clone()).or_default();
                 object.id = id_of(&record);
-                if let Some(value) = value_at(object, &Path::attribute(part.attribute)) {
+                if let Some(value) = value_at(object, &Path::attribute(part.attribute.as_str())) {
                     value.unaccepted.insert(digest);
                 }
             }
@@ -121,7 +121,7 @@ pub(super) fn add_unaccepted(object: &mut ObjectDrift, old: &Snapshot<'_>, addit
         // An attribute that separate resources fill may be a copy of their sensitive arguments.
         let may_keep =
             old.part(path).is_none() && !top.is_some_and(|it| it.deep_marks().is_secret());
-        let before = path.get(&old.value).filter(|_| may_keep);
+        let before = old.holder(path).get(&old.value).filter(|_| may_keep);
         let json = before.and_then(|before| values::json::to_json(&before, &before.ty()).ok());
         value.before = json.filter(|json| json.len() <= LARGEST_VALUE);
     }
@@ -149,6 +149,7 @@ pub(super) fn as_accepted(
         if recorded.digests(path).is_disjoint(&value.unaccepted) {
             continue;
         }
+        let path = &recorded.holder(path);
         let Some(now) = path.get(&object) else { continue };
         let entries = recorded.part(path).map(|part| part.entries(&recorded.value));
         let entries =

@@ -38,15 +38,15 @@ impl Providers for BuiltinOnly {
     }
 }
 
-struct Scene {
-    context: OperationContext,
+pub(super) struct Scene {
+    pub(super) context: OperationContext,
     store: Arc<CountingStore<MemoryStore>>,
     clock: Arc<SetClock>,
     files: Arc<dyn FileSystem>,
-    key: HmacKey,
+    pub(super) key: HmacKey,
 }
 
-fn scene(configuration: &str) -> Scene {
+pub(super) fn scene(configuration: &str) -> Scene {
     let store = Arc::new(CountingStore::new(MemoryStore::new()));
     let clock = Arc::new(SetClock::at(1_000_000));
     let random: Arc<dyn Random> = Arc::new(Counter::default());
@@ -99,7 +99,11 @@ impl Scene {
         crate::apply::apply(&self.context, to_apply(plan, run)).await
     }
 
-    async fn apply_saved(&self, bytes: &[u8], run: &str) -> Result<ApplyOutcome, RunError> {
+    pub(super) async fn apply_saved(
+        &self,
+        bytes: &[u8],
+        run: &str,
+    ) -> Result<ApplyOutcome, RunError> {
         self.apply(PlanToApply::Saved { bytes, verifier: &self.key }, run).await
     }
 

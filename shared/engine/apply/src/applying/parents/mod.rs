@@ -11,7 +11,6 @@ use super::ApplyWalk;
 use super::drift_log::{DriftLog, ObjectChange, decode_record};
 use super::instance_records::stored;
 use super::resource::schema;
-use engine_evaluate::change_rules::is_empty;
 use engine_evaluate::evaluation::provider_meta::running_at;
 use engine_evaluate::objects::read::read_unobserved;
 use engine_evaluate::provider::diagnostics::CallFailure;
@@ -20,9 +19,10 @@ use engine_model::environment::stop::StopLevel;
 use engine_model::hashing::HashSet;
 use engine_model::object::Object;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::provider_facts::parts;
 use engine_model::saved_plan::configurable_attributes;
-use engine_model::service_values::is_set_by_service;
-use engine_model::value_paths::restore_path;
+use engine_model::unset::Setting;
+use engine_model::value_paths::{changed_paths, restore_path};
 use engine_transaction::recorder::RecordError;
 use engine_transaction::transaction::EstateRecorder;
 use futures::stream::{self, StreamExt};
@@ -295,7 +295,7 @@ impl Parents {
         self.state().before.get(address)?.get()?.clone()
     }
 
-    /// Writes the attributes of a parent that its children may have changed. The others stay as they are, so that an argument that
+    /// Writes the values of a parent that its children may have changed. The others stay as they are, so that an argument that
     /// was changed outside is still reported as such.
     async fn record(&self, walk: &ApplyWalk, address: &ResourceInstance, after: &Value) -> Written {
         let Some(Recorded { provider, schema, mut object }) = self.recorded_now(walk, address)
@@ -307,13 +307,11 @@ impl Parents {
         let before = self.value_before(address).filter(|_| !is_behind);
         let (recorded, now) = (object.value.unmark_deep(), after.unmark_deep());
         let before = before.map_or_else(|| recorded.clone(), |value| value.unmark_deep());
-        for (name, old) in recorded.as_map().into_iter().flatten() {
-            let is_left_to_others = schema.block.attributes.get(name).is_none_or(|it| it.computed)
-                || is_empty(old.clone())
-                || old.as_str() == Some("")
-                || is_set_by_service(&address.resource.ty, name);
-            if is_left_to_others && before.attribute(name) != now.attribute(name) {
-                object.value = restore_path(&object.value, after, &Path::attribute(name.clone()));
+        let (ty, arguments) = (&*address.resource.ty, self.log.arguments(address));
+        for path in changed_paths(None, &before, &now) {
+            if arguments.at(ty, &path.0) != Setting::Configured || is_filled_by_children(ty, &path)
+            {
+                object.value = restore_path(&object.value, after, &path);
             }
         }
         if object.value.unmark_deep() == recorded {
@@ -384,6 +382,12 @@ impl Parents {
             Some(Recorded { provider: planned.provider.clone(), schema, object })
         })
     }
+}
+
+/// Whether separate resources are known to fill the attribute, even if its parent sets it too.
+fn is_filled_by_children(ty: &str, path: &Path) -> bool {
+    let mut own = parts(ty).iter().filter(|part| part.parents.iter().any(|parent| parent == ty));
+    own.any(|part| path.starts_with(&Path::attribute(part.attribute.as_str())))
 }
 
 /// The result of recording a parent.
