@@ -261,8 +261,7 @@ fn collect(walk: &ApplyWalk, working: &Working, ending: Ending) -> Option<Output
             let after = &change?.after;
             after.is_wholly_known().then(|| after.clone())
         };
-        let recorded = || walk.plan.previous.outputs.get(name).map(|o| o.value.clone());
-        match now.or_else(planned).or_else(recorded) {
+        match now.or_else(planned) {
             // Values that come from missing objects become null.
             Some(value) if !value.is_wholly_known() => {
                 outputs.insert(name.clone(), without_unknowns(&value));
@@ -270,8 +269,12 @@ fn collect(walk: &ApplyWalk, working: &Working, ending: Ending) -> Option<Output
             Some(value) if !value.is_null() => {
                 outputs.insert(name.clone(), value);
             }
-            _ => {
+            Some(_) => {
                 outputs.remove(name);
+            }
+            None => {
+                let recorded = walk.plan.previous.outputs.get(name);
+                outputs.extend(recorded.map(|output| (name.clone(), output.value.clone())));
             }
         }
     }

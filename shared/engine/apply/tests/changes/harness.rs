@@ -234,6 +234,11 @@ pub(crate) fn memory(files: &[(&str, &str)]) -> Arc<Memory> {
     Arc::new(files.iter().copied().collect())
 }
 
+/// A `terraform_data` block. Semicolons separate its arguments.
+pub(crate) fn block(name: &str, arguments: &str) -> String {
+    format!("resource \"terraform_data\" \"{name}\" {{\n{}\n}}\n", arguments.replace(';', "\n"))
+}
+
 /// `ADDRESS ACTION` for every change that is not a no-op.
 pub(crate) fn actions(plan: &Plan) -> Vec<String> {
     plan.changes

@@ -1,7 +1,7 @@
 //! The outputs of refresh-only plans whose configuration has not been applied.
 
 use crate::cloud::Cloud;
-use crate::harness::TestEstate;
+use crate::harness::{TestEstate, block};
 use engine_model::plan::PlanMode;
 use engine_model::plan::changes::Action;
 use engine_plan::planner::{AbsentInstances, PlanOptions};
@@ -41,4 +41,25 @@ async fn a_destroy_shows_the_removal_of_an_output_that_was_recorded_as_null() {
     let changes =
         Vec::from_iter(plan.changes.outputs.iter().map(|(name, it)| (&**name, it.action)));
     assert_eq!(changes, [("constant", Action::Delete), ("id", Action::Delete)]);
+}
+
+#[tokio::test]
+async fn a_targeted_apply_keeps_an_output_that_was_recorded_as_null() {
+    let outputs = "output \"id\" { value = terraform_data.a.id }\noutput \"one\" { value = 1 }";
+    let text = block("a", "") + &block("b", "") + outputs;
+    let (estate, files) = (TestEstate::new(), [("main.tf", &*text)]);
+    estate.apply_in(&files, &[], PlanMode::RefreshOnly).await;
+    let targets = vec!["terraform_data.b".parse().unwrap()];
+    estate.apply_with(&files, &[], PlanOptions { targets, ..PlanOptions::default() }).await;
+    assert!(estate.state().outputs["id"].value.is_null());
+}
+
+#[tokio::test]
+async fn a_refresh_only_apply_records_create_before_destroy() {
+    let estate = TestEstate::new();
+    estate.apply(&block("a", "")).await;
+    let text = block("a", "lifecycle { create_before_destroy = true }");
+    estate.apply_in(&[("main.tf", &text)], &[], PlanMode::RefreshOnly).await;
+    let instance = estate.state().instances.into_values().next().unwrap();
+    assert!(instance.current.as_ref().unwrap().create_before_destroy);
 }

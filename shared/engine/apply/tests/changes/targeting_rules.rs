@@ -1,7 +1,7 @@
 //! The objects that `-target` plans, applies and destroys besides its targets.
 
 use crate::cloud::Cloud;
-use crate::harness::{TestEstate, actions};
+use crate::harness::{TestEstate, actions, block};
 use engine_apply::applying::TimeBudget;
 use engine_model::durations::Estimator;
 use engine_model::plan::{Plan, PlanMode};
@@ -10,11 +10,6 @@ use providers::limits::CallLimits;
 use std::time::Duration;
 
 type Files<'a> = [(&'a str, &'a str)];
-
-/// A `terraform_data` block. Semicolons separate its arguments.
-fn block(name: &str, arguments: &str) -> String {
-    format!("resource \"terraform_data\" \"{name}\" {{\n{}\n}}\n", arguments.replace(';', "\n"))
-}
 
 fn only(target: &str) -> PlanOptions {
     PlanOptions { targets: vec![target.parse().unwrap()], ..PlanOptions::default() }

@@ -81,7 +81,12 @@ pub(crate) async fn plan(
     else {
         return false;
     };
-    let now = current.as_ref().and_then(|c| c.now.clone());
+    let mut now = current.as_ref().and_then(|c| c.now.clone());
+    // Other plans record this setting through the instance's change.
+    if let Some(object) = now.as_mut().filter(|_| walk.options.mode == PlanMode::RefreshOnly) {
+        object.create_before_destroy =
+            walk.plan_graph.create_before_destroy_to_record.contains(&declared.resource);
+    }
     if current.is_some() || !deposed.is_empty() {
         let configuration = import::requested_configuration(walk, declared, address, data).await;
         walk.outcome.refreshed(
