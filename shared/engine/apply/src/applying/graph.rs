@@ -3,13 +3,11 @@
 
 use super::actions::add_invocations;
 use super::check_results::unchecked;
-use super::deletion_order::{self, Part};
+use super::deletion_order::{self, Part, Work};
 use super::members::put_aside;
 use super::targeting::Selection;
 use engine_evaluate::evaluation::EvalContext;
-use engine_evaluate::graph::vertex::{
-    ConfigurationEdges, Replaced, Vertex, Work, direct_resources,
-};
+use engine_evaluate::graph::vertex::{ConfigurationEdges, Vertex, direct_resources};
 use engine_evaluate::graph::{Graph, VertexId};
 use engine_model::hashing::{HashMap, HashSet};
 use engine_model::object::DeposedKey;
@@ -339,12 +337,12 @@ fn add_change<'a>(
     let deletion = edges.graph.add(Vertex::Destroy(address.clone(), object));
     let provider = edges.add_provider(&change.provider);
     edges.graph.connect(deletion, provider);
-    let first = match change.action {
-        Action::CreateThenDelete => Replaced::Before,
-        Action::Delete if change.create_before_destroy => Replaced::Before,
-        _ => Replaced::After,
+    let work = match change.action {
+        Action::CreateThenDelete => Work::DeleteLast,
+        Action::Delete if change.create_before_destroy => Work::DeleteLast,
+        _ => Work::DeleteFirst,
     };
-    parts.push(Part { id: deletion, work: Work::Deletion(first), change });
+    parts.push(Part { id: deletion, work, change });
     if let Some(changed) = changed {
         match change.action {
             Action::CreateThenDelete => edges.graph.connect(deletion, changed),

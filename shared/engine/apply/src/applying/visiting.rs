@@ -22,11 +22,9 @@ pub(super) fn visit(walk: Arc<ApplyWalk>, vertex: Vertex) -> Visit {
 
 async fn visit_vertex(walk: Arc<ApplyWalk>, vertex: Vertex) -> Walked {
     match vertex {
-        Vertex::Done(..)
-        | Vertex::DoneBehind(..)
-        | Vertex::Keyed(..)
-        | Vertex::Settled
-        | Vertex::SplitGroupsEnded => Walked::Done,
+        Vertex::Join(_) | Vertex::Keyed(..) | Vertex::Settled | Vertex::SplitGroupsEnded => {
+            Walked::Done
+        }
         Vertex::Retire(address) => {
             if let Some(parents) = &walk.parents {
                 Box::pin(parents.read_again(&walk)).await;

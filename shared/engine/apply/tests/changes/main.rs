@@ -5,6 +5,7 @@ mod call_limits;
 mod checks;
 mod clock_dependent;
 mod cloud;
+mod deletion_order;
 mod doubles;
 mod durations;
 mod early_reads;

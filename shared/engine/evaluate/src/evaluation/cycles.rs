@@ -15,9 +15,10 @@ pub fn has_cycles(context: &EvalContext, graph: &Graph<Vertex>) -> bool {
         [own] => refers_to_itself(&context.configuration, graph.vertex(*own)),
         cycle => {
             // Internal join vertices would mean nothing to the user.
-            let steps = cycle.iter().map(|id| graph.vertex(*id)).filter(|step| {
-                !matches!(step, Vertex::Done(..) | Vertex::DoneBehind(..) | Vertex::Keyed(..))
-            });
+            let steps = cycle
+                .iter()
+                .map(|id| graph.vertex(*id))
+                .filter(|step| !matches!(step, Vertex::Join(_) | Vertex::Keyed(..)));
             let mut seen = HashSet::default();
             let names: Vec<String> =
                 steps.map(Vertex::to_string).filter(|name| seen.insert(name.clone())).collect();

@@ -70,8 +70,7 @@ fn close_after_use(graph: &mut Graph<Vertex>) {
                 Vertex::Resource(_)
                 | Vertex::Change(_)
                 | Vertex::Destroy(..)
-                | Vertex::Done(..)
-                | Vertex::DoneBehind(..)
+                | Vertex::Join(_)
                 | Vertex::Settled => {}
                 _ => pending.extend(&dependents[user.index()]),
             }

@@ -80,8 +80,20 @@ impl<V: Clone + Eq + Hash> Graph<V> {
 
     /// Adds these edges, except those that would create a cycle. Earlier edges take priority.
     pub fn connect_where_acyclic(&mut self, edges: &[(VertexId, VertexId)]) {
+        self.connect_joins_where_acyclic(edges, |_| false);
+    }
+
+    /// Like [`Graph::connect_where_acyclic`], but a join only stands for its dependencies. If a
+    /// vertex cannot wait for the whole join, it still waits for those that create no cycle.
+    pub fn connect_joins_where_acyclic(
+        &mut self,
+        edges: &[(VertexId, VertexId)],
+        is_join: impl Fn(&V) -> bool,
+    ) {
+        let mut distinct = HashSet::default();
         let edges: Vec<_> = edges
             .iter()
+            .filter(|edge| distinct.insert(**edge))
             .filter(|(from, on)| !self.dependencies[from.index()].contains(on))
             .collect();
         if edges.is_empty() {
@@ -104,6 +116,16 @@ impl<V: Clone + Eq + Hash> Graph<V> {
         for (from, on) in within {
             if !self.reachable([*on])[from.index()] {
                 self.connect(*from, *on);
+            } else if is_join(self.vertex(*on)) {
+                let waits_for_it = self.depending(vec![*from]);
+                let (mut pending, mut seen) = (vec![*on], HashSet::default());
+                while let Some(id) = pending.pop() {
+                    if !waits_for_it[id.index()] {
+                        self.connect(*from, id);
+                    } else if is_join(self.vertex(id)) {
+                        pending.extend(self.dependencies(id).filter(|it| seen.insert(*it)));
+                    }
+                }
             }
         }
     }

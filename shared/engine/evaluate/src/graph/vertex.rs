@@ -11,8 +11,8 @@ use language::syntax::ast::{Body, Expression, Traversal};
 use std::fmt;
 use std::sync::Arc;
 use values::address::{
-    ActionInstance, ConfigAction, ConfigResource, InstanceKey, ModuleInstance, ModulePath,
-    ProviderConfigAddress, ResourceInstance, ResourceMode,
+    ActionInstance, ConfigAction, ConfigResource, InstanceKey, ModulePath, ProviderConfigAddress,
+    ResourceInstance, ResourceMode,
 };
 
 /// One unit of work in a walk.
@@ -62,26 +62,8 @@ pub enum Vertex {
     /// Applying: the completion of a resource's instances with this key. A reference with that key
     /// waits for no other instances.
     Keyed(ConfigResource, InstanceKey),
-    /// Applying: the completion of one kind of work on these instances.
-    Done(Instances, Work),
-    /// Applying: the completion of one kind of work on the dependencies of these deleted instances.
-    DoneBehind(Instances, Work),
-}
-
-/// The instances of a resource in one instance of its module, or in all.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct Instances {
-    pub resource: ConfigResource,
-    pub module: Option<ModuleInstance>,
-}
-
-/// The kind of work on an object.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Work {
-    /// It is created, updated or read.
-    Change,
-    /// It is deleted or forgotten.
-    Deletion(Replaced),
+    /// Applying: a step that only passes waits on. Its number tells it from other joins.
+    Join(usize),
 }
 
 impl Vertex {
@@ -107,15 +89,6 @@ impl Vertex {
             _ => Role::Works,
         }
     }
-}
-
-/// When a deleted object's replacement is created, if it has one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Replaced {
-    /// Before the deletion.
-    Before,
-    /// After the deletion, or never.
-    After,
 }
 
 /// Uses the names that Terraform gives vertices in cycle errors.
@@ -165,14 +138,7 @@ impl fmt::Display for Vertex {
                 write!(f, "{address} (destroy deposed {key})")
             }
             Vertex::Keyed(resource, key) => write!(f, "{resource}{key} (changed)"),
-            Vertex::DoneBehind(of, Work::Change) => {
-                write!(f, "{} (dependencies changed)", of.resource)
-            }
-            Vertex::DoneBehind(of, Work::Deletion(_)) => {
-                write!(f, "{} (dependencies destroyed)", of.resource)
-            }
-            Vertex::Done(of, Work::Change) => write!(f, "{} (changed)", of.resource),
-            Vertex::Done(of, Work::Deletion(_)) => write!(f, "{} (destroyed)", of.resource),
+            Vertex::Join(_) => write!(f, "steps (done)"),
         }
     }
 }

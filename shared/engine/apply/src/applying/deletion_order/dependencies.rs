@@ -1,0 +1,122 @@
+//! Collects the direct dependencies that order a plan's work.
+
+use engine_model::hashing::{HashMap, HashSet};
+use engine_model::object::DeposedKey;
+use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::plan::{Plan, PlanMode};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use values::address::{ConfigResource, ResourceInstance, ResourceMode};
+
+/// The direct dependencies of an object. Most instances of a resource have the same list.
+pub(super) type List = Arc<[ConfigResource]>;
+
+/// Direct dependencies from one source, such as the records.
+#[derive(Default)]
+pub(super) struct Dependencies<'a> {
+    objects: HashMap<(&'a ResourceInstance, Option<&'a DeposedKey>), List>,
+    /// The lists of all objects of each resource. Indirect dependencies follow from these.
+    resources: HashMap<ConfigResource, BTreeSet<List>>,
+}
+
+impl<'a> Dependencies<'a> {
+    /// The dependencies in the records, after the plan's moves.
+    pub(super) fn recorded(plan: &'a Plan) -> Self {
+        let planned: HashMap<_, _> = of_current(plan).map(|it| (&it.address, it)).collect();
+        let mut found = Dependencies::default();
+        for (address, instance) in &plan.prior.instances {
+            for (key, object) in &instance.deposed {
+                found.add(address, Some(key), &object.dependencies);
+            }
+            let Some(list) = instance.current.as_ref().map(|it| &it.dependencies) else { continue };
+            match planned.get(address) {
+                // A destroy plan drops the dependencies that are obsolete.
+                Some(change) if change.action == Action::Delete && change.dependencies != *list => {
+                    let kept: HashSet<_> = change.dependencies.iter().collect();
+                    let list = list.iter().filter(|on| kept.contains(on)).cloned().collect();
+                    found.add(address, None, &list);
+                }
+                Some(change) if !touches_object(change) => found.pass_on(address, list),
+                _ => found.add(address, None, list),
+            }
+        }
+        // If a resource has lost its records, as in a failed replacement, its block fills the gap.
+        for (address, list) in of_blocks(plan) {
+            found.resources.entry(address.config()).or_insert_with(|| [list.clone()].into());
+        }
+        found
+    }
+
+    /// The dependencies of the instances that are still configured.
+    pub(super) fn configured(plan: &'a Plan) -> Self {
+        let mut found = Dependencies::default();
+        if plan.mode == PlanMode::Destroy {
+            // Chains lead through data sources too, and a destroy plan has only their records.
+            found = Dependencies::recorded(plan);
+            of_current(plan).for_each(|it| found.add(&it.address, None, &it.dependencies));
+        } else {
+            of_blocks(plan).for_each(|(address, list)| found.add(address, None, list));
+        }
+        found
+    }
+
+    /// The dependencies that an object's own record names by their present addresses, if the plan
+    /// changes or deletes that object.
+    pub(super) fn certain(plan: &'a Plan) -> Self {
+        let mut found = Dependencies::default();
+        for change in of_current(plan).filter(|it| touches_object(it)) {
+            let address = &change.address;
+            if let Some(object) = plan.recorded(address).and_then(|it| it.current.as_ref())
+                // An object may have moved into the resource that it depended on.
+                && !object.dependencies.contains(&address.config())
+            {
+                found.objects.insert((address, None), object.dependencies.clone());
+            }
+        }
+        found
+    }
+
+    /// The same direct dependencies, without any indirect ones.
+    pub(super) fn only_direct(&self) -> Self {
+        Dependencies { objects: self.objects.clone(), resources: HashMap::default() }
+    }
+
+    /// The lists of a change's object. A deposed object also has that of the current one.
+    pub(super) fn of(&self, change: &'a ResourceInstanceChange) -> impl Iterator<Item = &List> {
+        let keys = [None].into_iter().chain(change.deposed.as_ref().map(Some));
+        keys.filter_map(move |key| self.objects.get(&(&change.address, key)))
+    }
+
+    /// The lists that a dependent of `resource` inherits.
+    pub(super) fn behind(&self, resource: &ConfigResource) -> impl Iterator<Item = &List> {
+        self.resources.get(resource).into_iter().flatten()
+    }
+
+    fn add(&mut self, address: &'a ResourceInstance, key: Option<&'a DeposedKey>, list: &List) {
+        self.objects.insert((address, key), list.clone());
+        self.pass_on(address, list);
+    }
+
+    /// Adds a list for the instance's dependents, but not for its own work.
+    fn pass_on(&mut self, address: &ResourceInstance, list: &List) {
+        self.resources.entry(address.config()).or_default().insert(list.clone());
+    }
+}
+
+/// The changes of current objects.
+fn of_current(plan: &Plan) -> impl Iterator<Item = &ResourceInstanceChange> {
+    plan.changes.resources.iter().filter(|change| change.deposed.is_none())
+}
+
+/// The configured dependencies of each planned instance.
+fn of_blocks(plan: &Plan) -> impl Iterator<Item = (&ResourceInstance, &List)> {
+    let staying = of_current(plan).filter(|change| !change.after.is_null());
+    let read = plan.refreshed.iter().filter(|(at, _)| at.resource.mode == ResourceMode::Data);
+    let read = read.filter_map(|(at, it)| Some((at, &it.current.as_ref()?.dependencies)));
+    read.chain(staying.map(|change| (&change.address, &change.dependencies)))
+}
+
+/// Whether a change works on an existing object. Other changes cannot use a former dependency.
+fn touches_object(change: &ResourceInstanceChange) -> bool {
+    !matches!(change.action, Action::Create | Action::Read | Action::NoOp)
+}

@@ -1,0 +1,93 @@
+//! The waits between deletions and other changes.
+
+use crate::harness::{TestEstate, block};
+use engine_apply::operation_graph::OperationGraph;
+use engine_model::plan::PlanMode;
+use std::collections::BTreeSet;
+
+/// The graph that applies `after` to the objects of `before`.
+async fn graph(before: &[String], after: &[String]) -> OperationGraph {
+    let estate = TestEstate::new();
+    estate.apply(&before.concat()).await;
+    let (configuration, plan, diagnostics) =
+        estate.plan_in(&[("main.tf", &after.concat())], &[], PlanMode::Normal).await;
+    assert!(!diagnostics.has_errors(), "{diagnostics:#?}");
+    OperationGraph::of_apply(&configuration, &plan)
+}
+
+fn waits(graph: &OperationGraph, later: &str, earlier: &str) -> bool {
+    let [later, earlier] = [later, earlier].map(|name| {
+        graph.steps.iter().position(|step| step.name == format!("terraform_data.{name}")).unwrap()
+    });
+    let (mut pending, mut seen) = (vec![later], BTreeSet::new());
+    while let Some(at) = pending.pop() {
+        pending.extend(graph.steps[at].after.iter().filter(|on| seen.insert(**on)));
+    }
+    seen.contains(&earlier)
+}
+
+fn user(name: &str, of: &str, arguments: &str) -> String {
+    block(name, &format!("depends_on = [terraform_data.{of}]; {arguments}"))
+}
+
+#[tokio::test]
+async fn a_new_instance_does_not_have_the_recorded_dependencies_of_its_siblings() {
+    let before = [block("old", ""), user("a", "old", "count = 1")];
+    let graph = graph(&before, &[block("a", "count = 2; input = 1")]).await;
+    assert!(waits(&graph, "a[0]", "old (destroy)"));
+    assert!(!waits(&graph, "a[1]", "old (destroy)"));
+}
+
+#[tokio::test]
+async fn a_removed_instance_does_not_have_the_configured_dependencies_of_its_siblings() {
+    let after = [block("new", ""), user("a", "new", "count = 1; triggers_replace = 1")];
+    let graph = graph(&[block("a", "count = 2")], &after).await;
+    assert!(waits(&graph, "new", "a[0] (destroy)"));
+    assert!(!waits(&graph, "new", "a[1] (destroy)"));
+}
+
+#[tokio::test]
+async fn a_chain_is_either_recorded_or_configured() {
+    let before = [block("old", ""), user("middle", "old", ""), user("former", "middle", "")];
+    let after = [block("middle", ""), block("former", "input = 1"), user("new", "middle", "")];
+    let graph = graph(&before, &after).await;
+    assert!(waits(&graph, "former", "old (destroy)"));
+    assert!(!waits(&graph, "new", "old (destroy)"));
+}
+
+#[tokio::test]
+async fn a_cycle_drops_only_the_wait_that_closes_it() {
+    let before = [block("a", ""), user("b", "a", ""), block("c", "")];
+    let replaced = "triggers_replace = 1";
+    let after = [block("b", replaced), user("a", "b", replaced), user("c", "b", replaced)];
+    let graph = graph(&before, &after).await;
+    assert!(waits(&graph, "a (destroy)", "b (destroy)"));
+    assert!(waits(&graph, "b (destroy)", "c (destroy)"));
+}
+
+#[tokio::test]
+async fn a_new_sibling_does_not_let_an_object_in_use_be_deleted() {
+    let estate = TestEstate::new();
+    let used = user("a", "b", "lifecycle { create_before_destroy = true }");
+    estate.apply(&[block("b", ""), used, user("user", "a", "count = 1")].concat()).await;
+    let after = block("b", "triggers_replace = 1") + &user("user", "b", "count = 2; input = 1");
+    let errors = estate.errors(&after).await;
+    assert!(errors.iter().any(|error| error.starts_with("Cycle: ")), "{errors:?}");
+}
+
+#[tokio::test]
+async fn deletions_along_a_chain_of_updates_take_a_linear_number_of_edges() {
+    let mut edges = Vec::new();
+    for length in [40, 80] {
+        let chain = |input: &str| -> Vec<String> {
+            let rest = (1..length).map(|n| user(&format!("n{n}"), &format!("n{}", n - 1), input));
+            rest.chain([block("n0", input)]).collect()
+        };
+        let mut before = chain("");
+        before.extend((0..length).map(|n| user(&format!("leaf{n}"), &format!("n{n}"), "")));
+        let graph = graph(&before, &chain("input = 1")).await;
+        assert!(waits(&graph, "n0", "leaf39 (destroy)"));
+        edges.push(graph.steps.iter().map(|step| step.after.len()).sum::<usize>());
+    }
+    assert!(edges[1] < edges[0] * 21 / 10, "{edges:?}");
+}
