@@ -207,17 +207,26 @@ class OnGitHub(BothHosts, unittest.TestCase):
         self.server.write(settings, (self.server.root / settings).read_text().replace('"approve"]', '"approve", "drift"]') + channel)
         self.server.write(".plumb/serve/secrets/slack", f"{self.host.address}/slack\n")
 
-        def last_title_after_check(count):
-            self.server.api("/estates/app/drift", {"request": f"check-{count}"})
-            return self.server.until("a chat message", lambda: titles[count:])[0]
+        def check(name):
+            begun = self.server.api("/estates/app/drift", {"request": name}) | {"estate": "app"}
+            return self.server.until("the end of a check", lambda: (status := self.server.status(begun)) in ENDED and status)
+
+        def title(index):
+            return self.server.until("a chat message", lambda: titles[index:])[0]
 
         pull = self.host.open(change(1), "ada")
         self.server.merge(pull)
         run = self.server.result("app", pull.merge_commit)
-        self.assertIn("app: Waiting for approval", self.server.until("a chat message", lambda: titles)[0])
-        self.assertEqual(last_title_after_check(1), "app: 1 new drift finding")
-        self.assertEqual(self.server.approve(run, "lin"), "applied")
-        self.assertEqual(last_title_after_check(2), "app: 1 resolved drift finding")
+        self.assertIn("app: Waiting for approval", title(0))
+        self.assertEqual(check("while-waiting"), "nothing_to_do")
+        self.server.api(f"/runs/{run['run']}/reject", {"estate": "app", "plan_digest": run["plan_digest"]}, "lin")
+        self.server.until("the rejection", lambda: self.server.status(run) in ENDED)
+        check("after-rejection")
+        self.assertEqual(title(1), "app: 1 new drift finding")
+        self.server.check_out()
+        self.server.plumb("app", "apply", "-auto-approve")
+        check("after-apply")
+        self.assertEqual(title(2), "app: 1 resolved drift finding")
 
 
 class OnGitLab(BothHosts, unittest.TestCase):
