@@ -87,7 +87,7 @@ Parameters:
   RepositorySubnetIds:
     Type: CommaDelimitedList
     Default: ""
-    Description: "Private subnets for fetch and report, to reach a private GitLab or GitHub Enterprise Server. They need a route to AWS services"
+    Description: "Private subnets for fetch and report, to reach a private GitLab, Gitea or GitHub Enterprise Server. They need a route to AWS services"
   RepositorySecurityGroupIds:
     Type: CommaDelimitedList
     Default: ""
@@ -2238,6 +2238,14 @@ Resources:
       AuthorizationType: NONE
       Target: {Fn::Sub: "integrations/${HttpApiIntegration}"}
 
+  GiteaWebhookRoute:
+    Type: AWS::ApiGatewayV2::Route
+    Properties:
+      ApiId: {Ref: HttpApi}
+      RouteKey: "POST /webhooks/gitea"
+      AuthorizationType: NONE
+      Target: {Fn::Sub: "integrations/${HttpApiIntegration}"}
+
   StartRunRoute:
     Type: AWS::ApiGatewayV2::Route
     Properties:
@@ -2879,7 +2887,7 @@ Resources:
 
 Outputs:
   Api:
-    Description: "The address of the API. Webhooks go to /webhooks/github and /webhooks/gitlab"
+    Description: "The address of the API. Webhooks go to /webhooks/github, /webhooks/gitlab and /webhooks/gitea"
     Value: {Fn::GetAtt: [HttpApi, ApiEndpoint]}
   Bucket:
     Description: "The bucket. Put deployment.toml under settings/ and provider packages under providers/"

@@ -69,6 +69,36 @@ paths:
         "503":
           description: The deployment is temporarily unavailable
           $ref: "#/components/responses/Refused"
+  /webhooks/gitea:
+    post:
+      operationId: giteaWebhook
+      summary: Receive a Gitea push, pull request or comment event
+      security: []
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+      responses:
+        "202":
+          description: Accepted
+          content: {application/json: {schema: {$ref: "responses.json#/$defs/Delivered"}}}
+        "200":
+          description: The event starts no run; `reason` says why
+          content: {application/json: {schema: {$ref: "responses.json#/$defs/Delivered"}}}
+        "400":
+          description: Invalid request
+          $ref: "#/components/responses/Refused"
+        "401":
+          description: The webhook's signature or token is missing or wrong
+          $ref: "#/components/responses/Refused"
+        "403":
+          description: Permission denied
+          $ref: "#/components/responses/Refused"
+        "503":
+          description: The deployment is temporarily unavailable
+          $ref: "#/components/responses/Refused"
   /runs:
     post:
       operationId: startRun

@@ -29,11 +29,12 @@ pub mod client {
 /// The settings of a deployment: which repositories may plan which estates, and who may do what.
 pub mod deployment {
     pub use crate::released::deployment::Deployment;
-    pub use crate::released::deployment_tables::{AccessTable, DeployedEstate, RepositoryTable};
+    pub use crate::released::deployment_tables::{AccessTable, DeployedEstate};
+    pub use crate::released::repository_table::{HostKind, RepositoryTable};
     pub use run_model::deployment::{
         Action, ChatEvent, ChatService, ChatTable, DeploymentError, DriftSchedule, DriftTable,
-        GitHubAppTable, GitLoginTable, HostKind, Identity, Input, LoginTable, ModulesTable,
-        MuteRule, Notifications, OBJECT, PrincipalTable, ProviderSource, WebhookTable,
+        GitHubAppTable, GitLoginTable, Identity, Input, LoginTable, ModulesTable, MuteRule,
+        Notifications, OBJECT, PrincipalTable, ProviderSource, WebhookTable,
     };
 
     /// Names of principals, as they appear in `deployment.toml` and journals.

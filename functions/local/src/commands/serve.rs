@@ -385,5 +385,7 @@ fn welcome(log: &Log, local: &LocalDeployment, api: &str, made: &[NewToken]) {
     let estates: Vec<&str> = local.project.estates.keys().map(String::as_str).collect();
     log.line(&format!("Estates:  {}", estates.join(", ")));
     log.line(&format!("Data:     {}", local.folder.display()));
-    log.line(&format!("Webhooks: {api}/webhooks/github, {api}/webhooks/gitlab"));
+    log.line(&format!(
+        "Webhooks: {api}/webhooks/github, {api}/webhooks/gitlab, {api}/webhooks/gitea"
+    ));
 }

@@ -203,7 +203,7 @@ impl<'a> Api<'a> {
 
     async fn dispatch(&self, route: Route, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
         match route {
-            Route::GitHubWebhook => self.github(request).await,
+            Route::GitHubWebhook | Route::GiteaWebhook => self.github(request).await,
             Route::GitLabWebhook => self.gitlab(request).await,
             Route::StartRun => self.start_run(request).await,
             Route::ListRuns => self.list_runs(request).await,

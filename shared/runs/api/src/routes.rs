@@ -3,9 +3,10 @@
 use super::error::ApiError;
 
 /// Every method and path, as in the stack template and the OpenAPI description.
-pub const ROUTES: [(&str, &str); 29] = [
+pub const ROUTES: [(&str, &str); 30] = [
     ("POST", "/webhooks/github"),
     ("POST", "/webhooks/gitlab"),
+    ("POST", "/webhooks/gitea"),
     ("POST", "/runs"),
     ("GET", "/runs"),
     ("GET", "/runs/{run}"),
@@ -42,6 +43,8 @@ pub enum Route {
     GitHubWebhook,
     /// A webhook delivery from GitLab.
     GitLabWebhook,
+    /// A webhook delivery from Gitea.
+    GiteaWebhook,
     /// Plan an estate.
     StartRun,
     /// The runs of an estate.
@@ -106,7 +109,7 @@ pub enum Route {
 impl Route {
     /// Whether it is a repository host's webhook, which is authenticated by its own secret.
     pub fn is_webhook(&self) -> bool {
-        matches!(self, Route::GitHubWebhook | Route::GitLabWebhook)
+        matches!(self, Route::GitHubWebhook | Route::GitLabWebhook | Route::GiteaWebhook)
     }
 
     /// The route of a method and path.
@@ -119,6 +122,7 @@ impl Route {
         Ok(match (method, &parts[..]) {
             ("POST", ["webhooks", "github"]) => Route::GitHubWebhook,
             ("POST", ["webhooks", "gitlab"]) => Route::GitLabWebhook,
+            ("POST", ["webhooks", "gitea"]) => Route::GiteaWebhook,
             ("POST", ["runs"]) => Route::StartRun,
             ("GET", ["runs"]) => Route::ListRuns,
             ("GET", ["runs", run]) => Route::ShowRun { run: owned(run)? },

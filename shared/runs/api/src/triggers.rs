@@ -27,6 +27,7 @@ use vcs::webhook::{Delivery, Event, GitHubWebhook, GitLabWebhook, WebhookError};
 const AT_ONCE: usize = 16;
 
 impl Api<'_> {
+    /// Handles a delivery in GitHub's format, which Gitea shares.
     pub(super) async fn github(&self, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
         let delivery = Delivery { headers: &request.headers, body: &request.body };
         let webhook = GitHubWebhook::read(delivery)?;

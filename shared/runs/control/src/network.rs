@@ -16,7 +16,7 @@ pub fn module_network(environment: &FunctionEnvironment) -> ModuleNetwork {
     ModuleNetwork::remote(environment.https(TIMEOUT))
 }
 
-/// Access to the git hosts (GitHub or GitLab) that the deployment's settings name, using tokens from Secrets Manager.
+/// Access to the git hosts that the deployment's settings name, using tokens from Secrets Manager.
 ///
 /// # Errors
 /// If the settings cannot be read.

@@ -11,7 +11,7 @@ pub struct Pushes(Vec<Push>);
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Push {
-    /// `None` if the pull request was opened, reopened or retargeted.
+    /// `None` if the pull request was opened, reopened or retargeted, and always at Gitea.
     before: Option<String>,
     after: String,
 }
@@ -35,11 +35,15 @@ impl Pushes {
     }
 
     /// How often the last delivery's push has happened before. A webhook that is only delivered again does not follow from the one
-    /// before it.
+    /// before it. If the host names no previous commits, every return to a commit counts.
     pub fn repetition(&self) -> usize {
-        let Some(last) = self.0.last().filter(|last| last.before.is_some()) else { return 0 };
+        let Some(last) = self.0.last() else { return 0 };
         let same = (0..self.0.len()).filter(|at| self.0[*at] == *last);
-        same.skip(1).filter(|at| last.before.as_ref() == Some(&self.0[at - 1].after)).count()
+        let follows = |previous: &Push| match &last.before {
+            Some(before) => *before == previous.after,
+            None => previous.before.is_none(),
+        };
+        same.skip(1).filter(|at| follows(&self.0[at - 1])).count()
     }
 
     /// The position of a commit's last delivery.

@@ -21,6 +21,12 @@ impl Title {
     pub fn of(message: &str) -> Option<Title> {
         let mut lines = message.lines().map(str::trim).filter(|line| !line.is_empty());
         let subject = lines.next()?;
+        // Gitea quotes the title in the subject: `Merge pull request 'TITLE' (#1) from A into B`.
+        let quoted =
+            subject.strip_prefix("Merge pull request '").and_then(|it| it.rsplit_once("' (#"));
+        if let Some((title, _)) = quoted {
+            return Some(title.to_owned().into());
+        }
         let is_merge = MERGE_SUBJECTS.iter().any(|start| subject.starts_with(start));
         Some(lines.next().filter(|_| is_merge).unwrap_or(subject).to_owned().into())
     }

@@ -1,6 +1,7 @@
 //! The released part of `deployment.toml`.
 
-use super::deployment_tables::{DeployedEstate, RepositoryTable, refuse_variables};
+use super::deployment_tables::{DeployedEstate, refuse_variables};
+use super::repository_table::RepositoryTable;
 use engine::durations::DurationSettings;
 use engine::environment::identifiers::Principal;
 use engine::record::key::EstateName;
@@ -10,7 +11,7 @@ use run_model::deployment::{
     PrincipalTable, ProviderSource,
 };
 use run_model::trial::is_trial;
-use serde::{Deserialize, Deserializer};
+use serde::{Deserialize, Deserializer, de};
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 use values::address::ProviderAddress;
@@ -45,7 +46,7 @@ impl<'de> Deserialize<'de> for Deployment {
         let deployment = working::Deployment::deserialize(deserializer)?;
         let estates = deployment.estates.values();
         refuse_variables::<D::Error>(estates.flat_map(|estate| [&estate.plan, &estate.apply]))?;
-        Ok(deployment.into())
+        deployment.try_into().map_err(de::Error::custom)
     }
 }
 
@@ -55,7 +56,7 @@ impl Deployment {
     /// # Errors
     /// If the text or one of its entries is invalid.
     pub fn parse(text: &str) -> Result<Deployment, DeploymentError> {
-        working::Deployment::parse(text).map(Deployment::from)
+        working::Deployment::parse(text)?.try_into()
     }
 
     /// The entry of an estate.
@@ -148,12 +149,22 @@ impl Deployment {
     }
 }
 
-impl From<working::Deployment> for Deployment {
-    fn from(mut all: working::Deployment) -> Deployment {
+impl TryFrom<working::Deployment> for Deployment {
+    type Error = DeploymentError;
+
+    fn try_from(mut all: working::Deployment) -> Result<Deployment, DeploymentError> {
         // The stages are dropped here, and settings that were deserialized without `parse` do not have their approval rules yet.
         all.require_own_approvals();
-        Deployment {
-            repositories: convert(all.repositories),
+        let repositories = all.repositories.into_iter().map(|(name, table)| {
+            let table =
+                RepositoryTable::released(table).map_err(|problem| DeploymentError::Entry {
+                    table: format!("repositories.{name:?}"),
+                    problem: problem.to_owned(),
+                })?;
+            Ok((name, table))
+        });
+        Ok(Deployment {
+            repositories: repositories.collect::<Result<_, DeploymentError>>()?,
             estates: convert(all.estates),
             principals: all.principals,
             approvals: all.approvals,
@@ -163,7 +174,7 @@ impl From<working::Deployment> for Deployment {
             durations: all.durations,
             login: all.login,
             caller: all.caller,
-        }
+        })
     }
 }
 

@@ -3,9 +3,7 @@
 use engine::durations::DurationSettings;
 use engine::stages::Waiver;
 use operations::project::{Approvals, MirrorTable, PolicyTable};
-use run_model::deployment::{
-    self as working, DriftSchedule, GitHubAppTable, HostKind, Input, ModulesTable,
-};
+use run_model::deployment::{self as working, DriftSchedule, Input, ModulesTable};
 use serde::{Deserialize, Deserializer, de};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -41,18 +39,6 @@ macro_rules! frozen {
             }
         }
     };
-}
-
-frozen! {
-    /// A repository whose pushes start runs.
-    RepositoryTable {
-        webhook_secret: Option<String>,
-        token: Option<String>,
-        app: Option<GitHubAppTable>,
-        api: Option<String>,
-        kind: Option<HostKind>,
-    }
-    |_| Vec::new()
 }
 
 frozen! {
@@ -98,12 +84,5 @@ pub(super) fn refuse_variables<'a, E: de::Error>(
     match steps.into_iter().all(|step| step.variables.is_empty()) {
         true => Ok(()),
         false => Err(E::unknown_field("variables", &["role", "environment"])),
-    }
-}
-
-impl RepositoryTable {
-    /// The kind of the host: the `kind` setting, or else a guess from the repository's name.
-    pub fn host_kind(&self, repository: &str) -> HostKind {
-        working::RepositoryTable::from(self.clone()).host_kind(repository)
     }
 }

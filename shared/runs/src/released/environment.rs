@@ -72,7 +72,7 @@ impl FunctionEnvironment {
 
     /// The deployment's settings.
     pub async fn deployment(&self) -> Result<Deployment, FunctionEnvironmentError> {
-        self.working().deployment().await.map(Arc::unwrap_or_clone).map(Deployment::from)
+        Ok(Arc::unwrap_or_clone(self.working().deployment().await?).try_into()?)
     }
 
     /// The stores of an estate.

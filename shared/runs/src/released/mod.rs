@@ -10,6 +10,7 @@ pub(crate) mod notify;
 pub(crate) mod order;
 pub(crate) mod project;
 pub(crate) mod repositories;
+pub(crate) mod repository_table;
 pub(crate) mod route;
 pub(crate) mod run_state;
 pub(crate) mod steps;

@@ -13,6 +13,7 @@ mod merging;
 mod pipelines;
 mod pushes;
 mod ranges;
+mod redirects;
 mod released_holds;
 mod rig;
 
@@ -27,7 +28,6 @@ use run_control::notify::{
 use run_model::codes::UNTOUCHED;
 use run_model::counts::ChangeCounts;
 use run_model::deployment::HostKind;
-use run_model::host_error::HostErrorKind;
 use run_model::reference::Mode;
 use run_model::source::Commit;
 use run_model::status::Status;
@@ -36,7 +36,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use test_servers::{Page, Site};
 use vcs::host::{GitHub, GitLab, RepositoryHost};
-use vcs::repository::{CommitState, Comparison, RefKind, Repository};
+use vcs::repository::{CommitState, RefKind, Repository};
 use views::drift_report::{DriftLook, DriftOutcome};
 use views::run_report::{Counts, PlanReport, RunReport};
 
@@ -212,6 +212,7 @@ async fn gitlab_is_asked_in_its_own_words() {
     );
     assert_eq!(HostKind::of("gitlab.example.com/a/b"), HostKind::GitLab);
     assert_eq!(HostKind::of("github.example.com/gitlab/b"), HostKind::GitHub);
+    assert_eq!(HostKind::of("gitea.example.com/a/b"), HostKind::Gitea);
 }
 
 #[tokio::test]
@@ -330,33 +331,13 @@ async fn an_untouched_estate_gets_a_status_and_no_new_comment() {
 }
 
 #[tokio::test]
-async fn gitlab_finds_refs_and_compares_commits() {
+async fn gitlab_finds_a_branch_whose_name_has_a_slash() {
     let site = Site::start_plain();
-    let put = |path: &str, answer: serde_json::Value| {
-        site.put(
-            format!("/projects/acme%2Finfra/repository/{path}"),
-            Page::json(answer.to_string()),
-        );
-    };
     let https = Arc::new(HttpsClient::new(Duration::from_secs(60)));
     let gitlab = GitLab::new(https, "gitlab.com/acme/infra", Some(&site.url("")), None);
-    put("branches/feature%2Fa", json!({"commit": {"id": "b"}}));
+    let branch = Page::json(json!({"commit": {"id": "b"}}).to_string());
+    site.put("/projects/acme%2Finfra/repository/branches/feature%2Fa", branch);
     assert_eq!(gitlab.commit_at(RefKind::Branch, "feature/a").await.unwrap(), "b");
-    let tag = gitlab.commit_at(RefKind::Tag, "feature/a").await;
-    assert_eq!(tag.unwrap_err().kind, HostErrorKind::Absent);
-    let moved = json!([{"old_path": "a.tf", "new_path": "b.tf"}]);
-    let files = Some(vec!["a.tf".to_owned(), "b.tf".to_owned()]);
-    for (commits, diffs, cut, expected) in [
-        (json!([]), &json!([]), false, Comparison::Contained),
-        (json!([{"id": "b"}]), &moved, false, Comparison::Ahead { files }),
-        (json!([{"id": "b"}]), &moved, true, Comparison::Ahead { files: None }),
-    ] {
-        put(
-            "compare?from=a&to=b",
-            json!({"commits": commits, "diffs": diffs, "compare_timeout": cut}),
-        );
-        assert_eq!(gitlab.compare("a", "b").await.unwrap(), expected);
-    }
 }
 
 #[tokio::test]

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 pub(crate) const MOST_COMMITS: usize = 10_000;
 const CO_AUTHOR: &str = "co-authored-by";
 
-/// A commit in a response or an event of either host.
+/// A commit in a response or an event of GitHub or GitLab.
 #[derive(Deserialize)]
 pub(crate) struct CommitMessage {
     #[serde(default)]
@@ -42,7 +42,7 @@ impl From<CommitMessage> for Description {
 pub struct RangeCommit {
     /// The full hash.
     pub sha: String,
-    /// The login (GitHub only) and address of the author, and the addresses in `Co-authored-by` trailers. The committer is not
+    /// The login (not at GitLab) and address of the author, and the addresses in `Co-authored-by` trailers. The committer is not
     /// included, because a squash or a rebase makes the person who merges the committer.
     pub authors: BTreeSet<String>,
     /// Whether it has several parents. The author of such a commit is the person who merged.

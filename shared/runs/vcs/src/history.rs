@@ -46,6 +46,17 @@ pub(crate) async fn list(
     Ok(Listing::TooLong)
 }
 
+/// Sorts a part of the history of `head`. Hosts list it by date, which a wrong clock can disorder.
+pub(crate) fn parents_first(
+    commits: impl Iterator<Item = HistoryCommit>,
+    head: &str,
+) -> Vec<HistoryCommit> {
+    let mut graph = Graph(commits.map(|it| (it.commit.sha.clone(), it)).collect());
+    let order: Vec<String> =
+        graph.walk(head, &mut BTreeSet::new()).into_iter().map(str::to_owned).collect();
+    order.iter().filter_map(|sha| graph.0.remove(sha)).collect()
+}
+
 /// The commits that have been listed so far.
 #[derive(Default)]
 struct Graph(BTreeMap<String, HistoryCommit>);

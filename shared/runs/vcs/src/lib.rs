@@ -1,4 +1,4 @@
-//! GitHub, GitLab and local clones: their commits, reviews, statuses, comments and webhooks.
+//! GitHub, GitLab, Gitea and local clones: their commits, reviews, statuses, comments and webhooks.
 //!
 //! This crate is internal: its interface may change in any release. `runs` re-exports the stable items.
 
@@ -9,6 +9,7 @@ pub mod commits;
 mod history;
 pub mod host;
 pub mod markers;
+mod pull_request_end;
 pub mod range;
 pub mod repository;
 pub mod submodules;

@@ -122,7 +122,10 @@ async fn check_host(
             Err(error) => findings.fail(
                 AREA,
                 format!("The branch {branch} of {name} cannot be read: {error}."),
-                format!("Check the names in deployment.toml. {}", permissions(kind)),
+                format!(
+                    "Check the names and the kind of host in deployment.toml. {}",
+                    permissions(kind)
+                ),
             ),
         }
     }
@@ -165,13 +168,14 @@ async fn check_token(
         }
     }
     // Hosts check the permission before they look for the commit, so this request changes nothing. For a commit that does not
-    // exist, GitHub returns 422 and GitLab 404. GitHub's 404 means that the token's user may not push.
+    // exist, GitHub returns 422, and the other hosts report it as absent. GitHub's 404 means that
+    // the token's user may not push.
     let missing = Commit { sha: NO_COMMIT.to_owned(), ..head };
     let sent = host.set_status(&missing, "plumbline/doctor", CommitState::Success, "Check", None);
     match sent.await.as_ref().map_err(|error| (error, error.kind, kind)) {
         Ok(())
         | Err((_, HostErrorKind::Permanent, HostKind::GitHub))
-        | Err((_, HostErrorKind::Absent, HostKind::GitLab)) => {
+        | Err((_, HostErrorKind::Absent, HostKind::GitLab | HostKind::Gitea)) => {
             findings.pass(AREA, format!("{token} can write commit statuses."));
         }
         Err((error, HostErrorKind::Forbidden | HostErrorKind::Absent, _)) => {
@@ -196,6 +200,11 @@ fn report_gaps(place: &str, gaps: Vec<AccessGap>, findings: &mut Findings) {
                 format!("The token's role may not merge to {place}, so GitLab refuses its statuses there."),
                 "Give the token the Maintainer role, or allow its user to merge to the branch.",
             ),
+            AccessGap::IssueScope => findings.fail(
+                AREA,
+                format!("The token cannot comment on pull requests to {place}."),
+                permissions(HostKind::Gitea),
+            ),
             AccessGap::AppEvent { event, permission, feature } => findings.warn(
                 AREA,
                 format!("The GitHub App of {place} does not deliver the event {event}."),
@@ -212,6 +221,9 @@ fn permissions(kind: HostKind) -> &'static str {
         }
         HostKind::GitLab => {
             "The token needs the scope api and a role that may merge to the branch: by default, Maintainer."
+        }
+        HostKind::Gitea => {
+            "The token needs the scopes write:repository and write:issue, and its user needs write access."
         }
     }
 }

@@ -4,6 +4,7 @@ use super::provider_sources::Source;
 use crate::survey::EstateSurvey;
 use project_settings::paths::normalize;
 use project_settings::{EstateTable, Project};
+use run_model::deployment::HostKind;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
@@ -34,6 +35,11 @@ impl DeploymentSettings<'_> {
             Some(clone) => format!("api = {}\n", quoted(&format!("file://{}", clone.display()))),
             None => format!("webhook_secret = \"{WEBHOOK_SECRET}\"\ntoken = \"{TOKEN_SECRET}\"\n"),
         };
+        let is_unknown_host = HostKind::of(&self.repository) == HostKind::GitHub
+            && !self.repository.starts_with("github.");
+        if self.clone.is_none() && is_unknown_host {
+            text += "kind = \"github\"  # Or \"gitlab\" or \"gitea\"; the host's name does not show which\n";
+        }
         text += "combined_status = true  # One commit status, `plumbline`, instead of one for each estate\n";
         if self.clone.is_some() && self.principals.len() == 1 {
             text += "\n# There is only one principal. Remove this once someone else can approve.\n";

@@ -187,7 +187,7 @@ fn repository(root: &Path) -> String {
 
 fn hosted_repository(root: &Path) -> Result<String, Failure> {
     origin(root).ok_or_else(|| {
-        let detail = "A stack fetches commits from GitHub or GitLab, but the remote \"origin\" does not name a repository there. Add it with \"git remote add origin URL\". To set up plumb serve instead, add -serve.";
+        let detail = "A stack fetches commits from GitHub, GitLab or Gitea, but the remote \"origin\" does not name a repository there. Add it with \"git remote add origin URL\". To set up plumb serve instead, add -serve.";
         Failure::error("No repository host", detail)
     })
 }

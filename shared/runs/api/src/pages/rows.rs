@@ -58,10 +58,16 @@ impl RepositoryPages {
     /// state could name any site.
     fn of(deployment: &Deployment, repository: &str) -> Option<RepositoryPages> {
         let table = deployment.repositories.get(repository)?;
-        (!repository.starts_with("localhost/")).then(|| RepositoryPages {
-            home: format!("https://{repository}"),
-            host: table.host_kind(repository),
-        })
+        let host = table.host_kind(repository);
+        let (server, path) = repository.split_once('/')?;
+        // Gitea may be served below a path, which only the address of its API shows.
+        let site = table.api.as_deref().filter(|_| host == HostKind::Gitea);
+        let site = site.and_then(|api| api.trim_end_matches('/').strip_suffix("/api/v1"));
+        let home = match site.filter(|site| site.split('/').nth(2) == Some(server)) {
+            Some(site) => format!("{site}/{path}"),
+            None => format!("https://{repository}"),
+        };
+        (server != "localhost").then_some(RepositoryPages { home, host })
     }
 
     fn url(&self, section: &str, name: &str) -> String {
@@ -84,6 +90,7 @@ pub(super) fn commit_links(deployment: &Deployment, commit: &Commit, label: Labe
         let (noun, sign, section) = match pages.host {
             HostKind::GitHub => ("Pull request", '#', "pull"),
             HostKind::GitLab => ("Merge request", '!', "merge_requests"),
+            HostKind::Gitea => ("Pull request", '#', "pulls"),
         };
         links.push(link(noun, format!("{sign}{number}"), pages.url(section, &number.to_string())));
     }
@@ -95,8 +102,15 @@ pub(super) fn repository_links(deployment: &Deployment, estate: &DeployedEstate)
     let Some(repository) = &estate.repository else { return Vec::new() };
     let Some(pages) = RepositoryPages::of(deployment, repository) else { return Vec::new() };
     let branch: Vec<_> = estate.branch.split('/').map(percent_encoded).collect();
+    let section = match pages.host {
+        HostKind::GitHub | HostKind::GitLab => "tree",
+        HostKind::Gitea => "src/branch",
+    };
     vec![
         Link::external(repository, &pages.home),
-        Link::external(&format!("Branch {}", estate.branch), &pages.url("tree", &branch.join("/"))),
+        Link::external(
+            &format!("Branch {}", estate.branch),
+            &pages.url(section, &branch.join("/")),
+        ),
     ]
 }

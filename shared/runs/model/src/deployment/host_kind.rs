@@ -12,15 +12,21 @@ pub enum HostKind {
     GitHub,
     /// GitLab.
     GitLab,
+    /// Gitea.
+    Gitea,
 }
 
 impl HostKind {
     /// The kind of a repository's host, by its name.
     pub fn of(repository: &str) -> HostKind {
         let host = repository.split('/').next().unwrap_or_default();
-        match host.split('.').any(|label| label.eq_ignore_ascii_case("gitlab")) {
-            true => HostKind::GitLab,
-            false => HostKind::GitHub,
+        let has = |name: &str| host.split('.').any(|label| label.eq_ignore_ascii_case(name));
+        if has("gitlab") {
+            HostKind::GitLab
+        } else if has("gitea") {
+            HostKind::Gitea
+        } else {
+            HostKind::GitHub
         }
     }
 }

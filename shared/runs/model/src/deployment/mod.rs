@@ -98,8 +98,8 @@ pub struct Deployment {
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct RepositoryTable {
-    /// The name or ARN of the Secrets Manager secret that signs its webhooks (GitHub) or is sent
-    /// with them (GitLab). Without one, every delivery is refused.
+    /// The name or ARN of the Secrets Manager secret that signs its webhooks (GitHub, Gitea) or is
+    /// sent with them (GitLab). Without one, every delivery is refused.
     pub webhook_secret: Option<String>,
     /// The name or ARN of the secret with the token that reads its commits and writes their
     /// statuses. A public repository that gets no statuses needs none.
@@ -108,7 +108,8 @@ pub struct RepositoryTable {
     pub app: Option<GitHubAppTable>,
     /// The API of a self-hosted server, such as `https://HOST/api/v3`. With `plumb serve`, also a local clone: `file:///PATH`.
     pub api: Option<String>,
-    /// The kind of the host. Defaults to GitHub, unless the host's name has the label `gitlab`.
+    /// The kind of the host. Defaults to GitHub, unless the host's name has the label `gitlab`
+    /// or `gitea`.
     pub kind: Option<HostKind>,
     /// Whether its commits get [one status](docs/reference/repositories.md#statuses) for all estates.
     pub combined_status: bool,

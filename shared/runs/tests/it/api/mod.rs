@@ -50,6 +50,8 @@ const READER: &str = "arn:aws:iam::111122223333:user/reader";
 const DEPLOYMENT: &str = r#"
 [repositories."github.com/acme/infra"]
 webhook_secret = "github"
+[repositories."gitea.example/acme/infra"]
+api = "https://gitea.example/git/api/v1"
 [repositories."gitlab.com/acme/platform/infra"]
 webhook_secret = "gitlab"
 [repositories."github.com/acme/open"]

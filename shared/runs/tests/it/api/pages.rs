@@ -133,6 +133,7 @@ async fn a_run_links_to_its_estate_commit_and_pull_request() {
     };
     let github = page_for("github.com/acme/infra").await;
     let gitlab = page_for("gitlab.com/acme/platform/infra").await;
+    let gitea = page_for("gitea.example/acme/infra").await;
     for (page, link) in [
         (&github, "https://github.com/acme/infra/commit/ccccccc"),
         (&github, "https://github.com/acme/infra/pull/7\""),
@@ -140,6 +141,7 @@ async fn a_run_links_to_its_estate_commit_and_pull_request() {
         (&github, "../runs/"),
         (&gitlab, "https://gitlab.com/acme/platform/infra/-/commit/ccccccc"),
         (&gitlab, "https://gitlab.com/acme/platform/infra/-/merge_requests/7\""),
+        (&gitea, "https://gitea.example/git/acme/infra/pulls/7\""),
     ] {
         assert!(page.contains(&format!("href=\"{link}")), "{link}");
     }

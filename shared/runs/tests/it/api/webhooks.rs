@@ -3,7 +3,6 @@
 use super::{ADA, DIGEST, GRACE, SECRET, Scene, body, scene};
 use bytes::Bytes;
 use hmac::{Hmac, Mac};
-use project_settings::secrets::Secret;
 use run_api::{ApiRequest, ApiResponse};
 use run_model::author::Author;
 use run_model::reference::Mode;
@@ -11,7 +10,6 @@ use run_model::state::RunState;
 use run_model::status::Status;
 use serde_json::{Value, json};
 use sha2::Sha256;
-use vcs::webhook::{Delivery, Event, GitLabWebhook};
 
 pub(crate) fn signature(secret: &str, body: &str) -> String {
     let mut mac = Hmac::<Sha256>::new_from_slice(secret.as_bytes()).unwrap();
@@ -251,23 +249,20 @@ async fn a_push_whose_lists_may_be_incomplete_starts_a_run_of_every_estate() {
     }
 }
 
-#[test]
-fn the_lists_of_a_push_on_gitlab_are_not_taken_for_complete() {
-    // A file was moved here from network/vpc.tf, which the event does not mention.
-    let mut push = json!({
-        "ref": "refs/heads/main", "after": "b".repeat(40),
-        "user_username": "ada", "total_commits_count": 1,
-        "project": {"path_with_namespace": "acme/infra", "web_url": "https://gitlab.com/acme/infra"},
-        "commits": [{"added": ["attic/vpc.tf"], "modified": [], "removed": []}],
-    });
-    // The second push creates the branch.
-    for before in ["a", "0"] {
-        push["before"] = json!(before.repeat(40));
-        let request = gitlab_delivery("Push Hook", Some(SECRET), &push);
-        let delivery = Delivery { headers: &request.headers, body: &request.body };
-        let event = GitLabWebhook::read(delivery).unwrap().verify(&Secret::new(SECRET)).unwrap();
-        assert!(matches!(event, Event::Runs(trigger) if trigger.files.is_none()));
+#[tokio::test]
+async fn a_pull_request_at_gitea_is_planned_again_if_it_returns_to_a_commit() {
+    let (scene, mut started) = (scene().await, Vec::new());
+    for commit in ["a", "b", "a", "a"] {
+        let mut pushed = pull_request("acme/infra");
+        pushed["action"] = json!("synchronized");
+        pushed["pull_request"]["head"]["sha"] = json!(commit.repeat(40));
+        let text = pushed.to_string();
+        let request = delivery("pull_request", &text, Some(signature(SECRET, &text)));
+        let request = ApiRequest { path: "/webhooks/gitea".into(), ..request };
+        started.push(runs(&scene.answer(&request).await));
     }
+    assert_ne!(started[0], started[2]);
+    assert_eq!(started[2], started[3]);
 }
 
 #[tokio::test]

@@ -6,7 +6,7 @@ use engine::record::key::EstateName;
 use providers::plugin::watchdog::WatchdogCommand;
 use records::{Key, PutMode};
 use runs::api::{Api, ApiError, ApiRequest, Route};
-use runs::deployment::{AccessTable, Action, Deployment, OBJECT};
+use runs::deployment::{AccessTable, Action, Deployment, HostKind, OBJECT, RepositoryTable};
 use runs::environment::function::FunctionEnvironment;
 use runs::environment::stores::DeploymentStores;
 use runs::executions::{ExecutionError, Executions};
@@ -76,6 +76,17 @@ fn a_change_to_a_deployment_takes_effect() {
     assert!(!deployment.permits(&ada, Action::Plan, &name("staging")));
     deployment.principals.get_mut("ada").unwrap().actions.insert(Action::Plan);
     assert!(deployment.permits(&ada, Action::Plan, &name("staging")));
+}
+
+#[test]
+fn a_later_kind_of_host_is_refused_as_before() {
+    let settings = |kind| format!("[repositories.'git.example/a/b']\nkind = '{kind}'");
+    let gitlab = Deployment::parse(&settings("gitlab")).unwrap();
+    assert_eq!(gitlab.repositories["git.example/a/b"].kind, Some(HostKind::GitLab));
+    let error = Deployment::parse(&settings("gitea")).unwrap_err().to_string();
+    assert!(error.contains("git.example/a/b") && error.contains("plumb serve"), "{error}");
+    assert!(toml::from_str::<RepositoryTable>("kind = 'gitea'").is_err());
+    assert_eq!(HostKind::of("gitea.example/a/b"), HostKind::GitHub);
 }
 
 #[test]

@@ -11,7 +11,11 @@ use vcs::repository::CommitState;
 /// A host at which the commit `a` has pipelines for these refs, with IDs from 1.
 fn with_pipelines(refs: &[&str]) -> Arc<FakeHost> {
     let host = Arc::new(FakeHost::default());
-    let pipelines = refs.iter().enumerate().rev().map(|(at, it)| json!({"id": at + 1, "ref": it}));
+    let pipelines = refs
+        .iter()
+        .enumerate()
+        .rev()
+        .map(|(at, it)| json!({"id": at + 1, "ref": it, "sha": sha('a')}));
     host.json(&format!("pipelines?sha={}&per_page=100", sha('a')), &pipelines.collect());
     host
 }
@@ -52,4 +56,41 @@ async fn a_status_is_set_although_its_pipeline_is_unknown_or_takes_none() {
         assert_eq!(set(&host, None, CommitState::Success).await, json!([null]));
         assert_eq!(host.count("statuses?"), 0);
     }
+}
+
+/// A pipeline of merge request 7 on the commit `result`, which merges `source` into the branch.
+fn merged_result(host: &FakeHost, id: u64, result: char, source: char) -> Value {
+    host.json(&format!("commits/{}", sha(result)), &json!({"parent_ids": [sha('0'), sha(source)]}));
+    json!({"id": id, "sha": sha(result), "ref": "refs/merge-requests/7/merge"})
+}
+
+#[tokio::test]
+async fn a_status_goes_to_the_head_pipeline_only_if_that_is_for_its_commit() {
+    for (is_merged, source, expected, hash) in [
+        (false, 'a', json!([9]), 'a'),
+        (false, 'b', json!([null]), 'a'),
+        (true, 'a', json!([9]), 'e'),
+        (true, 'b', json!([null]), 'a'),
+    ] {
+        let host = with_pipelines(&["other"]);
+        let of_branch = json!({"id": 9, "sha": sha(source), "ref": "feature"});
+        let head = if is_merged { merged_result(&host, 9, 'e', source) } else { of_branch };
+        host.json("merge_requests/7", &json!({"head_pipeline": head}));
+        assert_eq!(set(&host, Some(7), CommitState::Success).await, expected);
+        assert_eq!(host.count(&format!("/statuses/{}", sha(hash))), 1);
+    }
+}
+
+#[tokio::test]
+async fn a_merged_result_ends_only_its_own_commits_pending_statuses() {
+    let host = with_pipelines(&["feature"]);
+    let results = [(9, 'e', 'a'), (8, 'd', 'a'), (7, 'c', 'b')];
+    let results = results.map(|(id, result, source)| merged_result(&host, id, result, source));
+    host.json("merge_requests/7", &json!({"head_pipeline": results[0]}));
+    host.json("merge_requests/7/pipelines", &json!(results));
+    for (commit, pipeline) in [('a', 1), ('d', 8), ('c', 7)] {
+        let path = format!("{}/statuses?name=plumbline&per_page=100", sha(commit));
+        host.json(&path, &json!([{"status": "pending", "pipeline_id": pipeline}]));
+    }
+    assert_eq!(set(&host, Some(7), CommitState::Success).await, json!([9, 1, 8]));
 }

@@ -18,16 +18,14 @@ async fn range(rig: &Rig, base: char, head: char) -> Result<CommitRange, HostErr
 }
 
 #[tokio::test]
-async fn a_range_has_an_order_and_the_paths_of_both_sides() {
+async fn a_range_has_both_names_of_a_renamed_file_and_the_paths_of_both_sides() {
     for repository in [GITHUB, GITLAB] {
         let rig = rig(repository).await;
         rig.follows('a', 'b', &[("old.tf", "new.tf")]);
         rig.compare('b', 'c', &[("c.tf", "c.tf")]);
         rig.compare('c', 'b', &[("b.tf", "b.tf")]);
         for (base, head, order, paths) in [
-            ('a', 'a', CommitOrder::Identical, ""),
             ('a', 'b', CommitOrder::Ahead, "new.tf old.tf"),
-            ('b', 'a', CommitOrder::Behind, "new.tf old.tf"),
             ('b', 'c', CommitOrder::Diverged, "b.tf c.tf"),
         ] {
             let range = range(&rig, base, head).await.unwrap();

@@ -1,8 +1,10 @@
 //! Finds permissions that a repository's credentials lack although they can read it and set statuses. For `plumb doctor`.
 
 use super::api::Api;
-use run_model::host_error::HostError;
+use http::Method;
+use run_model::host_error::{HostError, HostErrorKind};
 use serde::Deserialize;
+use serde_json::json;
 use values::quote::percent_encoded;
 
 /// GitLab's access level for the Maintainer role.
@@ -13,6 +15,8 @@ const MAINTAINER: u32 = 40;
 pub enum AccessGap {
     /// GitLab accepts statuses on a protected branch only from those who may merge or push to it, and this token's role may not.
     ProtectedBranch,
+    /// A Gitea token lacks the scope for issues, which covers the comments of pull requests.
+    IssueScope,
     /// A GitHub App's webhook delivers pushes, but not this event.
     AppEvent {
         /// The event's name in the app's settings.
@@ -78,4 +82,17 @@ pub(super) async fn of_gitlab_token(
     let level = project_access.into_iter().chain(group_access).map(|it| it.access_level).max();
     let is_too_low = level.is_some_and(|level| level < MAINTAINER);
     Ok(Vec::from_iter(is_too_low.then_some(AccessGap::ProtectedBranch)))
+}
+
+/// The gaps of a Gitea token in `/repos/OWNER/NAME`. Gitea checks the scope first, and then refuses
+/// this comment, which has no text and no pull request.
+pub(super) async fn of_gitea_token(
+    api: &Api,
+    repository: &str,
+) -> Result<Vec<AccessGap>, HostError> {
+    match api.write(Method::POST, &format!("{repository}/issues/0/comments"), &json!({})).await {
+        Err(error) if error.kind == HostErrorKind::Forbidden => Ok(vec![AccessGap::IssueScope]),
+        Err(error) if error.is_retryable() => Err(error),
+        _ => Ok(Vec::new()),
+    }
 }

@@ -1,30 +1,31 @@
 //! Requests to a host's REST API.
 
-use super::rate_limit::is_rate_limited;
+use super::paging::Paging;
+use super::rate_limit::{PacedWrite, is_rate_limited};
 use bytes::Bytes;
-use http::header::{CONTENT_TYPE, USER_AGENT};
+use http::header::{CONTENT_TYPE, LOCATION, USER_AGENT};
 use http::{HeaderName, HeaderValue, Method, Request, Response, StatusCode};
 use project_settings::secrets::Secret;
 use providers::https::Https;
 use run_model::host_error::HostError;
 use run_model::host_error::HostErrorKind::{self, Absent, Forbidden, Permanent, Transient};
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use std::sync::Arc;
+use url::Url;
 use values::remedy::Remedy;
 
 /// The size limit of a response other than an archive, in bytes.
 pub(super) const MAX_RESPONSE_BYTES: u64 = 8 << 20;
-/// Comments per page: the most that hosts allow.
-const PAGE: usize = 100;
-/// The most pages that are searched for Plumbline's comment.
-const PAGES: usize = 20;
+/// The most redirects that a write follows.
+const MOST_REDIRECTS: usize = 3;
 
-#[derive(Deserialize)]
-struct Comment {
-    id: u64,
-    #[serde(default)]
-    body: Option<String>,
+/// The conventions of one host's API.
+pub(super) struct Dialect {
+    /// The headers that select the format and version of responses.
+    pub headers: &'static [(&'static str, &'static str)],
+    pub paging: Paging,
+    /// Whether the host asks for pauses between many writes.
+    pub paces_writes: bool,
 }
 
 /// A client for a host's API.
@@ -35,8 +36,7 @@ pub(super) struct Api {
     pub root: String,
     /// The name and value of the authentication header.
     pub token: Option<(HeaderName, Secret)>,
-    /// The headers that select the format and version of responses.
-    pub headers: &'static [(&'static str, &'static str)],
+    pub dialect: &'static Dialect,
 }
 
 impl Api {
@@ -97,11 +97,26 @@ impl Api {
         body: Bytes,
         limit: u64,
     ) -> Result<Response<Bytes>, HostError> {
-        let mut request = Request::builder()
-            .method(method.clone())
-            .uri(format!("{}{path}", self.root))
-            .header(USER_AGENT, "plumbline");
-        for (name, value) in self.headers {
+        let mut url = format!("{}{path}", self.root);
+        // The HTTP client follows only the redirects of reads.
+        for _ in 0..MOST_REDIRECTS {
+            let response = self.request(method, &url, body.clone(), limit).await?;
+            let Some(next) = moved_to(&url, &response) else { return Ok(response) };
+            url = next.into();
+        }
+        self.request(method, &url, body, limit).await
+    }
+
+    async fn request(
+        &self,
+        method: &Method,
+        url: &str,
+        body: Bytes,
+        limit: u64,
+    ) -> Result<Response<Bytes>, HostError> {
+        let mut request =
+            Request::builder().method(method.clone()).uri(url).header(USER_AGENT, "plumbline");
+        for (name, value) in self.dialect.headers {
             request = request.header(*name, *value);
         }
         if let Some((name, token)) = &self.token {
@@ -115,6 +130,9 @@ impl Api {
             })?;
             value.set_sensitive(true);
             request = request.header(name, value);
+        }
+        if self.dialect.paces_writes && method != Method::GET {
+            request = request.extension(PacedWrite);
         }
         if !body.is_empty() {
             request = request.header(CONTENT_TYPE, "application/json");
@@ -146,29 +164,14 @@ impl Api {
             StatusCode::NOT_FOUND => {
                 ("; it does not exist, or the token has no access to it", Absent)
             }
+            _ if status.is_redirection() => (
+                "; if the repository has moved, update its name and `api` in deployment.toml",
+                Permanent,
+            ),
             _ if status.is_server_error() => ("", Transient),
             _ => ("", Permanent),
         };
         Err(self.failed(format!("returned {status} for {method} {path}{why}"), kind))
-    }
-
-    /// The id of the first comment at `path` that starts with `marker`. Comments beyond the first
-    /// [`PAGES`] pages are not found.
-    pub(super) async fn comment(&self, path: &str, marker: &str) -> Result<Option<u64>, HostError> {
-        for page in 1..=PAGES {
-            let path = format!("{path}?per_page={PAGE}&page={page}");
-            let found: Vec<Comment> = self.get(&path).await?;
-            let ours = found.iter().find(|comment| {
-                comment.body.as_deref().is_some_and(|body| body.starts_with(marker))
-            });
-            if let Some(ours) = ours {
-                return Ok(Some(ours.id));
-            }
-            if found.len() < PAGE {
-                break;
-            }
-        }
-        Ok(None)
     }
 
     pub(super) fn too_many_files(&self, sha: &str) -> HostError {
@@ -183,4 +186,14 @@ impl Api {
     pub(super) fn failed(&self, problem: String, kind: HostErrorKind) -> HostError {
         HostError { host: self.root.clone(), problem, kind }
     }
+}
+
+/// Where to repeat a request, as after a repository was renamed. `None` for another origin, which
+/// must get neither the token nor the content.
+fn moved_to(url: &str, response: &Response<Bytes>) -> Option<Url> {
+    let status = response.status();
+    let is_repeatable = status.is_redirection() && status != StatusCode::SEE_OTHER;
+    let location = response.headers().get(LOCATION).filter(|_| is_repeatable)?.to_str().ok()?;
+    let url = Url::parse(url).ok()?;
+    url.join(location).ok().filter(|next| next.origin() == url.origin())
 }

@@ -1,6 +1,7 @@
 //! The GitHub client.
 
-use super::api::Api;
+use super::api::{Api, Dialect};
+use super::paging::Paging;
 use super::reviews::merge::{Discussion, Merge, producer_of};
 use super::reviews::{MergedPullRequest, github};
 use super::{RepositoryHost, github_compare, github_tree, pull_request_head, test_merge};
@@ -23,12 +24,13 @@ use values::quote::percent_encoded;
 /// Enterprise servers refuse an API version that is newer than they are, and all supported ones know this one.
 const HEADERS: &[(&str, &str)] =
     &[("accept", "application/vnd.github+json"), ("x-github-api-version", "2022-11-28")];
+const DIALECT: Dialect = Dialect { headers: HEADERS, paging: Paging::BySize, paces_writes: true };
 
 /// A repository at GitHub.
 pub struct GitHub {
-    api: Api,
+    pub(super) api: Api,
     /// `/repos/OWNER/NAME`
-    repository: String,
+    pub(super) repository: String,
 }
 
 #[derive(Deserialize)]
@@ -65,7 +67,7 @@ struct Pointer {
 }
 
 #[derive(Deserialize)]
-struct Object {
+pub(super) struct Object {
     #[serde(rename = "type")]
     kind: String,
     sha: String,
@@ -88,13 +90,22 @@ impl GitHub {
         let bearer = |token: Secret| Secret::new(format!("Bearer {}", token.expose()));
         let token = token.map(|token| (AUTHORIZATION, bearer(token)));
         GitHub {
-            api: Api { https, root, token, headers: HEADERS },
+            api: Api { https, root, token, dialect: &DIALECT },
             repository: format!("/repos/{}", segments(path)),
         }
     }
 
     fn comments(&self, pull_request: u64) -> String {
         format!("{}/issues/{pull_request}/comments", self.repository)
+    }
+
+    /// The commit that a ref's object stands for, through any annotated tags.
+    pub(super) async fn commit_of(&self, mut object: Object) -> Result<String, HostError> {
+        while object.kind == "tag" {
+            let path = format!("{}/git/tags/{}", self.repository, percent_encoded(&object.sha));
+            object = self.api.get::<Pointer>(&path).await?.object;
+        }
+        Ok(object.sha)
     }
 
     /// The installation of the GitHub App whose JWT is this client's token.
@@ -121,13 +132,7 @@ impl Repository for GitHub {
 
     async fn commit_at(&self, kind: RefKind, name: &str) -> Result<String, HostError> {
         let path = format!("{}/git/ref/{}/{}", self.repository, kind.namespace(), segments(name));
-        let mut pointer: Pointer = self.api.get(&path).await?;
-        while pointer.object.kind == "tag" {
-            let path =
-                format!("{}/git/tags/{}", self.repository, percent_encoded(&pointer.object.sha));
-            pointer = self.api.get(&path).await?;
-        }
-        Ok(pointer.object.sha)
+        self.commit_of(self.api.get::<Pointer>(&path).await?.object).await
     }
 
     async fn compare(&self, base: &str, head: &str) -> Result<Comparison, HostError> {
@@ -260,6 +265,6 @@ impl RepositoryHost for GitHub {
 }
 
 /// Percent-encodes a name for a URL path, but keeps its slashes, as GitHub requires.
-fn segments(name: &str) -> String {
+pub(super) fn segments(name: &str) -> String {
     name.split('/').map(percent_encoded).collect::<Vec<_>>().join("/")
 }

@@ -1,6 +1,8 @@
 //! GitHub's comparison of two commits.
 
 use super::api::Api;
+use super::listed_commit::ListedCommit;
+use super::paging::PAGE;
 use crate::commits::{HistoryCommit, MOST_COMMITS, RangeCommit};
 use crate::repository::{Additions, Comparison};
 use run_model::host_error::HostError;
@@ -9,8 +11,6 @@ use values::quote::percent_encoded;
 
 /// The most files that GitHub lists in a comparison.
 const COMPARED_FILES: usize = 300;
-/// Commits per page: the most that GitHub allows.
-const PAGE: usize = 100;
 
 #[derive(Deserialize)]
 struct Compared {
@@ -28,54 +28,6 @@ struct ChangedFile {
     previous_filename: Option<String>,
 }
 
-#[derive(Deserialize)]
-struct ListedCommit {
-    sha: String,
-    /// Null or empty if the address belongs to no account.
-    author: Option<User>,
-    #[serde(default)]
-    commit: GitCommit,
-    #[serde(default)]
-    parents: Vec<Parent>,
-}
-
-#[derive(Deserialize)]
-struct Parent {
-    #[serde(default)]
-    sha: String,
-}
-
-#[derive(Deserialize)]
-struct User {
-    login: Option<String>,
-}
-
-#[derive(Default, Deserialize)]
-struct GitCommit {
-    author: Option<Signature>,
-    #[serde(default)]
-    message: String,
-}
-
-#[derive(Deserialize)]
-struct Signature {
-    email: Option<String>,
-}
-
-impl From<ListedCommit> for HistoryCommit {
-    fn from(ListedCommit { sha, author, commit, parents }: ListedCommit) -> HistoryCommit {
-        let names = [author.and_then(|by| by.login), commit.author.and_then(|by| by.email)];
-        let parents = parents.into_iter().map(|parent| parent.sha).collect();
-        HistoryCommit::new(sha, names.into_iter().flatten(), &commit.message, parents)
-    }
-}
-
-impl From<ListedCommit> for RangeCommit {
-    fn from(listed: ListedCommit) -> RangeCommit {
-        HistoryCommit::from(listed).commit
-    }
-}
-
 /// One page of a commit's history.
 pub(super) async fn history(
     api: &Api,
@@ -85,7 +37,7 @@ pub(super) async fn history(
 ) -> Result<Vec<HistoryCommit>, HostError> {
     let sha = percent_encoded(sha);
     let path = format!("{repository}/commits?sha={sha}&per_page={PAGE}&page={page}");
-    Ok(api.get::<Vec<ListedCommit>>(&path).await?.into_iter().map(Into::into).collect())
+    Ok(api.get::<Vec<ListedCommit>>(&path).await?.iter().map(Into::into).collect())
 }
 
 /// The path of a comparison in `/repos/OWNER/NAME`.

@@ -1,8 +1,9 @@
 //! The GitLab client.
 
 use super::access::{self, AccessGap};
-use super::api::{Api, MAX_RESPONSE_BYTES};
+use super::api::{Api, Dialect, MAX_RESPONSE_BYTES};
 use super::gitlab_status::Status;
+use super::paging::Paging;
 use super::reviews::merge::{Discussion, Merge, producer_of};
 use super::reviews::{MergedPullRequest, gitlab};
 use super::{RepositoryHost, pull_request_head, test_merge};
@@ -25,6 +26,8 @@ use values::quote::percent_encoded;
 
 /// The most pages of a tree that are read, at 100 entries each.
 const TREE_PAGES: usize = 1_000;
+const DIALECT: Dialect =
+    Dialect { headers: &[("accept", "*/*")], paging: Paging::BySize, paces_writes: false };
 
 /// A project at GitLab.
 pub struct GitLab {
@@ -93,7 +96,7 @@ impl GitLab {
         let root = root.trim_end_matches('/').to_owned();
         let token = token.map(|token| (HeaderName::from_static("private-token"), token));
         GitLab {
-            api: Api { https, root, token, headers: &[("accept", "*/*")] },
+            api: Api { https, root, token, dialect: &DIALECT },
             project: format!("/projects/{}", percent_encoded(path)),
         }
     }

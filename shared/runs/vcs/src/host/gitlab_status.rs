@@ -2,6 +2,9 @@
 //!
 //! Without a pipeline's ID, a status goes to the newest one, which may belong to another ref. And a pending status keeps its pipeline
 //! from ending, even if the result has gone to a newer one.
+//!
+//! A merge request shows only its `head_pipeline`. With merged results, that pipeline belongs to a
+//! temporary merge commit, and takes statuses only under that commit's hash.
 
 use super::api::{Api, MAX_RESPONSE_BYTES};
 use crate::repository::CommitState;
@@ -17,6 +20,8 @@ use values::quote::percent_encoded;
 const ALREADY_PENDING: &str = "Cannot transition status via :enqueue";
 const STATUS_ROLE: &str =
     "On a protected branch, it needs a role that may merge there: by default, Maintainer";
+/// The most merged results of a merge request that are searched for a pending status.
+const MOST_MERGED_RESULTS: usize = 5;
 
 /// A status to set on a commit of `/projects/PATH`.
 pub(super) struct Status<'a> {
@@ -32,8 +37,25 @@ pub(super) struct Status<'a> {
 #[derive(Deserialize)]
 struct Pipeline {
     id: u64,
+    sha: String,
     #[serde(rename = "ref")]
     reference: String,
+}
+
+#[derive(Default, Deserialize)]
+struct MergeRequest {
+    head_pipeline: Option<Pipeline>,
+}
+
+#[derive(Default, Deserialize)]
+struct MergeCommit {
+    parent_ids: Vec<String>,
+}
+
+impl Pipeline {
+    fn is_merged_result(&self) -> bool {
+        self.reference.starts_with("refs/merge-requests/") && self.reference.ends_with("/merge")
+    }
 }
 
 #[derive(Deserialize)]
@@ -43,47 +65,88 @@ struct Job {
 }
 
 impl Status<'_> {
-    /// Sets the status in the newest pipeline of the commit's branch or merge request, and in each that still waits for it.
+    /// Sets the status in the current pipeline of the commit's branch or merge request, and in each
+    /// that still waits for it.
     pub(super) async fn set(&self) -> Result<(), HostError> {
-        let sha = percent_encoded(&self.commit.sha);
-        let pipelines: Vec<Pipeline> = self.list(&format!("pipelines?sha={sha}")).await?;
-        let own = match self.commit.pull_request {
-            Some(number) => format!("refs/merge-requests/{number}/head"),
-            None => self.commit.branch.clone(),
+        let Commit { sha, branch, pull_request, .. } = self.commit;
+        let pipelines: Vec<Pipeline> =
+            self.read(&format!("pipelines?sha={}&per_page=100", percent_encoded(sha))).await?;
+        let (own, MergeRequest { head_pipeline }) = match pull_request {
+            Some(number) => (
+                format!("refs/merge-requests/{number}/head"),
+                self.read(&format!("merge_requests/{number}")).await?,
+            ),
+            None => (branch.clone(), MergeRequest::default()),
         };
-        let newest = pipelines.iter().filter(|it| it.reference == own).map(|it| it.id).max();
-        match self.post(newest).await {
+        let current = match &head_pipeline {
+            Some(head) if self.is_tested_by(head).await? => Some(head),
+            _ => pipelines.iter().filter(|it| it.reference == own).max_by_key(|it| it.id),
+        };
+        let tested = current.map_or(sha, |it| &it.sha);
+        match self.post(tested, current.map(|it| it.id)).await {
             // The pipeline is archived, or of a kind that takes no statuses.
-            Err(error) if newest.is_some() && error.kind == HostErrorKind::Absent => {
-                self.post(None).await?
+            Err(error) if current.is_some() && error.kind == HostErrorKind::Absent => {
+                self.post(sha, None).await?
             }
             posted => posted?,
         }
-        if self.state == CommitState::Pending || pipelines.len() < 2 {
+        if self.state == CommitState::Pending {
             return Ok(());
         }
-        let path = format!("repository/commits/{sha}/statuses?name={}", percent_encoded(self.name));
-        let jobs: Vec<Job> = self.list(&path).await?;
-        let waiting = jobs.into_iter().filter(|job| job.status == "pending");
-        for pipeline in waiting.filter_map(|job| job.pipeline_id).collect::<Vec<_>>() {
-            unless_refused(self.post(Some(pipeline)).await)?;
+        if pipelines.len() > usize::from(tested == sha) {
+            self.end_pending(sha).await?;
+        }
+        if let Some((number, head)) = pull_request.zip(head_pipeline.as_ref())
+            && head.is_merged_result()
+        {
+            let mut others: Vec<Pipeline> =
+                self.read(&format!("merge_requests/{number}/pipelines")).await?;
+            others.retain(|it| it.id != head.id && it.is_merged_result());
+            others.truncate(MOST_MERGED_RESULTS);
+            for other in &others {
+                if self.is_tested_by(other).await? {
+                    self.end_pending(&other.sha).await?;
+                }
+            }
         }
         Ok(())
     }
 
-    /// The first page of a list. It is empty if GitLab refuses, as it does for a project without CI.
-    async fn list<T: DeserializeOwned>(&self, query: &str) -> Result<Vec<T>, HostError> {
-        unless_refused(self.api.get(&format!("{}/{query}&per_page=100", self.project)).await)
+    /// Whether a pipeline is for this commit. A merge request's may be for an earlier or later one.
+    async fn is_tested_by(&self, pipeline: &Pipeline) -> Result<bool, HostError> {
+        if !pipeline.is_merged_result() {
+            return Ok(pipeline.sha == self.commit.sha);
+        }
+        let MergeCommit { parent_ids } =
+            self.read(&format!("repository/commits/{}", percent_encoded(&pipeline.sha))).await?;
+        Ok(parent_ids.get(1) == Some(&self.commit.sha))
     }
 
-    async fn post(&self, pipeline: Option<u64>) -> Result<(), HostError> {
-        let Status { api, project, commit, name, state, description, link } = self;
+    /// Sets the status in each pipeline of a commit in which it is pending.
+    async fn end_pending(&self, sha: &str) -> Result<(), HostError> {
+        let (commit, name) = (percent_encoded(sha), percent_encoded(self.name));
+        let path = format!("repository/commits/{commit}/statuses?name={name}&per_page=100");
+        let jobs: Vec<Job> = self.read(&path).await?;
+        let waiting = jobs.into_iter().filter(|job| job.status == "pending");
+        for pipeline in waiting.filter_map(|job| job.pipeline_id).collect::<Vec<_>>() {
+            unless_refused(self.post(sha, Some(pipeline)).await)?;
+        }
+        Ok(())
+    }
+
+    /// The response is empty if GitLab refuses, as it does for a project without CI.
+    async fn read<T: DeserializeOwned + Default>(&self, path: &str) -> Result<T, HostError> {
+        unless_refused(self.api.get(&format!("{}/{path}", self.project)).await)
+    }
+
+    async fn post(&self, sha: &str, pipeline: Option<u64>) -> Result<(), HostError> {
+        let Status { api, project, name, state, description, link, .. } = self;
         let state = match state {
             CommitState::Pending => "pending",
             CommitState::Success => "success",
             CommitState::Failure => "failed",
         };
-        let path = format!("{project}/statuses/{}", percent_encoded(&commit.sha));
+        let path = format!("{project}/statuses/{}", percent_encoded(sha));
         let mut body = json!({"state": state, "name": name, "description": description});
         if let Some(link) = link {
             body["target_url"] = json!(link);

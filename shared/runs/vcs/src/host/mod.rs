@@ -1,14 +1,17 @@
-//! Clients for the GitHub and GitLab APIs: source archives, commit statuses and comments.
+//! Clients for the APIs of Git hosts: source archives, commit statuses and comments.
 
 mod access;
 mod api;
 mod app_tokens;
+mod gitea;
 mod github;
 mod github_app;
 mod github_compare;
 mod github_tree;
 mod gitlab;
 mod gitlab_status;
+mod listed_commit;
+mod paging;
 mod pull_request_head;
 mod rate_limit;
 mod reviews;
@@ -16,6 +19,7 @@ mod test_merge;
 
 pub use access::AccessGap;
 pub use app_tokens::AppTokens;
+pub use gitea::Gitea;
 pub use github::GitHub;
 pub use gitlab::GitLab;
 pub use rate_limit::RateLimitedHttps;
@@ -180,6 +184,7 @@ impl RepositoryHosts {
         Ok(match table.host_kind(repository) {
             HostKind::GitHub => Arc::new(GitHub::new(https, repository, api, token)),
             HostKind::GitLab => Arc::new(GitLab::new(https, repository, api, token)),
+            HostKind::Gitea => Arc::new(Gitea::new(https, repository, api, token)),
         })
     }
 

@@ -2,6 +2,7 @@
 //! planned.
 
 use super::api::Api;
+use crate::pull_request_end::End;
 use run_model::host_error::HostError;
 use serde::Deserialize;
 
@@ -9,18 +10,6 @@ use serde::Deserialize;
 struct PullRequest {
     head: End,
     base: End,
-}
-
-#[derive(Deserialize)]
-struct End {
-    sha: String,
-    /// Absent if the fork was deleted.
-    repo: Option<Repository>,
-}
-
-#[derive(Deserialize, PartialEq)]
-struct Repository {
-    full_name: String,
 }
 
 #[derive(Deserialize)]
@@ -37,7 +26,7 @@ pub(super) async fn at_github(
     number: u64,
 ) -> Result<Option<String>, HostError> {
     let PullRequest { head, base } = api.get(&format!("{repository}/pulls/{number}")).await?;
-    Ok((head.repo.is_some() && head.repo == base.repo).then_some(head.sha))
+    Ok(head.is_branch_beside(&base).then_some(head.sha))
 }
 
 /// Reads a merge request of `/projects/PATH`.

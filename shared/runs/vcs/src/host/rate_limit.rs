@@ -1,4 +1,4 @@
-//! Waits for the rate limits and short outages of GitHub and GitLab.
+//! Waits for the rate limits and short outages of Git hosts.
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -18,6 +18,14 @@ const LONGEST_PAUSE: i64 = 60 * 60;
 const BACKOFF: [i64; 3] = [1, 2, 4];
 /// Seconds after a read's first attempt from which it is not repeated, so that timeouts do not add up.
 const BACKOFF_WINDOW: i64 = 30;
+/// The pause that GitHub asks for between a large number of writes.
+const WRITE_PAUSE: Duration = Duration::from_secs(1);
+/// The writes that need no pause. With those that follow, they stay within GitHub's 80 a minute.
+const UNPACED_WRITES: usize = 20;
+
+/// An extension of a request that counts towards the host's limit on writes.
+#[derive(Clone)]
+pub(super) struct PacedWrite;
 
 /// Whether a response reports a rate limit. GitHub also uses 403, and only the message identifies some secondary limits.
 pub(super) fn is_rate_limited(response: &Response<Bytes>) -> bool {
@@ -63,17 +71,33 @@ pub struct RateLimitedHttps {
     budget: AtomicI64,
     /// When the host accepts requests again, in seconds since the epoch.
     resumes: AtomicI64,
+    /// The number of paced writes so far. It is locked during a pause, so pauses do not overlap.
+    writes: tokio::sync::Mutex<usize>,
 }
 
 impl RateLimitedHttps {
-    /// A client that waits for at most `budget` seconds in total.
+    /// A client that waits for at most `budget` seconds in total after failures.
     pub fn new(inner: Arc<dyn Https>, clock: Arc<dyn Clock>, budget: i64) -> Self {
-        RateLimitedHttps { inner, clock, budget: budget.into(), resumes: 0.into() }
+        RateLimitedHttps {
+            inner,
+            clock,
+            budget: budget.into(),
+            resumes: 0.into(),
+            writes: 0.into(),
+        }
     }
 
     /// The seconds until the host accepts requests again.
     pub fn pause(&self) -> i64 {
         (self.resumes.load(Ordering::Relaxed) - self.clock.seconds()).max(0)
+    }
+
+    async fn pace_write(&self) {
+        let mut writes = self.writes.lock().await;
+        *writes += 1;
+        if *writes > UNPACED_WRITES {
+            self.clock.sleep(WRITE_PAUSE).await;
+        }
     }
 
     fn spend(&self, seconds: i64) -> bool {
@@ -89,6 +113,9 @@ impl Https for RateLimitedHttps {
         request: Request<Bytes>,
         limit: u64,
     ) -> Result<Response<Bytes>, HttpsError> {
+        if request.extensions().get::<PacedWrite>().is_some() {
+            self.pace_write().await;
+        }
         let started = self.clock.seconds();
         let mut backoff = BACKOFF.into_iter();
         loop {

@@ -1,4 +1,4 @@
-//! GitHub's webhooks.
+//! Webhooks in GitHub's format, which Gitea sends too. Only the signed body tells the two apart.
 
 use super::comment::{Command, CommandComment, seconds};
 use super::{
@@ -6,6 +6,7 @@ use super::{
     repository_name, title,
 };
 use crate::commits::CommitMessage;
+use crate::pull_request_end::End;
 use hmac::{Hmac, Mac};
 use project_settings::secrets::Secret;
 use run_model::reference::Mode;
@@ -21,7 +22,7 @@ const COMMITS: usize = 2_048;
 /// The most files that GitHub lists for one commit of a push.
 const FILES: usize = 3_000;
 
-/// A GitHub delivery that has not been authenticated yet.
+/// A GitHub or Gitea delivery that has not been authenticated yet.
 #[derive(Debug)]
 pub struct GitHubWebhook<'a> {
     delivery: Delivery<'a>,
@@ -51,6 +52,8 @@ struct Push {
     forced: bool,
     #[serde(default)]
     commits: Vec<PushedCommit>,
+    /// Only Gitea sends this. It lists a few of the commits, and does not mark a force push.
+    total_commits: Option<IgnoredAny>,
     sender: User,
 }
 
@@ -64,7 +67,7 @@ struct PullRequestEvent {
     action: String,
     number: u64,
     pull_request: PullRequest,
-    /// Present if a push added commits.
+    /// Present at GitHub if a push added commits.
     before: Option<String>,
     changes: Option<Changes>,
 }
@@ -72,6 +75,7 @@ struct PullRequestEvent {
 /// The fields that an edit changed.
 #[derive(Deserialize)]
 struct Changes {
+    #[serde(alias = "ref")]
     base: Option<IgnoredAny>,
 }
 
@@ -119,6 +123,9 @@ struct Comment {
 
 #[derive(Deserialize)]
 struct Commenter {
+    /// Negative for Gitea's built-in accounts, such as that of Actions.
+    #[serde(default)]
+    id: i64,
     login: String,
     #[serde(rename = "type", default)]
     kind: String,
@@ -131,15 +138,6 @@ struct PullRequest {
     user: User,
     head: End,
     base: End,
-}
-
-#[derive(Deserialize)]
-struct End {
-    #[serde(rename = "ref")]
-    branch: String,
-    sha: String,
-    /// Absent if the fork was deleted.
-    repo: Option<Repository>,
 }
 
 impl<'a> GitHubWebhook<'a> {
@@ -210,7 +208,9 @@ impl<'a> GitHubWebhook<'a> {
             return Ok(Event::Nothing("the branch was deleted"));
         }
         // The event does not list the commits that a force push removed.
-        let all_commits = !push.forced && !push.commits.is_empty() && push.commits.len() < COMMITS;
+        let may_be_forced = push.forced || push.total_commits.is_some();
+        let all_commits =
+            !may_be_forced && !push.commits.is_empty() && push.commits.len() < COMMITS;
         // GitHub caps a commit's lists, and leaves them empty if they take too long to compute.
         let all_files = |commit: &PushedCommit| (1..FILES).contains(&commit.file_count());
         let whole = all_commits && push.commits.iter().all(all_files);
@@ -233,16 +233,17 @@ impl<'a> GitHubWebhook<'a> {
             serde_json::from_slice(self.delivery.body).map_err(|e| WebhookError::malformed(&e))?;
         // A new target branch may have different estates.
         let retargeted = event.changes.is_some_and(|changes| changes.base.is_some());
-        if !retargeted && !matches!(event.action.as_str(), "opened" | "synchronize" | "reopened") {
+        if !retargeted
+            && !matches!(
+                event.action.as_str(),
+                "opened" | "synchronize" | "synchronized" | "reopened"
+            )
+        {
             return Ok(Event::Nothing("the pull request has no new commits"));
         }
         let PullRequest { title, user, head, base } = event.pull_request;
         // Otherwise anyone who can fork could run providers with the account's credentials.
-        let same = match (&head.repo, &base.repo) {
-            (Some(head), Some(base)) => head.full_name == base.full_name,
-            _ => false,
-        };
-        if !same {
+        if !head.is_branch_beside(&base) {
             return Ok(Event::Nothing("pull requests from forks are not planned"));
         }
         let trigger = Trigger {
@@ -285,7 +286,7 @@ impl<'a> GitHubWebhook<'a> {
             return Ok(Event::Nothing("not a new comment on a pull request"));
         }
         let Comment { id, body, user, created_at } = event.comment;
-        let author = user.filter(|user| user.kind != "Bot");
+        let author = user.filter(|user| user.kind != "Bot" && user.id >= 0);
         let Some((author, command)) = author.zip(body.as_deref().and_then(Command::find)) else {
             return Ok(Event::Nothing("the comment has no plumb command"));
         };

@@ -78,7 +78,7 @@ impl WebhookError {
     }
 }
 
-/// A commit in a push event. Both hosts use this format.
+/// A commit in a push event. All hosts use this format.
 #[derive(Deserialize)]
 struct PushedCommit {
     id: Option<String>,

@@ -1,4 +1,4 @@
-//! Delivers commit statuses, comments and replies to GitHub or GitLab, in order and with retries. Chat messages get the same retries.
+//! Delivers commit statuses, comments and replies to the Git host, in order and with retries. Chat messages get the same retries.
 //!
 //! The `report` Lambda function retries for a short time itself. If a run's last report still has not arrived, it stores the message and
 //! returns a [`Delivery`], and the state machine invokes `report` with it until the git host accepts. The `api` Lambda function holds no
@@ -70,7 +70,7 @@ const PAUSES: (i64, i64) = (10, 15 * 60);
 /// How often, in seconds, a timer for held-back notifications checks whether all runs of its commit have ended, so that it can fire
 /// early.
 const TIMER_POLL: i64 = 60;
-/// The retry limits for messages to GitHub or GitLab. `long_wait` is enough to outlast a rate limit that resets after one minute.
+/// The retry limits for messages to the Git host. `long_wait` is enough to outlast a rate limit that resets after one minute.
 const HOST_RETRIES: RetryConfig =
     RetryConfig { long_wait: 65, time_limit: Duration::from_secs(90), give_up_after: 6 * 60 * 60 };
 /// The retry limits for chat messages. They are much shorter than those for git hosts, because retries keep a drift check's execution

@@ -202,7 +202,7 @@ impl Comment<'_> {
         let table = self.sender.outbox.hosts.deployment.repositories.get(repository);
         match table.map(|table| table.host_kind(repository)) {
             Some(HostKind::GitLab) => GITLAB_ROOM,
-            _ => GITHUB_ROOM,
+            Some(HostKind::GitHub | HostKind::Gitea) | None => GITHUB_ROOM,
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Makes sure that a commit status or a comment ends up showing the newest run's content, even if runs write it concurrently.
 //!
-//! GitHub and GitLab have no conditional writes. So each status and each comment has a slot: a record with the content that it should
+//! Git hosts have no conditional writes. So each status and each comment has a slot: a record with the content that it should
 //! have. A run first puts its content into the slot, unless a newer run has. It then writes to the git host and reads the slot again. If
 //! the slot changed meanwhile, the run may have overwritten newer content on the git host, so it writes that newer content again.
 

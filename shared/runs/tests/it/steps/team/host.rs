@@ -15,7 +15,9 @@ use objects::Blobs;
 use providers::https::{Https, HttpsError};
 use run_api::ApiRequest;
 use run_model::deployment::HostKind;
+use run_model::source::Commit;
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard};
 
@@ -97,6 +99,12 @@ pub(super) struct Hosted {
     pub(super) comments: Vec<Comment>,
     /// The commit and the context of each successful status that has not been checked yet.
     pub(super) green: Vec<(usize, String)>,
+    /// The hash and the context of each status whose latest state is a success.
+    successes: BTreeSet<(String, String)>,
+    /// The times of the last minute's writes, if GitHub enforces its limit on them.
+    pub(super) recent_writes: Option<Vec<i64>>,
+    /// Whether GitHub redirects writes to the repository's ID.
+    pub(super) is_renamed: bool,
     pub(super) requests: usize,
     /// The numbers of the requests that fail.
     pub(super) outage: Range<usize>,
@@ -120,7 +128,12 @@ pub(super) fn repository(kind: HostKind) -> &'static str {
     match kind {
         HostKind::GitHub => "github.com/acme/infra",
         HostKind::GitLab => "gitlab.com/acme/infra",
+        HostKind::Gitea => no_mock(),
     }
+}
+
+fn no_mock() -> ! {
+    panic!("tests use the real server of this host")
 }
 
 fn number(text: &str) -> usize {
@@ -162,6 +175,9 @@ impl Host {
             pull_requests,
             comments,
             green,
+            successes: BTreeSet::new(),
+            recent_writes: None,
+            is_renamed: false,
             requests: 0,
             outage: 0..0,
             failing: None,
@@ -182,6 +198,7 @@ impl Hosted {
         match self.kind {
             HostKind::GitHub => github::webhook(self, event, id),
             HostKind::GitLab => gitlab::webhook(self, event, id),
+            HostKind::Gitea => no_mock(),
         }
     }
 
@@ -189,6 +206,21 @@ impl Hosted {
     pub(super) fn shown_in(&self, comment: &Comment) -> Option<usize> {
         let commits = self.pull_requests[comment.pull_request].commits.iter().copied();
         commits.filter(|commit| comment.body.contains(&sha(*commit)[..8])).max()
+    }
+
+    /// The successful statuses on the page of a commit, or of its pull request.
+    pub(super) fn shown_as_green(&self, commit: &Commit) -> Vec<String> {
+        let sha = match (self.kind, commit.pull_request) {
+            (HostKind::GitLab, Some(_)) => gitlab::merged_result(position(&commit.sha)),
+            _ => commit.sha.clone(),
+        };
+        self.successes.iter().filter(|it| it.0 == sha).map(|it| it.1.clone()).collect()
+    }
+
+    fn lacks_commit_in(&self, url: &str) -> bool {
+        let words = url.split(|it: char| !it.is_ascii_hexdigit());
+        let mut commits = words.filter(|it| it.len() == 40 && *it == sha(position(it)));
+        commits.any(|commit| position(commit) >= self.git.commits.len())
     }
 
     fn reported_head(&self) -> String {
@@ -213,8 +245,12 @@ impl Hosted {
     }
 
     fn set_status(&mut self, commit: &str, context: &Value, state: &Value) -> Response<Bytes> {
+        let key = (commit.to_owned(), context.as_str().unwrap().to_owned());
         if state == "success" {
-            self.green.push((position(commit), context.as_str().unwrap().to_owned()));
+            self.green.push((position(commit), key.1.clone()));
+            self.successes.insert(key);
+        } else {
+            self.successes.remove(&key);
         }
         status(201)
     }
@@ -245,8 +281,10 @@ impl Https for Host {
             (Some(Downtime::RateLimit), _) => response(429, &[("retry-after", "120")], &json!({})),
             (Some(Downtime::ServerError), _) => status(502),
             _ if fails => status(502),
+            _ if hosted.lacks_commit_in(&request.uri().to_string()) => status(404),
             (None, HostKind::GitHub) => github::respond(&mut hosted, &request, now),
             (None, HostKind::GitLab) => gitlab::respond(&mut hosted, &request, now),
+            (None, HostKind::Gitea) => no_mock(),
         })
     }
 }

@@ -1,6 +1,7 @@
 //! A team and its deployment, with the real API, steps and host client. [`simulation`] lets the team act at random, and
 //! [`scenarios`] follow scripts. In both, the [`oracle`] checks every approval, apply and status.
 
+mod conformance;
 mod convergence;
 mod executions;
 mod files;

@@ -1,9 +1,10 @@
-//! Pull requests and reviews at GitHub.
+//! Pull requests at GitHub, and reviews at GitHub and Gitea.
 
-use super::github_authors::{User, Work};
+use super::github_authors::Work;
 use super::merge::{Discussion, Merge};
 use super::{PostedComment, Review, ReviewVerdict, list_all, required_time};
 use crate::host::api::Api;
+use crate::host::listed_commit::User;
 use crate::markers;
 use run_model::host_error::HostError;
 use serde::Deserialize;
@@ -16,6 +17,14 @@ struct ListedReview {
     commit_id: Option<String>,
     submitted_at: Option<String>,
     html_url: String,
+    /// Gitea keeps the `state` of a dismissed review.
+    #[serde(default)]
+    dismissed: bool,
+    /// At Gitea: whether the pull request's changes differ from the reviewed ones.
+    #[serde(default)]
+    stale: bool,
+    /// At Gitea: false if the reviewer may not approve there, or was asked to review again.
+    official: Option<bool>,
 }
 
 /// Reads a merged pull request of `/repos/OWNER/NAME`.
@@ -52,15 +61,16 @@ fn latest_verdicts(api: &Api, reviews: Vec<ListedReview>) -> Result<Vec<Review>,
     let mut latest = BTreeMap::new();
     for review in reviews {
         let verdict = match review.state.as_str() {
-            "COMMENTED" | "PENDING" => continue,
-            "APPROVED" => ReviewVerdict::Approved,
-            "CHANGES_REQUESTED" => ReviewVerdict::ChangesRequested,
+            "COMMENTED" | "COMMENT" | "PENDING" | "REQUEST_REVIEW" => continue,
+            _ if review.dismissed => ReviewVerdict::Dismissed,
+            "APPROVED" if review.official != Some(false) => ReviewVerdict::Approved,
+            "CHANGES_REQUESTED" | "REQUEST_CHANGES" => ReviewVerdict::ChangesRequested,
             _ => ReviewVerdict::Dismissed,
         };
         let Some(login) = review.user.and_then(|user| user.login) else { continue };
         let submitted = required_time(api, review.submitted_at.as_deref())?;
         // The commit is null if it no longer exists, and then it is not the head.
-        let commit = Some(review.commit_id.unwrap_or_default());
+        let commit = Some(review.commit_id.filter(|_| !review.stale).unwrap_or_default());
         latest.insert(
             login.clone(),
             Review { login, verdict, commit, submitted, url: review.html_url },

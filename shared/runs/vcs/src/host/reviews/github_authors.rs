@@ -1,9 +1,10 @@
 //! The commits of a pull request at GitHub, and the people who have changed something in it.
 
-use super::{MOST_PAGES, PAGE, clean_merge, list_all, too_long};
-use crate::commits::co_authors;
+use super::{MOST_ITEMS, clean_merge, list_all, too_long};
 use crate::host::api::Api;
 use crate::host::github_compare;
+use crate::host::listed_commit::{Identified, ListedCommit, User, login};
+use crate::host::paging::PAGE;
 use run_model::host_error::HostError;
 use serde::Deserialize;
 use std::collections::BTreeSet;
@@ -27,60 +28,14 @@ pub(super) struct PullRequest {
 }
 
 #[derive(Deserialize)]
-pub(super) struct Identified {
-    pub(super) sha: String,
-}
-
-#[derive(Deserialize)]
 struct Base {
     sha: Option<String>,
-}
-
-#[derive(Deserialize)]
-pub(super) struct User {
-    pub(super) login: Option<String>,
 }
 
 #[derive(Deserialize)]
 struct Compared {
     #[serde(default)]
     commits: Vec<ListedCommit>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct ListedCommit {
-    sha: String,
-    author: Option<User>,
-    committer: Option<User>,
-    commit: GitCommit,
-    parents: Vec<Parent>,
-}
-
-#[derive(Deserialize)]
-struct Parent {
-    #[serde(default)]
-    sha: String,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct GitCommit {
-    author: Option<Signature>,
-    committer: Option<Signature>,
-    message: String,
-    verification: Option<Verification>,
-}
-
-#[derive(Deserialize)]
-struct Signature {
-    name: Option<String>,
-    email: Option<String>,
-}
-
-#[derive(Deserialize)]
-struct Verification {
-    verified: bool,
 }
 
 /// A pull request, its authors and the hashes of its commits.
@@ -120,21 +75,6 @@ impl Work {
 }
 
 impl ListedCommit {
-    /// The parents of a merge commit.
-    fn merged(&self) -> Option<[&str; 2]> {
-        let [first, second] = &self.parents[..] else { return None };
-        Some([first.sha.as_str(), second.sha.as_str()])
-    }
-
-    /// The logins and addresses of its author, co-authors and committer.
-    fn people(&self) -> Vec<String> {
-        let logins = [&self.author, &self.committer].map(|user| login(user.as_ref()));
-        let addresses =
-            [&self.commit.author, &self.commit.committer].map(|by| by.as_ref()?.email.as_deref());
-        let names = logins.into_iter().chain(addresses).flatten().map(str::to_owned);
-        names.chain(co_authors(&self.commit.message)).collect()
-    }
-
     /// Whether its author and committer are known to be among `logins`.
     fn is_by(&self, logins: &BTreeSet<String>) -> bool {
         let is_among = |user: Option<&User>| login(user).is_some_and(|it| logins.contains(it));
@@ -152,10 +92,6 @@ impl ListedCommit {
     }
 }
 
-fn login(user: Option<&User>) -> Option<&str> {
-    user?.login.as_deref()
-}
-
 /// All commits of the pull request at `path`. Its own list ends after 250, and a comparison does not.
 async fn commits(
     api: &Api,
@@ -168,7 +104,7 @@ async fn commits(
         return Ok(listed);
     }
     let base = request.base.as_ref().and_then(|base| base.sha.as_deref());
-    let base = base.filter(|_| request.commits <= MOST_PAGES * PAGE);
+    let base = base.filter(|_| request.commits <= MOST_ITEMS);
     let base = base.ok_or_else(|| too_long(api, path))?;
     let (comparison, mut all) =
         (github_compare::path(repository, base, &request.head.sha), Vec::new());
@@ -209,6 +145,6 @@ async fn merge_by_hand(
     };
     let result = commits.into_iter().find(|commit| commit.sha == *result);
     Ok(result.filter(|commit| {
-        commit.parents.len() > 1 && !commit.is_by_github() && !commit.names_enterprise_server()
+        commit.is_merge() && !commit.is_by_github() && !commit.names_enterprise_server()
     }))
 }

@@ -15,13 +15,13 @@ pub struct Merge {
     pub number: u64,
     pub authors: BTreeSet<String>,
     pub commits: BTreeSet<String>,
-    pub(super) head: String,
-    pub(super) merged_at: Option<String>,
+    pub(crate) head: String,
+    pub(crate) merged_at: Option<String>,
     /// The commit that the branch moved to. GitHub omits it from API version 2026-03-10 on. GitLab
     /// omits it for a fast-forward without a squash, although a merge train rebases the commits.
     pub result: Option<String>,
     /// Its page at GitLab, whose reviews have no address of their own.
-    pub(super) url: String,
+    pub(crate) url: String,
 }
 
 /// The reviews of a pull request, and its comments with a certain marker.

@@ -14,9 +14,8 @@ use serde::de::{DeserializeOwned, Error};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::BTreeSet;
 
-/// The largest page that both hosts return.
-const PAGE: usize = 100;
-const MOST_PAGES: usize = 20;
+/// The most commits, comments or reviews of a pull request that are read.
+const MOST_ITEMS: usize = 2_000;
 
 /// A pull or merge request whose merge produced a commit. All times are the host's own.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -93,18 +92,11 @@ fn required_time(api: &Api, text: Option<&str>) -> Result<Timestamp, HostError> 
 }
 
 /// Every item of a list. A partial list could hide an author or a dismissal, so it is an error.
-async fn list_all<T: DeserializeOwned>(api: &Api, path: &str) -> Result<Vec<T>, HostError> {
-    let mut all = Vec::new();
-    for page in 1..=MOST_PAGES {
-        let items: Vec<T> = api.get(&format!("{path}?per_page={PAGE}&page={page}")).await?;
-        // More than a page means that the server has not divided the list.
-        let is_last = items.len() != PAGE;
-        all.extend(items);
-        if is_last {
-            return Ok(all);
-        }
-    }
-    Err(too_long(api, path))
+pub(super) async fn list_all<T: DeserializeOwned>(
+    api: &Api,
+    path: &str,
+) -> Result<Vec<T>, HostError> {
+    api.list(path, MOST_ITEMS).await?.ok_or_else(|| too_long(api, path))
 }
 
 fn too_long(api: &Api, path: &str) -> HostError {

@@ -4,7 +4,7 @@ use super::super::git::{position, sha};
 use super::super::machine::SECRET;
 use super::objects::blob_id;
 use super::query::Query;
-use super::{Event, Hosted, Review, Verdict, address, found, number, status};
+use super::{Event, Hosted, Review, Verdict, address, found, number, response, status};
 use crate::api::webhooks::{delivery, signature};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
@@ -18,9 +18,26 @@ const MOST_FILES: usize = 300;
 /// The most commits in a comparison without paging.
 const MOST_COMMITS: usize = 250;
 const DEFAULT_PAGE: usize = 30;
+const WRITES_PER_MINUTE: usize = 80;
+const BY_ID: &str = "/repositories/1/";
 
 pub(super) fn respond(hosted: &mut Hosted, request: &Request<Bytes>, now: i64) -> Response<Bytes> {
-    let path = request.uri().path().strip_prefix("/repos/acme/infra/").unwrap();
+    let by_name = request.uri().path().strip_prefix("/repos/acme/infra/");
+    let path = by_name.or(request.uri().path().strip_prefix(BY_ID)).unwrap();
+    // The HTTP client, which this mock replaces, follows the redirects of reads.
+    if request.method() != "GET" {
+        if hosted.is_renamed && by_name.is_some() {
+            let location = format!("https://api.github.com{BY_ID}{path}");
+            return response(307, &[("location", &location)], &json!({}));
+        }
+        if let Some(writes) = &mut hosted.recent_writes {
+            writes.retain(|time| now - time < 60);
+            writes.push(now);
+            if writes.len() > WRITES_PER_MINUTE {
+                return response(403, &[], &json!({"message": "secondary rate limit"}));
+            }
+        }
+    }
     let path: Vec<&str> = path.split('/').collect();
     let sent: Value = serde_json::from_slice(request.body()).unwrap_or_default();
     let query = Query::of(request);
@@ -36,7 +53,10 @@ pub(super) fn respond(hosted: &mut Hosted, request: &Request<Bytes>, now: i64) -
             blob(request, hosted.file(query.commit("ref"), &path.join("/")))
         }
         ("GET", ["compare", range]) => found(&comparison(hosted, range, &query)),
-        ("GET", ["commits"] | ["commits", _]) => status(404),
+        ("GET", ["git", "ref", "heads", "main"]) => pointer("commit", &hosted.reported_head()),
+        ("GET", ["git", "ref", "tags", "v1"]) => pointer("tag", "1"),
+        ("GET", ["git", "tags", "1"]) => pointer("commit", &sha(0)),
+        ("GET", ["commits"] | ["commits", _] | ["git", "ref", ..]) => status(404),
         ("GET", path) => found(&read(hosted, path, now)),
         ("POST", ["statuses", it]) => hosted.set_status(it, &sent["context"], &sent["state"]),
         ("POST", ["issues", it, "comments"]) => hosted.add_comment(number(it), &sent, now),
@@ -47,9 +67,6 @@ pub(super) fn respond(hosted: &mut Hosted, request: &Request<Bytes>, now: i64) -
 
 fn read(hosted: &Hosted, path: &[&str], now: i64) -> Value {
     match *path {
-        ["git", "ref", "heads", "main"] => {
-            json!({"object": {"type": "commit", "sha": hosted.reported_head()}})
-        }
         ["git", "commits", it] => json!({
             "sha": it, "message": hosted.message(position(it)), "tree": {"sha": it},
             "author": {"email": address(hosted.git.commits[position(it)].author)},
@@ -69,6 +86,10 @@ fn read(hosted: &Hosted, path: &[&str], now: i64) -> Value {
             .collect(),
         _ => panic!("GitHub does not serve GET {path:?}"),
     }
+}
+
+fn pointer(kind: &str, sha: &str) -> Response<Bytes> {
+    found(&json!({"object": {"type": kind, "sha": sha}}))
 }
 
 fn blob(request: &Request<Bytes>, content: Option<String>) -> Response<Bytes> {

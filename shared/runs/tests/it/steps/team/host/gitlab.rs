@@ -41,6 +41,11 @@ pub(super) fn respond(hosted: &mut Hosted, request: &Request<Bytes>, now: i64) -
         ("GET", ["repository", "compare"]) => found(&comparison(hosted, &query)),
         ("GET", ["repository", "commits"] | ["repository", "commits", _, "diff"]) => status(404),
         ("GET", ["merge_requests", _, "merge_ref"]) => status(400),
+        ("GET", ["repository", "branches", "main"]) => {
+            found(&json!({"commit": {"id": hosted.reported_head()}}))
+        }
+        ("GET", ["repository", "tags", "v1"]) => found(&json!({"commit": {"id": sha(0)}})),
+        ("GET", ["repository", "branches" | "tags", _]) => status(404),
         ("GET", path) => found(&read(hosted, path, now)),
         ("POST", ["statuses", it]) => hosted.set_status(it, &sent["name"], &sent["state"]),
         ("POST", ["merge_requests", it, "notes"]) => hosted.add_comment(number(it), &sent, now),
@@ -52,7 +57,10 @@ pub(super) fn respond(hosted: &mut Hosted, request: &Request<Bytes>, now: i64) -
 fn read(hosted: &Hosted, path: &[&str], now: i64) -> Value {
     match *path {
         ["pipelines"] => json!([]),
-        ["repository", "branches", "main"] => json!({"commit": {"id": hosted.reported_head()}}),
+        ["merge_requests", it, "pipelines"] => json!([head_pipeline(hosted, number(it))]),
+        ["repository", "commits", it] if it == merged_result(position(it)) => {
+            json!({"parent_ids": [hosted.reported_head(), sha(position(it))]})
+        }
         ["repository", "commits", it] => commit(hosted, position(it)),
         ["repository", "commits", commit, "merge_requests"] => {
             let request = hosted.pull_request_of(commit, now);
@@ -84,6 +92,17 @@ fn raw(content: Option<String>) -> Response<Bytes> {
     content.map_or_else(|| status(404), |content| Response::new(content.into()))
 }
 
+/// The temporary commit on which the pipeline for a merge request's commit runs.
+pub(super) fn merged_result(commit: usize) -> String {
+    format!("{commit:08x}{}", "d".repeat(32))
+}
+
+fn head_pipeline(hosted: &Hosted, number: usize) -> Value {
+    let head = hosted.pull_requests[number].head();
+    let reference = format!("refs/merge-requests/{number}/merge");
+    json!({"id": head, "sha": merged_result(head), "ref": reference})
+}
+
 fn merge_request(hosted: &Hosted, number: usize) -> Value {
     let request = &hosted.pull_requests[number];
     json!({
@@ -93,6 +112,7 @@ fn merge_request(hosted: &Hosted, number: usize) -> Value {
         "source_branch": "topic", "source_project_id": 1, "target_project_id": 1,
         "merged_at": request.merge.map(|merge| moment(merge.time)),
         "merge_commit_sha": request.merge.map(|merge| sha(merge.commit)),
+        "head_pipeline": head_pipeline(hosted, number),
         "web_url": format!("{PAGE}/-/merge_requests/{number}"),
     })
 }

@@ -1,0 +1,145 @@
+//! Merged pull requests at Gitea, which links each only to the commit that its branch moved to.
+
+use super::Gitea;
+use super::commits::BRIEF;
+use crate::history;
+use crate::host::listed_commit::{Identified, ListedCommit, User};
+use crate::host::reviews::list_all;
+use crate::host::reviews::merge::Merge;
+use crate::repository::{RefKind, Repository, found};
+use run_model::host_error::HostError;
+use run_model::source::Commit;
+use serde::Deserialize;
+use std::collections::{BTreeMap, BTreeSet};
+use std::iter::successors;
+use values::quote::percent_encoded;
+
+/// The most commits after a commit that are searched for the merge of its pull request.
+const MOST_LATER_COMMITS: usize = 250;
+
+#[derive(Deserialize)]
+struct PullRequest {
+    number: u64,
+    user: Option<User>,
+    head: Identified,
+    base: Base,
+    merged_at: Option<String>,
+    merge_commit_sha: Option<String>,
+}
+
+#[derive(Deserialize)]
+struct Base {
+    #[serde(rename = "ref")]
+    branch: String,
+    repo: MergeSettings,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct MergeSettings {
+    allow_manual_merge: bool,
+    autodetect_manual_merge: bool,
+}
+
+impl PullRequest {
+    /// The commit that the merge has moved this branch to.
+    fn result_on(&self, branch: &str) -> Option<&str> {
+        let is_merged = self.merged_at.is_some() && self.base.branch == branch;
+        self.merge_commit_sha.as_deref().filter(|_| is_merged)
+    }
+}
+
+impl Gitea {
+    pub(super) async fn read_merge(&self, number: u64) -> Result<Merge, HostError> {
+        let request: PullRequest = self.api().get(&self.path(&format!("pulls/{number}"))).await?;
+        let commits = self.commits_of(number).await?;
+        let mut authors: BTreeSet<String> = commits.iter().flat_map(ListedCommit::people).collect();
+        authors.extend(request.user.and_then(|user| user.login));
+        // A manual merge can change anything, and Gitea does not report which merges were manual.
+        let MergeSettings { allow_manual_merge, autodetect_manual_merge } = request.base.repo;
+        if let Some(result) = &request.merge_commit_sha
+            && (allow_manual_merge || autodetect_manual_merge)
+        {
+            authors.extend(self.commit(result).await?.people());
+        }
+        Ok(Merge {
+            number,
+            authors,
+            commits: commits.into_iter().map(|commit| commit.sha).collect(),
+            head: request.head.sha,
+            merged_at: request.merged_at,
+            result: request.merge_commit_sha,
+            url: String::new(),
+        })
+    }
+
+    /// The commits of a pull request, newest first.
+    async fn commits_of(&self, number: u64) -> Result<Vec<ListedCommit>, HostError> {
+        list_all(self.api(), &self.path(&format!("pulls/{number}/commits?{BRIEF}"))).await
+    }
+
+    pub(super) async fn find_pull_request(
+        &self,
+        commit: &Commit,
+    ) -> Result<Option<u64>, HostError> {
+        let path = self.path(&format!("commits/{}/pull", percent_encoded(&commit.sha)));
+        let linked: Option<PullRequest> = found(self.api().get(&path).await)?;
+        if let Some(request) = linked.filter(|it| it.result_on(&commit.branch).is_some()) {
+            return Ok(Some(request.number));
+        }
+        Ok(found(self.next_merge_with(commit).await)?.flatten())
+    }
+
+    /// The first pull request whose merge descends from a commit, if the commit is one of its own.
+    async fn next_merge_with(
+        &self,
+        Commit { sha, branch, .. }: &Commit,
+    ) -> Result<Option<u64>, HostError> {
+        let head = self.commit_at(RefKind::Branch, branch).await?;
+        if head == *sha {
+            return Ok(None);
+        }
+        let own = self.commit(sha).await?;
+        let Some(later) = self.added(sha, &head, MOST_LATER_COMMITS).await? else {
+            return Ok(None);
+        };
+        let query =
+            format!("state=closed&sort=recentupdate&base_branch={}", percent_encoded(branch));
+        let recent =
+            self.api().page::<PullRequest>(&self.path(&format!("pulls?{query}")), 1).await?;
+        let merges: BTreeMap<&str, u64> =
+            recent.items.iter().filter_map(|it| Some((it.result_on(branch)?, it.number))).collect();
+        let descendants = descendants(sha, &later, &head);
+        let next = descendants.iter().find_map(|it| merges.get_key_value(it.as_str()));
+        let Some((result, number)) = next else { return Ok(None) };
+        let originals = self.commits_of(*number).await?;
+        let known = later.iter().chain([&own]).map(|it| (it.sha.as_str(), it)).collect();
+        let copies = rebased_copies(&originals, result, &known);
+        Ok(originals.iter().chain(copies).any(|it| it.sha == *sha).then_some(*number))
+    }
+}
+
+/// The commits among `later` that descend from `sha`, oldest first.
+fn descendants(sha: &str, later: &[ListedCommit], head: &str) -> Vec<String> {
+    let mut reached = BTreeSet::from([sha.to_owned()]);
+    let mut ordered = history::parents_first(later.iter().map(Into::into), head);
+    ordered.retain(|it| {
+        it.parents.iter().any(|parent| reached.contains(parent))
+            && reached.insert(it.commit.sha.clone())
+    });
+    ordered.into_iter().map(|it| it.commit.sha).collect()
+}
+
+/// The commits that a rebase has made from a pull request's `originals`. They must lead up to the
+/// merge's `result` without a gap, so a commit that was cherry-picked and pushed is not among them.
+fn rebased_copies<'a>(
+    originals: &[ListedCommit],
+    result: &str,
+    known: &BTreeMap<&str, &'a ListedCommit>,
+) -> Vec<&'a ListedCommit> {
+    let line =
+        successors(known.get(result).copied(), |it| known.get(it.parents().last()?).copied());
+    let line = line.skip_while(|it| it.sha == result && it.is_merge());
+    let pairs = line.zip(originals.iter().filter(|it| !it.is_merge()));
+    pairs.take_while(|(copy, original)| copy.is_copy_of(original)).map(|(copy, _)| copy).collect()
+}

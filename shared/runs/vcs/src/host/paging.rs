@@ -1,0 +1,106 @@
+//! Reads lists that a host divides into pages.
+
+use super::api::{Api, MAX_RESPONSE_BYTES};
+use bytes::Bytes;
+use http::Method;
+use run_model::host_error::HostError;
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+
+/// The requested size of a page: the most that GitHub and GitLab allow.
+pub(super) const PAGE: usize = 100;
+/// The most pages that are searched for Plumbline's comment.
+const COMMENT_PAGES: usize = 20;
+
+/// How a host shows where a list ends.
+#[derive(Clone, Copy)]
+pub(super) enum Paging {
+    /// Every page but the last has the size `per_page`.
+    BySize,
+    /// The header `X-Total-Count` has the length. The server may lower or ignore `limit`, and may
+    /// count items that it hides.
+    ByTotal,
+}
+
+pub(super) struct Page<T> {
+    pub(super) items: Vec<T>,
+    /// The length of the whole list, if the host reports it.
+    total: Option<usize>,
+}
+
+#[derive(Deserialize)]
+struct Comment {
+    id: u64,
+    #[serde(default)]
+    body: Option<String>,
+}
+
+impl Api {
+    /// One page of a list, counted from 1. `path` may have a query.
+    pub(super) async fn page<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        number: usize,
+    ) -> Result<Page<T>, HostError> {
+        let size = match self.dialect.paging {
+            Paging::BySize => "per_page",
+            Paging::ByTotal => "limit",
+        };
+        let separator = if path.contains('?') { '&' } else { '?' };
+        let path = format!("{path}{separator}{size}={PAGE}&page={number}");
+        let response = self.exchange(&Method::GET, &path, Bytes::new(), MAX_RESPONSE_BYTES).await?;
+        let total = response.headers().get("x-total-count");
+        let total = total.and_then(|total| total.to_str().ok()?.parse().ok());
+        let items = self.understood(&path, &self.successful(&Method::GET, &path, response)?)?;
+        Ok(Page { items, total })
+    }
+
+    /// Whether a page that follows `earlier` items ends its list.
+    fn is_last<T>(&self, Page { items, total }: &Page<T>, earlier: usize) -> bool {
+        match self.dialect.paging {
+            // More than a page means that the server has not divided the list.
+            Paging::BySize => items.len() != PAGE,
+            Paging::ByTotal => {
+                items.is_empty() || total.is_some_and(|total| earlier + items.len() >= total)
+            }
+        }
+    }
+
+    /// Every item of a list. `None` if there are more than `most`.
+    pub(super) async fn list<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        most: usize,
+    ) -> Result<Option<Vec<T>>, HostError> {
+        let mut all = Vec::new();
+        for number in 1.. {
+            let page: Page<T> = self.page(path, number).await?;
+            let is_last = self.is_last(&page, all.len());
+            all.extend(page.items);
+            if all.len().max(page.total.unwrap_or(0)) > most {
+                break;
+            }
+            if is_last {
+                return Ok(Some(all));
+            }
+        }
+        Ok(None)
+    }
+
+    /// The id of the first comment at `path` that starts with `marker`. Comments beyond the first
+    /// [`COMMENT_PAGES`] pages are not found.
+    pub(super) async fn comment(&self, path: &str, marker: &str) -> Result<Option<u64>, HostError> {
+        let mut earlier = 0;
+        for number in 1..=COMMENT_PAGES {
+            let page: Page<Comment> = self.page(path, number).await?;
+            let ours = page.items.iter().find(|comment| {
+                comment.body.as_deref().is_some_and(|body| body.starts_with(marker))
+            });
+            if ours.is_some() || self.is_last(&page, earlier) {
+                return Ok(ours.map(|comment| comment.id));
+            }
+            earlier += page.items.len();
+        }
+        Ok(None)
+    }
+}
