@@ -1,7 +1,8 @@
 //! The drift of all estates: which objects differ from their records, since when and how often, and which checks failed.
 
 use crate::colour::Colour;
-use crate::findings::{self, Finding};
+use crate::findings::{self, Finding, QuietFindings, REVERT_FLAGS};
+use crate::product::{COMMAND, shell_word};
 use crate::run_report::ChangeReport;
 use crate::visible::named;
 use engine_model::environment::clock::moment;
@@ -125,7 +126,26 @@ impl DriftReport {
     /// # Errors
     /// If the writer fails.
     pub fn write_text(&self, colour: Colour, out: &mut dyn Write) -> io::Result<()> {
+        let revert = |estate: &str| {
+            format!("{COMMAND} -estate={} submit {REVERT_FLAGS}", shell_word(estate))
+        };
+        self.write_text_with(colour, &revert, QuietFindings::Counted, out)
+    }
+
+    /// Like [`Self::write_text`]. `revert` returns the command that reverts an estate's targets.
+    ///
+    /// # Errors
+    /// If the writer fails.
+    #[doc(hidden)]
+    pub fn write_text_with(
+        &self,
+        colour: Colour,
+        revert: &dyn Fn(&str) -> String,
+        quiet: QuietFindings,
+        out: &mut dyn Write,
+    ) -> io::Result<()> {
         writeln!(out, "{}.", self.summary_line())?;
+        let lists_quiet = quiet == QuietFindings::Listed;
         for estate in &self.estates {
             let last = estate.looks.first();
             if let Some(look) = last.filter(|look| !look.is_checked()) {
@@ -146,10 +166,18 @@ impl DriftReport {
             } else if estate.has_drifted() {
                 let line = "\n[bold]{}[reset] [red]has drifted[reset]";
                 writeln!(out, "{}", colour.paint(line, &[&estate.estate]))?;
+            } else if lists_quiet && !estate.findings.is_empty() {
+                let line = "\n[bold]{}[reset] needs no attention";
+                writeln!(out, "{}", colour.paint(line, &[&estate.estate]))?;
             }
             if !estate.findings.is_empty() {
-                if estate.has_drifted() {
-                    findings::write_text(&estate.findings, out)?;
+                if estate.has_drifted() || lists_quiet {
+                    findings::write_text_with(
+                        &estate.findings,
+                        &revert(&estate.estate),
+                        quiet,
+                        out,
+                    )?;
                 }
                 continue;
             }

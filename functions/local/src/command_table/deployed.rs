@@ -76,6 +76,10 @@ const OPERATIONS: &[FlagEntry] = &[
         "Plan only this resource or module, and what it depends on. Can be repeated.",
         Candidates::None,
     ),
+    FlagEntry::switch(
+        "at-applied-commit",
+        "With -target, instead of a revision: plan the estate's applied commit, so that a repair of drift applies no later change.",
+    ),
     FlagEntry::value(
         "replace",
         "ADDRESS",
@@ -130,6 +134,10 @@ pub(super) const COMMANDS: &[Command] = &[
             REMOTE,
             PAGE,
             &[
+                FlagEntry::switch(
+                    "all",
+                    "Also list the differences that need no attention: those that are acknowledged, muted or not managed.",
+                ),
                 FlagEntry::switch(
                     "detailed-exitcode",
                     "Exit with 1 if an estate could not be checked or has not been checked yet, with 2 if one needs attention, and with 0 otherwise. With this option, -estate also selects one estate of a deployment.",

@@ -14,8 +14,9 @@ use run_store::artifact;
 use run_store::drift::Check;
 use run_store::keys;
 use std::collections::BTreeSet;
+use values::remedy::Remedy;
 use views::PlanView;
-use views::findings::{self, Finding, FindingKind};
+use views::findings::{self, Finding, FindingKind, QuietFindings, REVERT_FLAGS};
 
 pub(crate) async fn conclude(
     step: &mut Step<'_>,
@@ -45,8 +46,9 @@ pub(crate) async fn conclude(
     let mut output = output.with_plan(&view)?;
     if !found.is_empty() {
         let mut text = b"\nFindings:\n".to_vec();
+        let revert = format!("{} {REVERT_FLAGS}", Remedy::Submit);
         // Writing to memory does not fail.
-        let _ = findings::write_text(&found, &mut text);
+        let _ = findings::write_text_with(&found, &revert, QuietFindings::Counted, &mut text);
         output = output.line(String::from_utf8_lossy(&text).trim_end());
     }
     let began = Some(masked.plan.timestamp);

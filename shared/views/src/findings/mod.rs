@@ -5,24 +5,32 @@ mod attribution;
 mod classify;
 mod configuration_edit;
 mod difference;
+mod repair;
+mod text;
 mod unconfigured;
 
 pub use attribution::Attribution;
 pub use classify::{classify, outside_changes};
 pub use configuration_edit::ConfigurationEdit;
 pub use difference::{changed_paths, overlaps};
+pub(crate) use repair::Repair;
+pub(crate) use text::quiet_counts;
+pub use text::write_text;
+#[doc(hidden)]
+pub use text::{QuietFindings, REVERT_FLAGS, write_text_with};
 pub(crate) use unconfigured::LABEL as UNCONFIGURED_LABEL;
 #[doc(hidden)]
 pub use unconfigured::{UnconfiguredChange, add_unconfigured, unconfigured};
 
 use crate::diff::DiffRow;
 use crate::visible::named;
-use engine_model::environment::clock::moment;
 use engine_model::plan::changes::Action;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use std::io::{self, Write};
+
+/// The reasons why a finding needs no attention, in the order in which they are shown.
+const QUIET_REASONS: [&str; 3] = ["acknowledged", "muted", "not managed"];
 
 /// The kind of a finding, most urgent first.
 #[derive(
@@ -165,6 +173,18 @@ impl Finding {
         self.kind.needs_attention() && !self.muted && self.acknowledgement.is_none()
     }
 
+    /// The reason why it needs no attention, if there is one.
+    pub(crate) fn quiet_reason(&self) -> Option<&'static str> {
+        let [acknowledged, muted, unmanaged] = QUIET_REASONS;
+        if !self.kind.needs_attention() {
+            Some(unmanaged)
+        } else if self.muted {
+            Some(muted)
+        } else {
+            self.acknowledgement.is_some().then_some(acknowledged)
+        }
+    }
+
     /// The address and attribute in one line, with invisible characters spelled out.
     pub fn title(&self) -> String {
         match &self.attribute {
@@ -172,62 +192,6 @@ impl Finding {
             None => named(&self.address).to_string(),
         }
     }
-}
-
-/// Writes each finding that needs attention, indented, and one line that counts the others.
-///
-/// # Errors
-/// If the writer fails.
-pub fn write_text(findings: &[Finding], out: &mut dyn Write) -> io::Result<()> {
-    let (mut acknowledged, mut muted, mut unmanaged) = (0, 0, 0);
-    for finding in findings {
-        if !finding.kind.needs_attention() {
-            unmanaged += 1;
-        } else if finding.muted {
-            muted += 1;
-        } else if finding.acknowledgement.is_some() {
-            acknowledged += 1;
-        } else {
-            let (kind, since) = (finding.label(), moment(finding.since));
-            let effect = match (finding.kind, finding.action) {
-                (_, Action::DeleteThenCreate | Action::CreateThenDelete) => {
-                    ", an apply replaces it"
-                }
-                (_, Action::Delete) => ", an apply destroys it",
-                (FindingKind::Pending, Action::Create) => ", an apply creates it",
-                _ => "",
-            };
-            writeln!(out, "  {} ({kind}{effect}), since {since}", finding.title())?;
-            write_details(finding, out)?;
-        }
-    }
-    let others = [(acknowledged, "acknowledged"), (muted, "muted"), (unmanaged, "not managed")];
-    let others = others.iter().filter(|(count, _)| *count > 0);
-    let others: Vec<String> = others.map(|(count, what)| format!("{count} {what}")).collect();
-    if !others.is_empty() {
-        writeln!(out, "  Other differences: {}.", others.join(", "))?;
-    }
-    Ok(())
-}
-
-fn write_details(finding: &Finding, out: &mut dyn Write) -> io::Result<()> {
-    if let Some(attribution) = &finding.attribution {
-        writeln!(out, "    {}", attribution.description())?;
-    }
-    if let Some(revert) = &finding.automatic_revert {
-        writeln!(out, "    {}", revert.description())?;
-    }
-    if let Some(ConfigurationEdit { instruction, hcl, .. }) = &finding.configuration {
-        if finding.is_unconfigured() {
-            unconfigured::write_rows(&finding.rows, out)?;
-            return writeln!(out, "    {}", named(instruction));
-        }
-        writeln!(out, "    To keep this change, edit the configuration. {}", named(instruction))?;
-        for line in hcl.iter().flat_map(|hcl| hcl.lines()) {
-            writeln!(out, "      {}", named(line))?;
-        }
-    }
-    Ok(())
 }
 
 fn short_digest(parts: &[&[u8]]) -> String {

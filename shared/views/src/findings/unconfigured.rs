@@ -68,8 +68,9 @@ pub fn unconfigured<'a>(
             |ty| format!("manage it with a separate `{ty}` resource"),
         );
         let instruction = format!(
-            "No apply would revert this change, because the configuration does not set `{attribute}`. Undo it where it was \
-             made, {manage}, or accept it by applying with `-refresh-only -target={}`.",
+            "Undo it where it was made. No apply would revert this change, because the \
+             configuration does not set `{attribute}`. To keep it, {manage}, or accept it by \
+             applying with `-refresh-only -target={}`.",
             shell_quoted(&difference.address)
         );
         let edit = ConfigurationEdit { instruction, hcl: None, sensitive: false };

@@ -7,8 +7,8 @@ use super::rows::rows;
 use super::site::{Link, Site};
 use crate::drift_report::DriftReport;
 use crate::findings::{
-    Acknowledgement, Attribution, AutomaticRevert, ConfigurationEdit, Finding, FindingKind,
-    UNCONFIGURED_LABEL,
+    Acknowledgement, Attribution, AutomaticRevert, ConfigurationEdit, Finding, FindingKind, Repair,
+    UNCONFIGURED_LABEL, quiet_counts,
 };
 use engine_model::plan::changes::Action;
 use maud::{Markup, html};
@@ -56,15 +56,11 @@ impl FindingList<'_> {
     /// The findings that are acknowledged, muted or not managed, behind one line that counts them.
     pub(super) fn quiet(&self, findings: &[Finding], budget: &mut Budget) -> Markup {
         let quiet: Vec<&Finding> = findings.iter().filter(|it| !it.needs_attention()).collect();
-        let counts = ["acknowledged", "muted", "not managed"].into_iter().filter_map(|label| {
-            let count = quiet.iter().filter(|it| silenced_by(it) == Some(label)).count();
-            (count > 0).then(|| format!("{count} {label}"))
-        });
         let (shown, rest) = quiet.split_at(quiet.len().min(MAX_QUIET_FINDINGS));
         html! {
-            @if !quiet.is_empty() {
+            @if let Some(counts) = quiet_counts(findings) {
                 details class="more quiet" {
-                    summary { (counts.collect::<Vec<_>>().join(", ")) }
+                    summary { (counts) }
                     (self.list(shown, budget))
                     (omitted(rest.len()))
                 }
@@ -78,10 +74,12 @@ impl FindingList<'_> {
     }
 
     fn finding(&self, finding: &Finding) -> Markup {
+        let buttons_lead =
+            matches!(finding.likely_repair(), Some(Repair::Revert | Repair::CreateAgain));
         html! {
             details class="c found" {
                 summary {
-                    @match silenced_by(finding) {
+                    @match finding.quiet_reason() {
                         Some(label) => { span class="pill neutral" { (label) } }
                         None => { (kind_pill(finding.kind, finding.label())) }
                     }
@@ -99,6 +97,7 @@ impl FindingList<'_> {
                     }
                 }
                 p class="note" {
+                    @if let Some(advice) = finding.advice() { strong { (advice) } " " }
                     (explanation(finding)) " First found " (time(finding.since)) "."
                     @if let Some(event) = finding.attribution.as_ref().and_then(|it| it.event.as_ref()) {
                         " CloudTrail event " code { (event) } "."
@@ -106,11 +105,12 @@ impl FindingList<'_> {
                 }
                 @if let Some(revert) = &finding.automatic_revert { p class="note" { (self.automatic_revert(revert)) } }
                 @if !finding.rows.is_empty() { (rows(&finding.rows)) }
+                @if buttons_lead { (self.forms(finding)) }
                 @if let Some(edit) = &finding.configuration {
                     @if finding.is_unconfigured() { div class="keep" { p { (with_code(&edit.instruction)) } } }
                     @else { (configuration_edit(edit)) }
                 }
-                (self.forms(finding))
+                @if !buttons_lead { (self.forms(finding)) }
             }
         }
     }
@@ -171,17 +171,6 @@ fn kind_pill(kind: FindingKind, text: &str) -> Markup {
         FindingKind::Unmanaged => "neutral",
     };
     html! { span class={ "pill " (class) } { (text) } }
-}
-
-/// The reason why a finding needs no attention, if there is one.
-fn silenced_by(finding: &Finding) -> Option<&'static str> {
-    if !finding.kind.needs_attention() {
-        Some("not managed")
-    } else if finding.muted {
-        Some("muted")
-    } else {
-        finding.acknowledgement.is_some().then_some("acknowledged")
-    }
 }
 
 /// A warning if the next apply would replace or destroy the object.

@@ -27,8 +27,11 @@ pub(super) struct Checked {
     /// The estate's name in `plumb.toml`, which the parent process sets.
     #[serde(skip)]
     pub(super) target: String,
+    /// The command that applies the estate, which the parent process sets.
+    #[serde(skip)]
+    pub(super) apply_command: String,
     /// The estate's name, with its workspace.
-    estate: String,
+    pub(super) estate: String,
     check: DriftLook,
     drift: Vec<ChangeReport>,
     findings: Vec<Finding>,
@@ -43,6 +46,7 @@ impl Checked {
         let (target, estate) = (String::new(), estate.to_owned());
         Checked {
             target,
+            apply_command: String::new(),
             estate,
             check,
             drift: Vec::new(),
@@ -73,6 +77,7 @@ pub(super) async fn run(session: &Session) -> Result<u8, Failure> {
     let suspected = unconfigured(&outcome.saved, suspects.iter().map(|suspect| &suspect.change));
     let checked = Checked {
         target: String::new(),
+        apply_command: String::new(),
         estate: session.project()?.estate.name.as_str().to_owned(),
         check: new_check(session, DriftOutcome::Clean),
         drift: PlanReport::new(&PlanView::new(outcome.plan())).drift,

@@ -9,10 +9,9 @@ use crate::flags::UsageError;
 use crate::project;
 use crate::reporter::to_stderr;
 use crate::session::Session;
-use views::drift_report::EstateDrift;
 
 /// Checks the estate that `-estate` names, or else all of `plumb.toml`, or else the working directory.
-pub(super) async fn check(session: &Session) -> Result<Vec<EstateDrift>, Failure> {
+pub(super) async fn check(session: &Session) -> Result<Vec<Checked>, Failure> {
     let (root, project) = project::locate(session.directory.origin(), &session.environment)?;
     let selected = session.names_estate().then(|| session.deployed_estate()).transpose()?;
     // Only Terragrunt's copy of a unit has its configuration and inputs.
@@ -24,7 +23,7 @@ pub(super) async fn check(session: &Session) -> Result<Vec<EstateDrift>, Failure
             false => session.deployed_estate()?.to_string(),
         };
         let target = Target { name, directory: session.directory.path.clone(), is_defined };
-        return Ok(vec![check_one(session, &target).await.conclude()]);
+        return Ok(vec![check_one(session, &target).await]);
     }
     let targets = project.estates.iter().map(|(name, estate)| Target {
         name: name.clone(),
@@ -47,7 +46,7 @@ pub(super) async fn check(session: &Session) -> Result<Vec<EstateDrift>, Failure
         return Err(UsageError::other("No deployment specified", detail).into());
     }
     other_estates::explain(session, &targets, &mut found).await;
-    Ok(found.into_iter().map(Checked::conclude).collect())
+    Ok(found)
 }
 
 async fn check_one(session: &Session, target: &Target) -> Checked {
@@ -59,5 +58,6 @@ async fn check_one(session: &Session, target: &Target) -> Checked {
         Checked::failed(session, &target.name)
     });
     checked.target.clone_from(&target.name);
+    checked.apply_command = target.apply_command(session);
     checked
 }

@@ -11,8 +11,11 @@ use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
 use crate::session::Session;
+use check::Checked;
+use std::collections::BTreeMap;
 use values::remedy::PLUMB;
 use views::drift_report::DriftReport;
+use views::findings::{QuietFindings, REVERT_FLAGS};
 use views::page::{PageOptions, write_drift_page};
 use views::product::shell_word;
 
@@ -40,15 +43,23 @@ async fn report(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             return Err(UsageError::other("Incompatible options", detail).into());
         }
         (false, _) if remote::is_configured(session, flags) => {
-            return match detailed {
-                true => judge_deployment(session, flags).await,
-                false => remote::drift(session, flags).await,
-            };
+            if detailed {
+                return judge_deployment(session, flags).await;
+            }
+            if flags.switch("html", false) || flags.switch("json", false) {
+                return remote::encoded_drift(session, flags).await;
+            }
+            let report = remote::drift_report(session, flags).await?;
+            write(session, flags, &report, &|estate| submit_command(session, flags, estate))?;
+            return Ok(0);
         }
         _ => {}
     }
-    let report = DriftReport::new(estates::check(session).await?);
-    write(session, flags, &report)?;
+    let checked = estates::check(session).await?;
+    let commands: BTreeMap<String, String> =
+        checked.iter().map(|it| (it.estate.clone(), it.apply_command.clone())).collect();
+    let report = DriftReport::new(checked.into_iter().map(Checked::conclude).collect());
+    write(session, flags, &report, &|estate| commands.get(estate).cloned().unwrap_or_default())?;
     Ok(exit_code(&report, detailed))
 }
 
@@ -67,7 +78,7 @@ async fn judge_deployment(session: &Session, flags: &Flags) -> Result<u8, Failur
         };
         report = DriftReport::new(vec![estate]);
     }
-    write(session, flags, &report)?;
+    write(session, flags, &report, &|estate| submit_command(session, flags, estate))?;
     if let Some(estate) = report.estates.iter().find(|estate| estate.looks.is_empty()) {
         let detail = format!(
             "The drift of an estate is unknown until its first check. Start one for each such estate, as in `{PLUMB} submit -drift` with -estate={}, or set its `schedule` in deployment.toml.",
@@ -78,13 +89,30 @@ async fn judge_deployment(session: &Session, flags: &Flags) -> Result<u8, Failur
     Ok(exit_code(&report, true))
 }
 
-fn write(session: &Session, flags: &Flags, report: &DriftReport) -> Result<(), Failure> {
+/// The command that reverts an estate's targets through the deployment.
+fn submit_command(session: &Session, flags: &Flags, estate: &str) -> String {
+    let program = target::program(session, &session.directory.path, Some(estate));
+    let remote = flags.value("remote").map(|url| format!(" -remote={}", shell_word(url)));
+    format!("{program} submit{} {REVERT_FLAGS}", remote.unwrap_or_default())
+}
+
+/// `revert` returns the command that reverts an estate's targets.
+fn write(
+    session: &Session,
+    flags: &Flags,
+    report: &DriftReport,
+    revert: &dyn Fn(&str) -> String,
+) -> Result<(), Failure> {
+    let quiet =
+        if flags.switch("all", false) { QuietFindings::Listed } else { QuietFindings::Counted };
     let mut content = Vec::new();
     // Writing to memory does not fail.
     let _ = match (flags.switch("html", false), flags.switch("json", false)) {
         (true, _) => write_drift_page(report, PageOptions::default(), &mut content),
         (false, true) => report.write_json(&mut content),
-        (false, false) => report.write_text(session.reporter.text.colour, &mut content),
+        (false, false) => {
+            report.write_text_with(session.reporter.text.colour, revert, quiet, &mut content)
+        }
     };
     remote::write_out(session, flags, &content)
 }

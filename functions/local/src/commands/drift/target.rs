@@ -2,9 +2,10 @@
 
 use crate::reporter::to_stderr;
 use crate::session::Session;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use tokio::process::Command;
+use views::product::{COMMAND, shell_word};
 
 /// An estate to run a command in.
 pub(super) struct Target {
@@ -12,6 +13,26 @@ pub(super) struct Target {
     pub(super) directory: PathBuf,
     /// Whether `plumb.toml` defines it.
     pub(super) is_defined: bool,
+}
+
+impl Target {
+    /// The command with which the user applies this estate.
+    pub(super) fn apply_command(&self, session: &Session) -> String {
+        if session.directory.terragrunt.is_some() {
+            return "terragrunt apply".to_owned();
+        }
+        let estate = self.is_defined.then_some(self.name.as_str());
+        format!("{} apply", program(session, &self.directory, estate))
+    }
+}
+
+/// `plumb` with the options that select a directory and an estate from the user's own directory.
+pub(super) fn program(session: &Session, directory: &Path, estate: Option<&str>) -> String {
+    let path = directory.strip_prefix(&session.environment.started_in).unwrap_or(directory);
+    let path = path.to_string_lossy();
+    let chdir = (!path.is_empty()).then(|| format!(" -chdir={}", shell_word(&path)));
+    let estate = estate.map(|name| format!(" -estate={}", shell_word(name)));
+    format!("{COMMAND}{}{}", chdir.unwrap_or_default(), estate.unwrap_or_default())
 }
 
 /// Runs a command of this program in an estate. Returns its standard output if it succeeds. Its errors go to standard error.

@@ -45,7 +45,6 @@ use run_api::client::{Authorization, RemoteApi, RemoteApiError};
 use run_api::responses::RunDetails;
 use run_model::status::Status;
 use serde_json::{Value, json};
-use std::io::Write;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -205,22 +204,15 @@ pub(super) async fn one(session: &Session, flags: &Flags) -> Result<u8, Failure>
     Ok(0)
 }
 
-/// `drift -remote`: prints the deployment's drift report.
-pub(super) async fn drift(session: &Session, flags: &Flags) -> Result<u8, Failure> {
+/// `drift -remote` with `-html` or `-json`: prints the report as the deployment has encoded it.
+pub(super) async fn encoded_drift(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let api = api(session, flags).await?;
-    if flags.switch("html", false) {
-        let page = api.page("/drift").await.map_err(refused)?;
-        write_out(session, flags, page.as_bytes())?;
-        return Ok(0);
-    }
-    let found = api.get("/drift").await.map_err(refused)?;
-    let mut text = Vec::new();
-    let written = match flags.switch("json", false) {
-        true => writeln!(text, "{found}"),
-        false => parse::<DriftReport>(&found)?.write_text(session.reporter.text.colour, &mut text),
+    let report = if flags.switch("html", false) {
+        api.page("/drift").await.map_err(refused)?
+    } else {
+        format!("{}\n", api.get("/drift").await.map_err(refused)?)
     };
-    written.map_err(|error| Failure::error("Failed to write the report", error.to_string()))?;
-    write_out(session, flags, &text)?;
+    write_out(session, flags, report.as_bytes())?;
     Ok(0)
 }
 

@@ -78,6 +78,11 @@ fn drift_path(flags: &Flags, estate: &str) -> Result<String, Failure> {
 
 fn run_body(flags: &Flags, estate: &str, revision: Option<&str>) -> Result<Value, Failure> {
     let mut body = options(flags)?;
+    let names_source = !flags.positional.is_empty() || flags.value("bundle").is_some();
+    if flags.switch("at-applied-commit", false) && (names_source || !body.contains_key("targets")) {
+        let detail = "This option plans single resources as the applied commit has them. Give -target=ADDRESS, and no revision or source archive.";
+        return Err(UsageError::other("Invalid arguments for -at-applied-commit", detail).into());
+    }
     let source = match (flags.positional.as_slice(), revision, flags.value("bundle")) {
         ([] | [_], Some(name), None) => {
             Some((RevisionName::of_hash(name).map_or("ref", |_| "commit"), name.to_owned()))
@@ -107,7 +112,7 @@ fn run_body(flags: &Flags, estate: &str, revision: Option<&str>) -> Result<Value
 /// The run's options. Those that are not set are left out, because an older deployment refuses fields that it does not know.
 fn options(flags: &Flags) -> Result<Map<String, Value>, UsageError> {
     let mut options = Map::new();
-    for switch in ["destroy", "refresh-only", "new-estate"] {
+    for switch in ["destroy", "refresh-only", "new-estate", "at-applied-commit"] {
         if flags.switch(switch, false) {
             options.insert(switch.replace('-', "_"), json!(true));
         }

@@ -115,7 +115,8 @@ async fn a_finding_is_announced_when_it_is_new_and_when_it_is_resolved() {
     }];
     let capacity = Finding::new(FindingKind::Unmanaged, "aws_autoscaling_group.web", None, 0);
     assert!(rig.check_drift(&[capacity]).await.is_empty());
-    let new = "New: aws_security_group.web: ingress, changed outside";
+    let new =
+        "New: aws_security_group.web: ingress, changed outside. Revert it, unless it was intended.";
     assert_eq!(rig.check_drift(&port).await, ["network: 1 new drift finding", new]);
     assert!(rig.check_drift(&port).await.is_empty());
 

@@ -2,10 +2,11 @@
 
 use super::{drift_page, hostile, markup};
 use engine_model::plan::changes::Action;
+use views::Colour;
 use views::drift_report::{DriftLook, DriftOutcome, DriftReport, EstateDrift};
 use views::findings::{
     Acknowledgement, Attribution, AutomaticRevert, ConfigurationEdit, Finding, FindingKind,
-    write_text,
+    QuietFindings, write_text,
 };
 use views::page::{FieldKind, FindingActions, FormField, OperationForm, ServedPage, Site};
 use views::run_report::{DiffRow, Mark, RowValue};
@@ -202,5 +203,44 @@ fn the_words_of_a_finding_stay_text() {
     let harmless = markup::read(&served(&forty_estates("x")).html).0;
     for text in hostile() {
         assert_eq!(markup::read(&served(&forty_estates(text)).html).0, harmless, "{text}");
+    }
+}
+
+#[test]
+fn a_revert_comes_first_unless_it_replaces_the_object() {
+    for (action, revert_leads) in [(Action::Update, true), (Action::DeleteThenCreate, false)] {
+        let port = Finding { action, address: "a.b[\"c\"]".into(), ..opened_port() };
+        let report = DriftReport::new(vec![estate("network", vec![port])]);
+        let mut text = Vec::new();
+        report.write_text(Colour::Plain, &mut text).unwrap();
+        let command = "plumb -estate=network submit -apply -at-applied-commit -target='a.b[\"c\"]'";
+        let page = served(&report).html;
+        assert_eq!(page.contains("Revert it, unless it was intended."), revert_leads);
+        for (shown, revert) in [(String::from_utf8(text).unwrap(), command), (page, ">Revert<")] {
+            let keep = shown.find("To keep this change").unwrap();
+            assert_eq!(shown.find(revert).unwrap() < keep, revert_leads, "{shown}");
+        }
+    }
+}
+
+#[test]
+fn text_names_the_findings_that_need_no_attention_on_request() {
+    let text = |quiet| {
+        let (report, mut text) = (forty_estates("Load test"), Vec::new());
+        report.write_text_with(Colour::Plain, &str::to_owned, quiet, &mut text).unwrap();
+        String::from_utf8(text).unwrap()
+    };
+    let (counted, listed) = (text(QuietFindings::Counted), text(QuietFindings::Listed));
+    assert!(
+        counted.contains("1 muted, 1 not managed. `plumb drift -all` lists them."),
+        "{counted}"
+    );
+    for line in [
+        "aws_autoscaling_group.web: desired_capacity (not managed)",
+        "aws_s3_bucket.logs: tags.CostCentre (muted)",
+        "batch needs no attention",
+        "aws_instance.batch: instance_type (acknowledged)",
+    ] {
+        assert!(listed.contains(line) && !counted.contains(line), "{line}: {listed}");
     }
 }

@@ -15,7 +15,7 @@ use run_model::reference::Mode;
 use run_model::run::Run;
 use run_model::status::Status;
 use serde::{Deserialize, Serialize};
-use views::findings::Finding;
+use views::findings::{AutomaticRevert, Finding};
 
 /// The most runs that a message lists, and the most findings that it lists as new, and as resolved.
 const LISTED: usize = 10;
@@ -131,7 +131,8 @@ impl ChatMessage {
         let noun = if new.len() + resolved.len() == 1 { "finding" } else { "findings" };
         let title = format!("{}: {} drift {noun}", report.estate, counts.join(" and "));
         let lines =
-            [list(new, "New", with_cause), list(resolved, "Resolved", Finding::title)].concat();
+            [list(new, "New", with_cause_and_action), list(resolved, "Resolved", Finding::title)]
+                .concat();
         Some(ChatMessage {
             headline: None,
             title,
@@ -148,9 +149,10 @@ fn list(findings: &[Finding], label: &str, describe: fn(&Finding) -> String) -> 
     lines.chain((more > 0).then(|| format!("{label}: {more} more"))).collect()
 }
 
-fn with_cause(finding: &Finding) -> String {
+fn with_cause_and_action(finding: &Finding) -> String {
     let cause = finding.attribution.as_ref().map(|it| format!(" {}", it.description()));
-    let revert = finding.automatic_revert.as_ref().map(|it| format!(". {}", it.description()));
-    let (cause, revert) = (cause.unwrap_or_default(), revert.unwrap_or_default());
-    format!("{}, {}{cause}{revert}", finding.title(), finding.label())
+    let revert = finding.automatic_revert.as_ref().map(AutomaticRevert::description);
+    let action = revert.as_deref().or(finding.advice()).map(|it| format!(". {it}"));
+    let (cause, action) = (cause.unwrap_or_default(), action.unwrap_or_default());
+    format!("{}, {}{cause}{action}", finding.title(), finding.label())
 }

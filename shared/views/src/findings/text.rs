@@ -1,0 +1,117 @@
+//! An estate's findings as text.
+
+use super::repair::Repair;
+use super::{ConfigurationEdit, Finding, FindingKind, QUIET_REASONS, unconfigured};
+use crate::product::shell_word;
+use crate::visible::named;
+use engine_model::environment::clock::moment;
+use engine_model::plan::changes::Action;
+use std::io::{self, Write};
+use values::remedy::PLUMB;
+
+/// The flags of `plumb submit` that revert its targets, and apply no later commit.
+#[doc(hidden)]
+pub const REVERT_FLAGS: &str = "-apply -at-applied-commit";
+
+/// How text shows the findings that need no attention.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum QuietFindings {
+    /// One line counts them.
+    Counted,
+    /// Each also gets a line.
+    Listed,
+}
+
+/// Writes each finding that needs attention, indented, and one line that counts the others.
+///
+/// # Errors
+/// If the writer fails.
+pub fn write_text(findings: &[Finding], out: &mut dyn Write) -> io::Result<()> {
+    write_text_with(findings, &format!("{PLUMB} apply"), QuietFindings::Counted, out)
+}
+
+/// Like [`write_text`]. `revert` is the command that reverts a change if it is given a `-target`.
+///
+/// # Errors
+/// If the writer fails.
+#[doc(hidden)]
+pub fn write_text_with(
+    findings: &[Finding],
+    revert: &str,
+    quiet: QuietFindings,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    for finding in findings.iter().filter(|it| it.needs_attention()) {
+        let (kind, since) = (finding.label(), moment(finding.since));
+        let effect = match (finding.kind, finding.action) {
+            (_, Action::DeleteThenCreate | Action::CreateThenDelete) => ", an apply replaces it",
+            (_, Action::Delete) => ", an apply destroys it",
+            (FindingKind::Pending, Action::Create) => ", an apply creates it",
+            _ => "",
+        };
+        writeln!(out, "  {} ({kind}{effect}), since {since}", finding.title())?;
+        if let Some(attribution) = &finding.attribution {
+            writeln!(out, "    {}", attribution.description())?;
+        }
+        if let Some(automatic) = &finding.automatic_revert {
+            writeln!(out, "    {}", automatic.description())?;
+        }
+        write_repairs(finding, revert, out)?;
+    }
+    write_quiet(findings, quiet, out)
+}
+
+/// Writes the ways to resolve a finding, the likely one first.
+fn write_repairs(finding: &Finding, revert: &str, out: &mut dyn Write) -> io::Result<()> {
+    let command = format!("{revert} -target={}", shell_word(&finding.address));
+    let write_command = |purpose: &str, out: &mut dyn Write| {
+        writeln!(out, "    To {purpose}, run:\n      {}", named(&command))
+    };
+    match finding.likely_repair() {
+        Some(Repair::Revert) => write_command("revert this change", out)?,
+        Some(Repair::CreateAgain) => write_command("create it again", out)?,
+        Some(Repair::UndoAtSource) => unconfigured::write_rows(&finding.rows, out)?,
+        Some(Repair::Keep) => {
+            write_edit(finding, out)?;
+            return write_command("revert this change by replacing the object", out);
+        }
+        None => {}
+    }
+    write_edit(finding, out)
+}
+
+fn write_edit(finding: &Finding, out: &mut dyn Write) -> io::Result<()> {
+    let Some(ConfigurationEdit { instruction, hcl, .. }) = &finding.configuration else {
+        return Ok(());
+    };
+    if finding.is_unconfigured() {
+        return writeln!(out, "    {}", named(instruction));
+    }
+    writeln!(out, "    To keep this change, edit the configuration. {}", named(instruction))?;
+    let mut lines = hcl.iter().flat_map(|hcl| hcl.lines());
+    lines.try_for_each(|line| writeln!(out, "      {}", named(line)))
+}
+
+fn write_quiet(findings: &[Finding], quiet: QuietFindings, out: &mut dyn Write) -> io::Result<()> {
+    let Some(counts) = quiet_counts(findings) else { return Ok(()) };
+    if quiet == QuietFindings::Counted {
+        return writeln!(out, "  Other differences: {counts}. `{PLUMB} drift -all` lists them.");
+    }
+    writeln!(out, "  Other differences: {counts}.")?;
+    for reason in QUIET_REASONS {
+        for finding in findings.iter().filter(|it| it.quiet_reason() == Some(reason)) {
+            writeln!(out, "    {} ({reason}), since {}", finding.title(), moment(finding.since))?;
+        }
+    }
+    Ok(())
+}
+
+/// For example `1 muted, 8 not managed`. `None` if all findings need attention.
+pub(crate) fn quiet_counts(findings: &[Finding]) -> Option<String> {
+    let counts = QUIET_REASONS.into_iter().filter_map(|reason| {
+        let count = findings.iter().filter(|it| it.quiet_reason() == Some(reason)).count();
+        (count > 0).then(|| format!("{count} {reason}"))
+    });
+    counts.reduce(|all, next| format!("{all}, {next}"))
+}
