@@ -9,7 +9,7 @@ use run_store::artifact;
 use run_store::drift::{Check, refresh};
 use run_store::events::Calls;
 use run_store::states::{RunStateError, RunStates};
-use views::findings::Finding;
+use views::findings::{Finding, FindingKind};
 
 /// Merges the result of a finished drift check into the estate's stored drift findings. Sets the run's `has_changes` to whether any
 /// finding needs attention afterwards.
@@ -43,9 +43,12 @@ async fn record_check(
     states: &RunStates,
     deployment: &Deployment,
     state: &StoredRun,
-    check: Check,
+    mut check: Check,
 ) -> Result<bool, RunStateError> {
     let (estate, now) = (&state.estate, states.clock().seconds());
+    if check.findings.iter().any(|finding| finding.kind == FindingKind::Pending) {
+        check.overlaps_run = states.overlaps_run_of_branch(estate, &check).await?;
+    }
     let calls = Calls::for_check(states, &state.reference(), &check).await?;
     let recorded = states.change_findings(estate, |record| {
         record.add(&state.id, &check, |finding| {

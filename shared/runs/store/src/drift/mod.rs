@@ -46,6 +46,27 @@ impl RunStates {
         Ok(self.findings_record(estate).await?.transitions(run))
     }
 
+    /// Whether a run that applies the estate's branch is in flight, or has ended during a check.
+    pub async fn overlaps_run_of_branch(
+        &self,
+        estate: &EstateReference,
+        check: &Check,
+    ) -> Result<bool, RunStateError> {
+        let Some(ledger) = self.stored_ledger(estate).await? else { return Ok(false) };
+        let open = ledger.runs().iter().filter(|it| it.applies_branch()).map(|it| &it.run);
+        let runs: Vec<&RunId> = open.chain(ledger.applied().map(|it| &it.run)).collect();
+        for run in runs {
+            match self.stored_run(estate, run).await {
+                Ok(run) if !run.status().is_final() || run.progress.updated > check.began() => {
+                    return Ok(true);
+                }
+                Ok(_) | Err(RunStateError::Absent { .. } | RunStateError::Unreadable { .. }) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(false)
+    }
+
     /// Acknowledges a finding, and returns it. `None` if it is gone or has another value by now.
     pub async fn acknowledge(
         &self,

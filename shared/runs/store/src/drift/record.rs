@@ -26,6 +26,10 @@ pub struct Check {
     pub findings: Vec<Finding>,
     /// The addresses that the check has covered. `None` for all.
     pub scope: Option<BTreeSet<String>>,
+    /// Whether a run was about to apply the branch. That run reports the unapplied changes, so the
+    /// check adds and announces no pending finding. Only `report` sets this.
+    #[serde(skip)]
+    pub overlaps_run: bool,
 }
 
 impl Check {
@@ -33,7 +37,7 @@ impl Check {
     pub fn new(at: i64, mut findings: Vec<Finding>, scope: Option<BTreeSet<String>>) -> Check {
         findings.truncate(MOST_FINDINGS);
         limit_rows(&mut findings, ROWS_ROOM);
-        Check { at, began: None, findings, scope }
+        Check { at, began: None, findings, scope, overlaps_run: false }
     }
 
     pub(crate) fn began(&self) -> i64 {
@@ -150,6 +154,11 @@ impl FindingsRecord {
         let resolved_later: BTreeSet<_> =
             later.flat_map(|it| &it.resolved).map(|it| (&it.id, &it.fingerprint)).collect();
         for found in &check.findings {
+            let is_left_to_run = check.overlaps_run && found.kind == FindingKind::Pending;
+            let is_open = |it: &Entry| it.finding.kind.needs_attention() && it.reverted.is_none();
+            if is_left_to_run && !earlier.get(&found.id).is_some_and(is_open) {
+                continue;
+            }
             // Reset these fields: the plan function cannot know them, and must not be able to forge them.
             let finding = Finding {
                 acknowledgement: None,
@@ -157,7 +166,8 @@ impl FindingsRecord {
                 automatic_revert: None,
                 ..found.clone()
             };
-            let mut entry = Entry { finding, seen: began, announced: false, reverted: None };
+            let mut entry =
+                Entry { finding, seen: began, announced: is_left_to_run, reverted: None };
             let is_repeated = |same: &Entry| same.reverted.is_some_and(|at| at <= began);
             match earlier.remove(&found.id) {
                 Some(newer) if newer.seen > began => entry = newer,

@@ -3,6 +3,7 @@
 mod estate;
 mod repairs;
 mod reverts;
+mod waiting;
 
 use super::origin::without_approvals;
 use super::{PLUMB, Scene, success};
@@ -33,7 +34,8 @@ async fn changes_on_the_branch_are_pending_until_they_are_applied() {
     let scene = without_approvals();
     let files = [("plumb.toml", PLUMB), ("network/main.tf", APPLIED)];
     let run = success(scene.fetch(&scene.begin("r1", Mode::Deploy).await, &files).await);
-    success(scene.apply(&success(scene.plan(&run).await)).await);
+    let run = success(scene.apply(&success(scene.plan(&run).await)).await);
+    scene.report(&run, Outcome::Applied, None).await;
     assert_eq!(check(&scene, "r2", APPLIED).await, (Status::NothingToDo, Vec::new()));
 
     let (status, findings) = check(&scene, "r3", &APPLIED.replace("one", "two")).await;
