@@ -170,9 +170,9 @@ impl Step<'_> {
         let (environment, run) = (self.environment, &self.run);
         let session = Session { name: session, run: &run.run, estate: Some(&run.estate.0) };
         let mut inputs = EstateInputs::read(environment, settings, access, session).await?;
-        if self.location.as_ref().is_some_and(|location| location.compute.is_long()) {
-            let served = inputs.serve_role_credentials(&*environment.random).await;
-            let what = "the loopback endpoint for the credentials of the estate's role";
+        if let Some(location) = self.location.as_ref().filter(|it| it.compute.is_long()) {
+            let served = inputs.serve_credentials(&location.compute, &*environment.random).await;
+            let what = "the loopback endpoint for the estate's AWS credentials";
             served.map_err(|source| StepError::Machine { what, source })?;
         }
         inputs.set_variables(&self.options().variables);

@@ -7,6 +7,7 @@ mod confinement;
 mod dependencies;
 mod eks;
 mod findings;
+mod google_federation;
 mod hosted;
 mod inputs;
 mod lifecycle;

@@ -91,7 +91,7 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
     let file = UnverifiedPlan::parse(&bytes).map_err(RunError::from)?;
     let session = session_name(settings, file.contents_for_showing());
     let mut inputs = step.inputs_in_session(settings, &settings.apply, session).await?;
-    checkout.complete_environment(step, &mut inputs);
+    checkout.complete_environment(step, &mut inputs)?;
     let hooks = vec![step.redactor.observer()];
     let mut context = environment
         .context_for(ProviderUse::Applying, &estate.0, &step.stores, bundle, &inputs, hooks)

@@ -133,12 +133,20 @@ impl Checkout {
     }
 
     /// Puts the estate's tools on the `PATH` of providers and provisioners. Also gives them a Terragrunt unit's environment
-    /// variables, unless the deployment sets those.
-    pub(crate) fn complete_environment(&self, step: &Step<'_>, inputs: &mut EstateInputs) {
+    /// variables, unless the deployment sets those, and Google credentials that work on this runner.
+    pub(crate) fn complete_environment(
+        &self,
+        step: &Step<'_>,
+        inputs: &mut EstateInputs,
+    ) -> Result<(), StepError> {
         inputs.set_search_path(step.environment, &self.path);
         if let Some(unit) = &self.preparation.unit {
             inputs.add_defaults(&unit.environment);
         }
+        let what = "a temporary copy of Google's credential configuration";
+        inputs
+            .redirect_google_federation(&self.bundle)
+            .map_err(|source| StepError::Machine { what, source })
     }
 
     pub(crate) fn configure(&self, context: &mut OperationContext) {

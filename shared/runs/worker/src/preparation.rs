@@ -54,7 +54,7 @@ pub(crate) async fn finish(
         let _ = std::fs::rename(from.join(".terraform"), to.join(".terraform"));
         checkout.preparation.unit = Some(unit);
         checkout.enter_unit()?;
-        checkout.complete_environment(step, inputs);
+        checkout.complete_environment(step, inputs)?;
     }
     install_modules(step, checkout, inputs).await?;
     checkout.preparation.removed = written_files::settle(step, &checkout.bundle).await?;

@@ -59,7 +59,7 @@ async fn work(step: &mut Step<'_>) -> Result<Answer, StepError> {
     }
     let settings = &checkout.settings.estate;
     let mut inputs = step.inputs(settings, &settings.plan).await?;
-    checkout.complete_environment(step, &mut inputs);
+    checkout.complete_environment(step, &mut inputs)?;
     let used_for = ProviderUse::Planning(Mode::Deploy);
     let mut context = environment
         .context_for(used_for, &estate, &step.stores, &checkout.bundle, &inputs, Vec::new())

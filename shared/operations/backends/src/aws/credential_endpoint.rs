@@ -1,12 +1,16 @@
-//! Serves the credentials of an assumed role on loopback, in the format of the container credential provider of the AWS SDKs.
+//! Serves AWS credentials on loopback: as a container does for the AWS SDKs, and as EC2's metadata
+//! server does for Google's libraries.
 //!
 //! Credentials in environment variables cannot be renewed, and STS limits a session that one role starts for another to an hour.
 //! A provider on the long runner can work for longer than that, so it fetches its credentials here whenever it needs new ones.
 
 use crate::aws::assumed_role::AssumedRole;
+use aws_config::SdkConfig;
+use aws_credential_types::provider::{ProvideCredentials, SharedCredentialsProvider};
+use engine_model::environment::clock::moment;
 use engine_model::environment::random::Random;
 use project_settings::secrets::Secret;
-use serde_json::json;
+use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use std::io;
 use std::net::Ipv4Addr;
@@ -22,6 +26,40 @@ const REQUEST_LIMIT: u64 = 16 << 10;
 const CONNECTION_TIMEOUT: Duration = Duration::from_secs(60);
 /// The pause after a failure to accept a connection, such as a lack of file descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+/// The start of the metadata server's paths. Its clients cannot send a header, so the token follows.
+const METADATA_PATH: &str = "/credentials/";
+/// The only role that the metadata server lists.
+const ROLE_NAME: &str = "estate";
+const JSON: &str = "application/json";
+
+/// The identity whose credentials are served.
+#[derive(Clone)]
+enum Source {
+    Role(Arc<AssumedRole>),
+    Process(Option<SharedCredentialsProvider>),
+}
+
+impl Source {
+    /// The current credentials, in the format that both kinds of client read.
+    async fn document(&self) -> Result<Value, String> {
+        let (keys, expires) = match self {
+            Source::Role(role) => {
+                let session = role.session().await.map_err(|error| error.to_string())?;
+                (session.credentials, Some(moment(session.expires)))
+            }
+            Source::Process(provider) => {
+                let provider = provider.as_ref().ok_or("the process has no AWS credentials")?;
+                (provider.provide_credentials().await.map_err(|error| error.to_string())?, None)
+            }
+        };
+        Ok(json!({
+            "AccessKeyId": keys.access_key_id(),
+            "SecretAccessKey": keys.secret_access_key(),
+            "Token": keys.session_token(),
+            "Expiration": expires,
+        }))
+    }
+}
 
 /// A running endpoint. It stops when it is dropped.
 pub struct CredentialEndpoint {
@@ -38,24 +76,41 @@ impl CredentialEndpoint {
         role: Arc<AssumedRole>,
         random: &dyn Random,
     ) -> io::Result<CredentialEndpoint> {
+        CredentialEndpoint::serve(Source::Role(role), random).await
+    }
+
+    /// Starts to serve the process's own credentials, which it loads again for each request.
+    pub async fn of_process(
+        sdk: &SdkConfig,
+        random: &dyn Random,
+    ) -> io::Result<CredentialEndpoint> {
+        CredentialEndpoint::serve(Source::Process(sdk.credentials_provider()), random).await
+    }
+
+    /// The address that replaces `iam/security-credentials` of EC2's metadata server.
+    pub fn metadata_url(&self) -> Secret {
+        Secret::new(format!("{}/{}", self.url, self.token.expose()))
+    }
+
+    async fn serve(source: Source, random: &dyn Random) -> io::Result<CredentialEndpoint> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let url = format!("http://{}/credentials", listener.local_addr()?);
         let mut bytes = [0; 32];
         random.fill(&mut bytes);
         let token = Secret::new(hex::encode(bytes));
         let mut server = JoinSet::new();
-        server.spawn(accept(listener, role, token.clone()));
+        server.spawn(accept(listener, source, token.clone()));
         Ok(CredentialEndpoint { url, token, _server: server })
     }
 }
 
-async fn accept(listener: TcpListener, role: Arc<AssumedRole>, token: Secret) {
+async fn accept(listener: TcpListener, source: Source, token: Secret) {
     let mut connections = JoinSet::new();
     loop {
         while connections.try_join_next().is_some() {}
         match listener.accept().await {
             Ok((stream, _)) => {
-                let response = respond(stream, role.clone(), token.clone());
+                let response = respond(stream, source.clone(), token.clone());
                 connections.spawn(tokio::time::timeout(CONNECTION_TIMEOUT, response));
             }
             Err(_) => tokio::time::sleep(ACCEPT_PAUSE).await,
@@ -63,46 +118,52 @@ async fn accept(listener: TcpListener, role: Arc<AssumedRole>, token: Secret) {
     }
 }
 
-async fn respond(mut stream: TcpStream, role: Arc<AssumedRole>, token: Secret) -> io::Result<()> {
+async fn respond(mut stream: TcpStream, source: Source, token: Secret) -> io::Result<()> {
     // Digests are compared so that the time of the comparison reveals nothing about the token.
     let is_token = |given: &str| Sha256::digest(given) == Sha256::digest(token.expose());
-    let (status, body) = match authorization(&mut stream).await?.as_deref().is_some_and(is_token) {
-        false => ("403 Forbidden", json!({"code": "AccessDenied", "message": "wrong token"})),
-        true => match role.session().await {
-            Ok(session) => (
-                "200 OK",
-                json!({
-                    "AccessKeyId": session.credentials.access_key_id(),
-                    "SecretAccessKey": session.credentials.secret_access_key(),
-                    "Token": session.credentials.session_token(),
-                    "Expiration": engine_model::environment::clock::moment(session.expires),
-                }),
-            ),
-            Err(error) => (
-                "503 Service Unavailable",
-                json!({"code": "AssumeRoleFailed", "message": error.to_string()}),
-            ),
-        },
+    let Head { path, authorization } = Head::read(&mut stream).await?;
+    let in_path = path.strip_prefix(METADATA_PATH);
+    let given = in_path.and_then(|it| it.split('/').next()).or(authorization.as_deref());
+    let failure = |code: &str, message: &str| json!({"code": code, "message": message}).to_string();
+    let (status, kind, body) = if !given.is_some_and(is_token) {
+        ("403 Forbidden", JSON, failure("AccessDenied", "wrong token"))
+    } else if in_path.is_some_and(|it| !it.contains('/')) {
+        ("200 OK", "text/plain", ROLE_NAME.to_owned())
+    } else {
+        match source.document().await {
+            Ok(document) => ("200 OK", JSON, document.to_string()),
+            Err(problem) => {
+                ("503 Service Unavailable", JSON, failure("AssumeRoleFailed", &problem))
+            }
+        }
     };
-    let body = body.to_string();
     let response = format!(
-        "HTTP/1.1 {status}\r\nContent-Type: application/json\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}",
+        "HTTP/1.1 {status}\r\nContent-Type: {kind}\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}",
         body.len()
     );
     stream.write_all(response.as_bytes()).await?;
     stream.shutdown().await
 }
 
-/// Reads the head of a request and returns its `Authorization` header.
-async fn authorization(stream: &mut TcpStream) -> io::Result<Option<String>> {
-    let mut lines = BufReader::new(stream.take(REQUEST_LIMIT)).lines();
-    let mut found = None;
-    while let Some(line) = lines.next_line().await?.filter(|line| !line.is_empty()) {
-        if let Some((name, value)) = line.split_once(':')
-            && name.eq_ignore_ascii_case("authorization")
-        {
-            found = Some(value.trim().to_owned());
+/// The parts of a request that select its response.
+struct Head {
+    path: String,
+    authorization: Option<String>,
+}
+
+impl Head {
+    async fn read(stream: &mut TcpStream) -> io::Result<Head> {
+        let mut lines = BufReader::new(stream.take(REQUEST_LIMIT)).lines();
+        let first = lines.next_line().await?.unwrap_or_default();
+        let path = first.split(' ').nth(1).unwrap_or_default().to_owned();
+        let mut authorization = None;
+        while let Some(line) = lines.next_line().await?.filter(|line| !line.is_empty()) {
+            if let Some((name, value)) = line.split_once(':')
+                && name.eq_ignore_ascii_case("authorization")
+            {
+                authorization = Some(value.trim().to_owned());
+            }
         }
+        Ok(Head { path, authorization })
     }
-    Ok(found)
 }

@@ -3,6 +3,7 @@
 
 use super::estate_stores::EstateStores;
 use super::function::{FunctionEnvironment, FunctionEnvironmentError, OpenBundle};
+use super::google_federation::GoogleFederation;
 use super::tools::SearchPath;
 use crate::identity::{FIXED_SESSION, Identities};
 use backends::StoreEnvironment;
@@ -21,6 +22,7 @@ use project_settings::workspace::WorkspaceName;
 use providers::https::{HttpsClient, Proxies};
 use providers::services::{Credentials, Services};
 use run_model::deployment::{ACCESS_KEY, AccessTable, DeployedEstate, Input};
+use run_model::runner::Compute;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -107,8 +109,9 @@ pub struct EstateInputs {
     role: Option<Arc<AssumedRole>>,
     search_path: Option<String>,
     pub identities: Identities,
-    /// Serves the role's credentials to providers on the long runner.
+    /// Serves AWS credentials to providers on the long runner.
     endpoint: Option<CredentialEndpoint>,
+    pub(super) google: Option<Arc<GoogleFederation>>,
     /// The estates whose outputs the step has read.
     pub estates_read: EstatesRead,
     /// The function's own environment, which the estate's is added to.
@@ -158,6 +161,7 @@ impl EstateInputs {
             role,
             identities: Identities::new(estate, &function.variables),
             endpoint: None,
+            google: None,
             search_path: None,
             estates_read: EstatesRead::default(),
             inherited: function.inherited.clone(),
@@ -245,13 +249,21 @@ impl EstateInputs {
         }
     }
 
-    /// Gives providers a credential endpoint instead of the keys of one session, which would expire during a long step. Does nothing
-    /// if the estate has no role.
-    pub(crate) async fn serve_role_credentials(
+    /// Gives providers a credential endpoint instead of the keys of one session, which would expire
+    /// during a long step.
+    pub(crate) async fn serve_credentials(
         &mut self,
+        compute: &Compute,
         random: &dyn Random,
     ) -> std::io::Result<()> {
-        let Some(role) = &self.role else { return Ok(()) };
+        let Some(role) = &self.role else {
+            // A build has container credentials of its own, which only Google's libraries cannot read.
+            if matches!(compute, Compute::CodeBuild { .. }) && !self.has_own_identity() {
+                let sdk = self.store_environment.aws(None).await;
+                self.endpoint = Some(CredentialEndpoint::of_process(&sdk, random).await?);
+            }
+            return Ok(());
+        };
         let endpoint = CredentialEndpoint::start(role.clone(), random).await?;
         let environment = &mut self.environment;
         environment.retain(|name, _| ![ACCESS_KEY, SECRET_KEY, SESSION_TOKEN].contains(&&**name));
@@ -267,6 +279,17 @@ impl EstateInputs {
             default("AWS_DEFAULT_REGION", region.as_ref());
         }
         self.endpoint = Some(endpoint);
+        Ok(())
+    }
+
+    /// Points Google's libraries at the credential endpoint, if there is one. Call it once the
+    /// environment and the checkout are complete.
+    pub fn redirect_google_federation(&mut self, bundle: &OpenBundle) -> std::io::Result<()> {
+        if let Some(endpoint) = &self.endpoint {
+            let (url, environment) = (endpoint.metadata_url(), self.environment(&self.inherited));
+            self.google =
+                Some(Arc::new(GoogleFederation::new(url, &bundle.directory, &environment)?));
+        }
         Ok(())
     }
 
@@ -288,7 +311,8 @@ impl EstateInputs {
             InputText::Plain(_) => None,
             InputText::Secret(secret) => Some(secret.clone()),
         });
-        given.chain(self.role.iter().flat_map(|role| role.secrets())).collect()
+        let token = self.endpoint.iter().map(|endpoint| endpoint.token.clone());
+        given.chain(token).chain(self.role.iter().flat_map(|role| role.secrets())).collect()
     }
 }
 

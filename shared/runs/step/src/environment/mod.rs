@@ -7,6 +7,7 @@ mod drift_concurrency;
 pub mod estate_inputs;
 mod estate_stores;
 pub mod function;
+mod google_federation;
 pub mod local;
 mod mirror_error;
 pub mod mirrored_archive;

@@ -79,9 +79,10 @@ impl FunctionEnvironment {
         let packages =
             provider_mirror::install(&*mirror, runs.store(), &bundle.locks, &folder).await?;
         let timeouts = PluginTimeouts::default();
-        let host =
-            PluginHost::new(self.watchdog.clone(), inputs.environment(&self.inherited), timeouts)
-                .in_directory(bundle.directory.clone());
+        let mut variables = inputs.environment(&self.inherited);
+        variables.extend(inputs.google.iter().flat_map(|google| google.variables.clone()));
+        let host = PluginHost::new(self.watchdog.clone(), variables, timeouts)
+            .in_directory(bundle.directory.clone());
         let name = name_of_records(estate, bundle, inputs)?;
         // A store in a cluster is opened for one estate, and a workspace is an estate of its own.
         let of_workspace =
@@ -95,7 +96,10 @@ impl FunctionEnvironment {
         let schemas = self.schemas.clone();
         let providers = InstalledProviders::new(packages, Arc::new(host), schemas, builtin);
         let providers = Arc::new(self.with_provider_cache(providers, used_for).await?);
-        let providers = tfe_outputs::redirect(providers, remote);
+        let mut providers = tfe_outputs::redirect(providers, remote);
+        if let Some(google) = inputs.google.clone() {
+            providers = google.wrap(providers);
+        }
         let providers = match used_for {
             ProviderUse::Planning(Mode::Drift) => {
                 let providers = inputs.identities.substitute(providers);

@@ -22,7 +22,7 @@ use test_environment::{OneBucket, SetClock};
 use test_servers::{Answer as Response, BucketServer};
 
 /// A minimal watchdog that starts provisioners as the real one does.
-const WATCHDOG: &str =
+pub(super) const WATCHDOG: &str =
     r#"[ "$1" = gate ] || exec cat; head -c1 >/dev/null; shift; exec "$@" </dev/null"#;
 
 /// The pause between two batches of progress.
@@ -75,7 +75,7 @@ fn with_bucket(scene: &mut Scene) -> BucketServer {
 
 impl Scene {
     /// A validated run. `WAIT` in its configuration is a command that waits for [`Scene::release`].
-    async fn ready_to_apply(&self, run: &str, configuration: &str) -> RunReference {
+    pub(super) async fn ready_to_apply(&self, run: &str, configuration: &str) -> RunReference {
         let released = self.folder.path().join("released");
         let wait = format!("until [ -e {} ]; do sleep 0.02; done", released.display());
         let configuration = configuration.replace("WAIT", &wait);
@@ -87,7 +87,7 @@ impl Scene {
         success(self.validate(&run).await)
     }
 
-    fn release(&self) {
+    pub(super) fn release(&self) {
         std::fs::write(self.folder.path().join("released"), "").unwrap();
     }
 

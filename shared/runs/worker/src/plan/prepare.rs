@@ -51,7 +51,7 @@ pub(super) async fn prepare(
     }
     Box::pin(preparation::run_command(step, deployment, &checkout)).await?;
     let mut inputs = step.inputs(&checkout.settings.estate, &checkout.settings.estate.plan).await?;
-    checkout.complete_environment(step, &mut inputs);
+    checkout.complete_environment(step, &mut inputs)?;
     let finished = Box::pin(preparation::finish(step, &mut checkout, &mut inputs)).await;
     let Checkout { bundle, settings, .. } = &checkout;
     // Preparation may have failed because it read the outputs of an estate that this run did not wait for. If so, schedule the run
