@@ -4,9 +4,9 @@
 //! Credentials in environment variables cannot be renewed, and STS limits a session that one role starts for another to an hour.
 //! A provider on the long runner can work for longer than that, so it fetches its credentials here whenever it needs new ones.
 
+use crate::StoreEnvironment;
 use crate::aws::assumed_role::AssumedRole;
-use aws_config::SdkConfig;
-use aws_credential_types::provider::{ProvideCredentials, SharedCredentialsProvider};
+use aws_credential_types::provider::ProvideCredentials;
 use engine_model::environment::clock::moment;
 use engine_model::environment::random::Random;
 use project_settings::secrets::Secret;
@@ -36,7 +36,7 @@ const JSON: &str = "application/json";
 #[derive(Clone)]
 enum Source {
     Role(Arc<AssumedRole>),
-    Process(Option<SharedCredentialsProvider>),
+    Process(Arc<dyn StoreEnvironment>),
 }
 
 impl Source {
@@ -47,8 +47,9 @@ impl Source {
                 let session = role.session().await.map_err(|error| error.to_string())?;
                 (session.credentials, Some(moment(session.expires)))
             }
-            Source::Process(provider) => {
-                let provider = provider.as_ref().ok_or("the process has no AWS credentials")?;
+            Source::Process(process) => {
+                let provider = process.aws(None).await.credentials_provider();
+                let provider = provider.ok_or("the process has no AWS credentials")?;
                 (provider.provide_credentials().await.map_err(|error| error.to_string())?, None)
             }
         };
@@ -81,10 +82,10 @@ impl CredentialEndpoint {
 
     /// Starts to serve the process's own credentials, which it loads again for each request.
     pub async fn of_process(
-        sdk: &SdkConfig,
+        process: Arc<dyn StoreEnvironment>,
         random: &dyn Random,
     ) -> io::Result<CredentialEndpoint> {
-        CredentialEndpoint::serve(Source::Process(sdk.credentials_provider()), random).await
+        CredentialEndpoint::serve(Source::Process(process), random).await
     }
 
     /// The address that replaces `iam/security-credentials` of EC2's metadata server.

@@ -259,8 +259,8 @@ impl EstateInputs {
         let Some(role) = &self.role else {
             // A build has container credentials of its own, which only Google's libraries cannot read.
             if matches!(compute, Compute::CodeBuild { .. }) && !self.has_own_identity() {
-                let sdk = self.store_environment.aws(None).await;
-                self.endpoint = Some(CredentialEndpoint::of_process(&sdk, random).await?);
+                let process = self.store_environment.clone();
+                self.endpoint = Some(CredentialEndpoint::of_process(process, random).await?);
             }
             return Ok(());
         };
