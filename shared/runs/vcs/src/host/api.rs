@@ -1,6 +1,5 @@
 //! Requests to a host's REST API.
 
-use super::paging::Paging;
 use super::rate_limit::{PacedWrite, is_rate_limited};
 use bytes::Bytes;
 use http::header::{CONTENT_TYPE, LOCATION, USER_AGENT};
@@ -26,6 +25,16 @@ pub(super) struct Dialect {
     pub paging: Paging,
     /// Whether the host asks for pauses between many writes.
     pub paces_writes: bool,
+}
+
+/// How a host shows where a list ends.
+#[derive(Clone, Copy)]
+pub(super) enum Paging {
+    /// Every page but the last has the size `per_page`.
+    BySize,
+    /// The header `X-Total-Count` has the length. The server may lower or ignore `limit`, and may
+    /// count items that it hides.
+    ByTotal,
 }
 
 /// A client for a host's API.

@@ -1,7 +1,6 @@
 //! The GitHub client.
 
-use super::api::{Api, Dialect};
-use super::paging::Paging;
+use super::api::{Api, Dialect, Paging};
 use super::reviews::merge::{Discussion, Merge, producer_of};
 use super::reviews::{MergedPullRequest, github};
 use super::{RepositoryHost, github_compare, github_tree, pull_request_head, test_merge};

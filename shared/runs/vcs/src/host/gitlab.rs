@@ -1,9 +1,8 @@
 //! The GitLab client.
 
 use super::access::{self, AccessGap};
-use super::api::{Api, Dialect, MAX_RESPONSE_BYTES};
+use super::api::{Api, Dialect, MAX_RESPONSE_BYTES, Paging};
 use super::gitlab_status::Status;
-use super::paging::Paging;
 use super::reviews::merge::{Discussion, Merge, producer_of};
 use super::reviews::{MergedPullRequest, gitlab};
 use super::{RepositoryHost, pull_request_head, test_merge};

@@ -1,6 +1,6 @@
 //! Reads lists that a host divides into pages.
 
-use super::api::{Api, MAX_RESPONSE_BYTES};
+use super::api::{Api, MAX_RESPONSE_BYTES, Paging};
 use bytes::Bytes;
 use http::Method;
 use run_model::host_error::HostError;
@@ -11,16 +11,6 @@ use serde::de::DeserializeOwned;
 pub(super) const PAGE: usize = 100;
 /// The most pages that are searched for Plumbline's comment.
 const COMMENT_PAGES: usize = 20;
-
-/// How a host shows where a list ends.
-#[derive(Clone, Copy)]
-pub(super) enum Paging {
-    /// Every page but the last has the size `per_page`.
-    BySize,
-    /// The header `X-Total-Count` has the length. The server may lower or ignore `limit`, and may
-    /// count items that it hides.
-    ByTotal,
-}
 
 pub(super) struct Page<T> {
     pub(super) items: Vec<T>,

@@ -5,9 +5,8 @@ mod pull_requests;
 mod trees;
 
 use super::access::{self, AccessGap};
-use super::api::{Api, Dialect};
+use super::api::{Api, Dialect, Paging};
 use super::github::{self, GitHub};
-use super::paging::Paging;
 use super::reviews::merge::{Discussion, Merge, producer_of};
 use super::{MergedPullRequest, RepositoryHost};
 use crate::commits::{Description, HistoryCommit};
