@@ -76,10 +76,12 @@ class Team:
         return request("GET", self.server.address + path, f"Bearer {self.token('grace')}")
 
     def until(self, what: str, find: Callable[[], Any]) -> Any:
-        deadline = time.monotonic() + TIMEOUT
+        deadline, pause = time.monotonic() + TIMEOUT, 0.2
         while not (found := find()):
             assert self.server.process.poll() is None and time.monotonic() < deadline, f"no sign of {what}"
-            time.sleep(0.5)
+            time.sleep(pause)
+            # Each request takes CPU from the run that is awaited.
+            pause = min(pause * 1.3, 2)
         return found
 
     def allow(self, stage: str, port: int) -> None:
