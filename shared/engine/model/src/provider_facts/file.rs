@@ -89,6 +89,8 @@ pub struct ComputedFields {
     pub result: String,
     /// The paths that apply if `argument` is unset.
     pub default: Vec<String>,
+    /// The values by which a `result` that holds secrets is recognised.
+    pub secret_if: BTreeMap<String, String>,
 }
 
 #[derive(Deserialize)]

@@ -1,6 +1,7 @@
 //! Finds the changes of unset attributes that are not accepted, and that the estate's own records do not explain.
 
 use super::configured::Configured;
+use super::copies::mark_secret_manifest;
 use super::entries::{Entries, with_attribute, with_elements};
 use super::explanations::Question;
 use super::own::OwnExplanations;
@@ -185,12 +186,13 @@ impl Instance<'_> {
                 &value.with_marks(marks.unwrap_or_default()),
             )
         };
-        let difference = ResourceInstanceChange {
+        let mut difference = ResourceInstanceChange {
             action: Action::Update,
             before: object(old),
             after: object(new),
             ..self.change.clone()
         };
+        mark_secret_manifest(&mut difference);
         let part = managed_parts_of(self.real.ty).find(|it| it.attribute == attribute);
         let manager = part.and_then(|part| part.children.first()).map(|child| child.ty.as_str());
         Suspect {

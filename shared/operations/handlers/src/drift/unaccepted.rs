@@ -4,6 +4,7 @@
 //! listed in the estate's record, and drift checks treat them as if the records lacked them.
 
 use super::attributes::member;
+use super::copies::secret_result;
 use super::entries::{Entries, retained, with_attribute};
 use super::parts::parts_of;
 use super::snapshot::{Addition, Snapshot, attribute_of};
@@ -119,8 +120,9 @@ pub(super) fn add_unaccepted(object: &mut ObjectDrift, old: &Snapshot<'_>, addit
     if value.unaccepted.is_empty() {
         let top = attribute_of(path).and_then(|name| old.marked.attribute(name));
         // An attribute that separate resources fill may be a copy of their sensitive arguments.
-        let may_keep =
-            old.part(path).is_none() && !top.is_some_and(|it| it.deep_marks().is_secret());
+        let may_keep = old.part(path).is_none()
+            && secret_result(old.ty, old.marked).is_none()
+            && !top.is_some_and(|it| it.deep_marks().is_secret());
         let before = old.holder(path).get(&old.value).filter(|_| may_keep);
         let json = before.and_then(|before| values::json::to_json(&before, &before.ty()).ok());
         value.before = json.filter(|json| json.len() <= LARGEST_VALUE);
