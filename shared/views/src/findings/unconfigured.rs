@@ -10,7 +10,6 @@ use super::{ConfigurationEdit, Finding, FindingKind, short_digest};
 use crate::diff::{DiffRow, Mark, RowValue};
 use crate::visible::named;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
-use engine_model::provider_facts::computed_fields;
 use engine_model::saved_plan::SavedPlan;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
@@ -93,10 +92,8 @@ fn identify_nested(finding: &mut Finding, saved: &SavedPlan, change: &Unconfigur
         let digests: String = change.nested.keys().map(String::as_str).collect();
         finding.fingerprint = short_digest(&[lineage.0.as_bytes(), digests.as_bytes()]);
     }
-    // The configured part may have a finding of its own. A manifest keeps its released ID.
-    if computed_fields(&change.difference.address.resource.ty).is_none() {
-        finding.id = short_digest(&[finding.id.as_bytes(), b"nested"]);
-    }
+    // The configured part may have a finding of its own.
+    finding.id = short_digest(&[finding.id.as_bytes(), b"nested"]);
 }
 
 /// Names the first argument that has changed, without the keys of a sensitive value.

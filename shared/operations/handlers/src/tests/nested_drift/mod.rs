@@ -13,7 +13,7 @@ use engine_model::unset::{Arguments, Setting};
 use engine_plan::planner::PlanOptions;
 use language::files::Memory;
 use serde_json::json;
-use server::{KNOWN, Server, UNKNOWN};
+use server::{KNOWN, MANIFEST, Server, UNKNOWN};
 use std::sync::Arc;
 use values::PathStep;
 use views::findings::{Finding, FindingKind, add_unconfigured, classify, unconfigured};
@@ -121,6 +121,18 @@ async fn a_nested_finding_stays_the_same_through_rollouts_until_it_is_accepted()
     let targets = vec![format!("{KNOWN}.a").parse().unwrap()];
     deployment.apply(PlanOptions { targets, ..in_mode(PlanMode::RefreshOnly) }).await;
     assert!(deployment.findings().await.is_empty());
+}
+
+#[tokio::test]
+async fn a_change_of_a_configured_argument_does_not_hide_that_of_an_unset_one() {
+    for ty in [KNOWN, MANIFEST] {
+        let deployment = Deployment::new(ty, SPEC).await;
+        deployment.edit("/spec/0/image", "other");
+        deployment.edit(ACCOUNT, "admin");
+        let findings = deployment.findings().await;
+        let are_unset: Vec<_> = findings.iter().map(Finding::is_unconfigured).collect();
+        assert_eq!(are_unset, [false, true], "{ty}");
+    }
 }
 
 #[tokio::test]

@@ -15,8 +15,9 @@ use values::{Type, Value};
 
 type Answer<T> = Result<Response<T>, ProviderError>;
 
-/// Two types with the same schema. Only the provider of the first has a data file.
+/// Three types with the same schema. The provider of the last has no data file.
 pub(super) const KNOWN: &str = "kubernetes_deployment_v1";
+pub(super) const MANIFEST: &str = "kubernetes_manifest";
 pub(super) const UNKNOWN: &str = "cloud_deployment";
 
 #[derive(Clone, Default)]
@@ -57,7 +58,7 @@ impl Provider for Running {
         &self.1
     }
     async fn schema(&self) -> Answer<Arc<ProviderSchema>> {
-        let resources = [KNOWN, UNKNOWN].map(|ty| (ty.into(), schema())).into();
+        let resources = [KNOWN, MANIFEST, UNKNOWN].map(|ty| (ty.into(), schema())).into();
         Ok(Response::ok(Arc::new(ProviderSchema { resources, ..ProviderSchema::default() })))
     }
     async fn validate_provider_config(&self, config: &Value) -> Answer<Value> {
