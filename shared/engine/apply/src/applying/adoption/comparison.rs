@@ -8,8 +8,12 @@ use super::PlannedObject;
 use super::unreadable::Reread;
 use crate::applying::blank::is_blank;
 use crate::applying::settling::Settling;
+use engine_model::provider_facts::argument_at;
 use std::sync::Arc;
 use values::{Kind, Value};
+
+/// The paths of the labels that a create sends in its first request, each with the name to show.
+const FIRST_LABELS: [(&str, &str); 2] = [("tags_all", "tags"), ("metadata.labels", "labels")];
 
 /// Whether `found` has a value that `planned` does not. Sensitivity marks must have been removed from both.
 pub(crate) fn contradicts(found: &Value, planned: &Value) -> bool {
@@ -35,7 +39,7 @@ pub(crate) fn contradicts(found: &Value, planned: &Value) -> bool {
 }
 
 /// The planned values whose absence makes a found object suspect, although it contradicts nothing: configured content that cannot be read,
-/// such as a public key, and the tags that hashicorp/aws sends with the create itself.
+/// such as a public key, and the tags or labels that are sent with the create itself.
 pub(super) fn unconfirmed(reread: &Reread, found: &Value, create: &PlannedObject) -> Vec<Arc<str>> {
     let is_content = |name: &&Arc<str>| {
         create.config.attribute(name).is_some_and(|configured| {
@@ -43,11 +47,13 @@ pub(super) fn unconfirmed(reread: &Reread, found: &Value, create: &PlannedObject
         })
     };
     let unread = reread.unread.iter().map(|(name, _)| name).filter(is_content).cloned();
-    let has_tags = |object: &Value| {
-        let tags = object.attribute("tags_all").map(|tags| tags.unmark_deep());
-        tags.is_some_and(|tags| tags.is_known() && !is_blank(&tags))
+    let has = |object: &Value, path: &str| {
+        let labels = argument_at(object, path).map(|labels| labels.unmark_deep());
+        labels.is_some_and(|labels| labels.is_known() && !is_blank(&labels))
     };
-    unread.chain((has_tags(&create.planned) && !has_tags(found)).then(|| "tags".into())).collect()
+    let planned = FIRST_LABELS.into_iter().filter(|(path, _)| has(&create.planned, path));
+    let missing = planned.filter(|(path, _)| !has(found, path));
+    unread.chain(missing.map(|(_, name)| Arc::<str>::from(name))).collect()
 }
 
 /// The code of a Lambda function cannot be read back, but its checksum can.
@@ -124,6 +130,22 @@ mod tests {
         let names = |found: &Value| unconfirmed(&reread, found, &create).join(" ");
         assert_eq!(names(&planned), "key");
         assert_eq!(names(&object(unset.clone(), tags(&[]))), "key tags");
+    }
+
+    #[test]
+    fn a_kubernetes_object_without_the_planned_labels_is_unconfirmed() {
+        let object = |labels: Value| {
+            let metadata = Value::object([("labels", labels)]);
+            Value::object([("metadata", Value::list(metadata.ty(), vec![metadata]))])
+        };
+        let planned = object(tags(&[("team", "shop")]));
+        let create = PlannedObject::new(&planned, &planned);
+        let reread = Reread {
+            object: engine_model::object::Object::of(planned.clone()),
+            unread: Vec::new(),
+        };
+        assert!(unconfirmed(&reread, &planned, &create).is_empty());
+        assert_eq!(unconfirmed(&reread, &object(tags(&[])), &create).join(" "), "labels");
     }
 
     #[test]
