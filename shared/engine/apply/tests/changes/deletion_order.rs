@@ -7,10 +7,14 @@ use std::collections::BTreeSet;
 
 /// The graph that applies `after` to the objects of `before`.
 async fn graph(before: &[String], after: &[String]) -> OperationGraph {
+    graph_in(PlanMode::Normal, before, after).await
+}
+
+async fn graph_in(mode: PlanMode, before: &[String], after: &[String]) -> OperationGraph {
     let estate = TestEstate::new();
     estate.apply(&before.concat()).await;
     let (configuration, plan, diagnostics) =
-        estate.plan_in(&[("main.tf", &after.concat())], &[], PlanMode::Normal).await;
+        estate.plan_in(&[("main.tf", &after.concat())], &[], mode).await;
     assert!(!diagnostics.has_errors(), "{diagnostics:#?}");
     OperationGraph::of_apply(&configuration, &plan)
 }
@@ -53,6 +57,14 @@ async fn a_chain_is_either_recorded_or_configured() {
     let graph = graph(&before, &after).await;
     assert!(waits(&graph, "former", "old (destroy)"));
     assert!(!waits(&graph, "new", "old (destroy)"));
+}
+
+#[tokio::test]
+async fn a_destroy_follows_a_chain_through_a_block_without_recorded_dependencies() {
+    let before = [block("a", ""), user("user", "a", "")];
+    let after = [block("a", ""), user("new", "a", ""), user("user", "new", "")];
+    let graph = graph_in(PlanMode::Destroy, &before, &after).await;
+    assert!(waits(&graph, "a (destroy)", "user (destroy)"));
 }
 
 #[tokio::test]

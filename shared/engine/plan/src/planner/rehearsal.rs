@@ -5,14 +5,14 @@ use super::{PlanOptions, contradicting_blocks, plan};
 use engine_evaluate::evaluation::EvalContext;
 use engine_model::plan::changes::Action;
 use engine_model::plan::dependents::recorded_behind;
-use engine_model::plan::{PlanMode, RefreshedInstance, Schemas, Seen};
+use engine_model::plan::{Plan, PlanMode, RefreshedInstance, Schemas, Seen};
 use engine_model::state::State;
 use engine_model::target::Target;
 use language::diagnostics::Diagnostics;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::Value;
-use values::address::{ConfigResource, ResourceInstance};
+use values::address::{ConfigResource, ResourceInstance, ResourceMode};
 
 /// The results of the preceding normal plan that the destroy plan reuses.
 #[derive(Default)]
@@ -26,7 +26,7 @@ pub struct Rehearsed {
     pub(super) outputs: BTreeMap<Arc<str>, Value>,
     /// The objects that have vanished, and the data sources that could not be read yet.
     pub(super) absent: BTreeSet<ResourceInstance>,
-    /// The configured dependencies of each planned instance.
+    /// The configured dependencies of each recorded instance, with those behind [`Gaps`].
     configured: BTreeMap<ResourceInstance, Arc<[ConfigResource]>>,
     /// The instances that match their configuration, so that their recorded dependencies are
     /// obsolete.
@@ -107,6 +107,7 @@ pub async fn rehearse(
     )
     .await;
     errors(diagnostics)?;
+    let mut gaps = Gaps::of(&plan);
     // Outputs and resources that are no longer configured keep their recorded values.
     let outputs =
         plan.changes.outputs.into_iter().filter(|(_, change)| {
@@ -129,13 +130,56 @@ pub async fn rehearse(
         } else if change.action == Action::Read {
             found.absent.insert(change.address.clone());
         }
-        found.configured.insert(change.address, change.dependencies);
+        if plan.prior.instances.contains_key(&change.address) {
+            found.configured.insert(change.address, gaps.bridge(change.dependencies));
+        }
     }
     let behind = recorded_behind(&plan.prior, |address, instance| {
         !found.unchanged.contains(address) || !instance.deposed.is_empty()
     });
     found.behind_changed = behind.into_iter().cloned().collect();
     Ok(found)
+}
+
+/// The blocks at which a destroy plan would lose a chain of dependencies, because neither a
+/// deletion nor a record has their list. Terraform's state has none for data sources, for example.
+struct Gaps {
+    configured: BTreeMap<ConfigResource, Arc<[ConfigResource]>>,
+    /// The results of [`Gaps::bridge`], which the instances of a resource share.
+    bridged: BTreeMap<Arc<[ConfigResource]>, Arc<[ConfigResource]>>,
+}
+
+impl Gaps {
+    fn of(plan: &Plan) -> Gaps {
+        let read = plan.refreshed.iter().filter(|(at, _)| at.resource.mode == ResourceMode::Data);
+        let read = read.filter_map(|(at, it)| Some((at, &it.current.as_ref()?.dependencies)));
+        let changes = plan.changes.resources.iter();
+        let absent = changes.filter(|it| matches!(it.action, Action::Create | Action::Read));
+        let mut configured = BTreeMap::new();
+        for (address, list) in read.chain(absent.map(|it| (&it.address, &it.dependencies))) {
+            let recorded = plan.prior.instances.get(address).and_then(|it| it.current.as_ref());
+            if recorded.is_none_or(|object| object.dependencies != *list) {
+                configured.insert(address.config(), list.clone());
+            }
+        }
+        Gaps { configured, bridged: BTreeMap::new() }
+    }
+
+    /// These dependencies, and those of the gaps that they lead to.
+    fn bridge(&mut self, direct: Arc<[ConfigResource]>) -> Arc<[ConfigResource]> {
+        let all = self.bridged.entry(direct).or_insert_with_key(|direct| {
+            let (mut pending, mut found) = (Vec::from_iter(direct.iter()), BTreeSet::new());
+            while let Some(resource) = pending.pop() {
+                if found.insert(resource)
+                    && let Some(behind) = self.configured.get(resource)
+                {
+                    pending.extend(behind.iter());
+                }
+            }
+            found.into_iter().cloned().collect()
+        });
+        all.clone()
+    }
 }
 
 fn errors(diagnostics: Diagnostics) -> Result<(), Diagnostics> {
