@@ -5,6 +5,8 @@ use engine_apply::operation_graph::OperationGraph;
 use engine_model::plan::PlanMode;
 use std::collections::BTreeSet;
 
+const OTHER_PROVIDER: &str = "provider \"terraform\" { alias = \"other\" }\n";
+
 /// The graph that applies `after` to the objects of `before`.
 async fn graph(before: &[String], after: &[String]) -> OperationGraph {
     graph_in(PlanMode::Normal, before, after).await
@@ -64,6 +66,14 @@ async fn a_destroy_follows_a_chain_through_a_block_without_recorded_dependencies
     let before = [block("a", ""), user("user", "a", "")];
     let after = [block("a", ""), user("new", "a", ""), user("user", "new", "")];
     let graph = graph_in(PlanMode::Destroy, &before, &after).await;
+    assert!(waits(&graph, "a (destroy)", "user (destroy)"));
+}
+
+#[tokio::test]
+async fn a_removed_user_of_another_provider_is_deleted_before_a_replaced_object() {
+    let settings = "provider = terraform.other; lifecycle { create_before_destroy = true }";
+    let before = [block("a", "") + OTHER_PROVIDER, user("user", "a", settings)];
+    let graph = graph(&before, &[block("a", "triggers_replace = 1") + OTHER_PROVIDER]).await;
     assert!(waits(&graph, "a (destroy)", "user (destroy)"));
 }
 

@@ -38,10 +38,12 @@ const PROTECTING: &[(Work, Work)] = &[
 ];
 
 /// Pairs of (work on a dependent, work on its dependency that it waits for). They protect nothing
-/// that is in use, so they give way in a cycle. For example, a removed dependent no longer makes
-/// its dependency `create_before_destroy`, and has to be deleted before that is replaced.
-const FOLLOWING: &[(Work, Work)] =
-    &[(Work::Change, Work::DeleteFirst), (Work::DeleteLast, Work::Change)];
+/// that is in use, so they give way in a cycle.
+const FOLLOWING: &[(Work, Work)] = &[(Work::Change, Work::DeleteFirst)];
+
+/// Like [`FOLLOWING`], but they give way to the waits between providers too. A removed dependent no
+/// longer makes its dependency `create_before_destroy`, and is deleted before that is replaced.
+const PREFERRED: &[(Work, Work)] = &[(Work::DeleteLast, Work::Change)];
 
 /// Adds the edges that order deletions. The graph must already have all other edges.
 pub(super) fn order(graph: &mut Graph<Vertex>, plan: &Plan, parts: &[Part<'_>]) {
@@ -64,9 +66,11 @@ pub(super) fn order(graph: &mut Graph<Vertex>, plan: &Plan, parts: &[Part<'_>]) 
     wanted.extend(chains.after_dependencies(joins, FOLLOWING));
     wanted.extend(deposed);
     wanted.extend(chains.after_dependents(joins, PROTECTING));
+    wanted.extend(chains.after_dependencies(joins, PREFERRED));
     let chains = Chains::new(parts, &Dependencies::configured(plan));
     wanted.extend(chains.after_dependents(joins, PROTECTING));
     wanted.extend(chains.after_dependencies(joins, FOLLOWING));
+    wanted.extend(chains.after_dependencies(joins, PREFERRED));
 
     required.into_iter().for_each(|(from, on)| graph.connect(from, on));
     graph.connect_joins_where_acyclic(&wanted, |vertex| matches!(vertex, Vertex::Join(_)));
