@@ -78,6 +78,14 @@ async fn a_removed_user_of_another_provider_is_deleted_before_a_replaced_object(
 }
 
 #[tokio::test]
+async fn a_cycle_of_one_instance_does_not_drop_the_wait_of_its_sibling() {
+    let moved = "moved {\nfrom = terraform_data.user\nto = terraform_data.a[1]\n}\n";
+    let before = [block("a", "count = 1"), user("user", "a", "")];
+    let graph = graph(&before, &[block("a", "count = 2; triggers_replace = 1") + moved]).await;
+    assert!(waits(&graph, "a[0] (destroy)", "a[1] (destroy)"));
+}
+
+#[tokio::test]
 async fn a_cycle_drops_only_the_wait_that_closes_it() {
     let before = [block("a", ""), user("b", "a", ""), block("c", "")];
     let replaced = "triggers_replace = 1";

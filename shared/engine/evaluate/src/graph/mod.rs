@@ -83,8 +83,8 @@ impl<V: Clone + Eq + Hash> Graph<V> {
         self.connect_joins_where_acyclic(edges, |_| false);
     }
 
-    /// Like [`Graph::connect_where_acyclic`], but a join only stands for its dependencies. If a
-    /// vertex cannot wait for the whole join, it still waits for those that create no cycle.
+    /// Like [`Graph::connect_where_acyclic`], but an awaited join stands for its dependencies, and
+    /// a waiting one for its dependents. Those that are not in the cycle keep the wait.
     pub fn connect_joins_where_acyclic(
         &mut self,
         edges: &[(VertexId, VertexId)],
@@ -113,21 +113,51 @@ impl<V: Clone + Eq + Hash> Graph<V> {
         for (from, on) in within.clone() {
             self.dependencies[from.index()].remove(on);
         }
-        for (from, on) in within {
-            if !self.reachable([*on])[from.index()] {
-                self.connect(*from, *on);
-            } else if is_join(self.vertex(*on)) {
-                let waits_for_it = self.depending(vec![*from]);
-                let (mut pending, mut seen) = (vec![*on], HashSet::default());
-                while let Some(id) = pending.pop() {
-                    if !waits_for_it[id.index()] {
-                        self.connect(*from, id);
-                    } else if is_join(self.vertex(id)) {
-                        pending.extend(self.dependencies(id).filter(|it| seen.insert(*it)));
-                    }
+        if within.clone().next().is_none() {
+            return;
+        }
+        let mut dependents = self.dependents();
+        for edge in within {
+            for (from, on) in self.acyclic_part(**edge, &dependents, &is_join) {
+                self.connect(from, on);
+                dependents[on.index()].push(from);
+            }
+        }
+    }
+
+    /// The edge itself, or else the edges between the members of its joins that create no cycle.
+    fn acyclic_part(
+        &self,
+        (from, on): (VertexId, VertexId),
+        dependents: &[Vec<VertexId>],
+        is_join: &impl Fn(&V) -> bool,
+    ) -> Vec<(VertexId, VertexId)> {
+        let awaited = self.reachable([on]);
+        if !awaited[from.index()] {
+            return vec![(from, on)];
+        }
+        let mut edges = Vec::new();
+        if is_join(self.vertex(from)) {
+            let free = dependents[from.index()].iter().filter(|id| !awaited[id.index()]);
+            edges.extend(free.map(|id| (*id, on)));
+        }
+        if is_join(self.vertex(on)) {
+            let (mut pending, mut in_cycle) = (vec![from], HashSet::default());
+            while let Some(id) = pending.pop() {
+                if awaited[id.index()] && in_cycle.insert(id) {
+                    pending.extend(&dependents[id.index()]);
+                }
+            }
+            let (mut pending, mut seen) = (vec![on], HashSet::default());
+            while let Some(id) = pending.pop() {
+                if !in_cycle.contains(&id) {
+                    edges.push((from, id));
+                } else if is_join(self.vertex(id)) {
+                    pending.extend(self.dependencies(id).filter(|it| seen.insert(*it)));
                 }
             }
         }
+        edges
     }
 
     /// Removes the edge that makes `from` wait for `on`.
