@@ -77,6 +77,7 @@ impl<'a> Chains<'a> {
                 links.connect(id, on);
             }
         }
+        merge_cycles(&mut links);
         Chains { parts, links }
     }
 
@@ -138,8 +139,25 @@ fn scope_of(part: &Part<'_>) -> Scope {
     Some(part.change.address.module.clone()).filter(|module| !module.0.is_empty())
 }
 
-/// The links that `starts` reach, each after its neighbours. Records may form a cycle, which is cut
-/// where the search meets it again.
+/// Lets one link stand for each cycle, whose links all lead to the same work. Records can form a
+/// cycle after a move, or if a dependency was reversed for only some objects.
+fn merge_cycles(links: &mut Graph<Link>) {
+    let mut merged = Vec::from_iter(links.ids());
+    for cycle in links.cycles() {
+        cycle.iter().for_each(|id| merged[id.index()] = cycle[0]);
+    }
+    for id in links.ids() {
+        for dependency in links.dependencies(id).collect::<Vec<_>>() {
+            let (from, on) = (merged[id.index()], merged[dependency.index()]);
+            links.disconnect(id, dependency);
+            if from != on {
+                links.connect(from, on);
+            }
+        }
+    }
+}
+
+/// The links that `starts` reach, each after its neighbours.
 fn farthest_first(next: &[Vec<VertexId>], starts: impl Iterator<Item = VertexId>) -> Vec<VertexId> {
     let (mut order, mut seen) = (Vec::new(), vec![false; next.len()]);
     let mut path: Vec<_> = starts.map(|id| (id, next[id.index()].iter())).collect();
