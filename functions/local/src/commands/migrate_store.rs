@@ -108,19 +108,24 @@ async fn stored_name(
     let Some(estate) = name.filter(|_| !module.workspace.is_default()) else {
         return Ok(name.map(str::to_owned));
     };
-    let has_records = async |name: &str| {
-        let origin = session.resolver().origin(&source(module, from, Some(name))?).await?;
-        Ok::<_, Failure>(origin.is_some_and(|it| it.has_history))
-    };
     let default = format!("{SEPARATOR}{DEFAULT_WORKSPACE}");
     if let Some(estate) = estate.strip_suffix(&default) {
         return Ok(Some(estate.to_owned()));
     }
     let selected = format!("{estate}{SEPARATOR}{}", module.workspace);
-    if EstateName::new(&selected).is_err() || !has_records(&selected).await? {
+    if EstateName::new(&selected).is_err() {
         return Ok(Some(estate.to_owned()));
     }
-    if has_records(estate).await? {
+    let in_default = source(module, from, Some(estate))?;
+    let in_selected = source(module, from, Some(&selected))?;
+    // Records next to a state have one location, whatever the name.
+    if in_selected.is_same_as(&in_default)
+        || session.resolver().origin(&in_selected).await?.is_none_or(|it| !it.has_history)
+    {
+        return Ok(Some(estate.to_owned()));
+    }
+    // The default workspace does not count once its records have moved.
+    if session.resolver().records(&in_default).await?.is_some() {
         let detail = format!(
             "The estate {estate} has records in the selected workspace and in the default one. \
              Choose with -from-estate={selected} or -from-estate={estate}{default}."

@@ -170,6 +170,20 @@ fn a_rename_does_not_give_a_named_workspace_the_records_of_the_default_one() {
 }
 
 #[test]
+fn the_old_name_is_enough_once_the_default_workspace_is_renamed() {
+    let store = Scene::new(&[]);
+    let scene = repository(&store, "acme/shop", "net");
+    scene.succeed(&APPLY);
+    declare(&scene, &store, &["net"], "workspace = 'prod'");
+    scene.succeed(&[APPLY[0], APPLY[1], "-new-estate"]);
+    for workspace in ["", "workspace = 'prod'"] {
+        declare(&scene, &store, &["vpc"], workspace);
+        scene.succeed(&["migrate-store", "-from=plumb.toml", "-from-estate=net"]);
+    }
+    scene.succeed(&["plan", "-detailed-exitcode"]);
+}
+
+#[test]
 fn records_that_came_along_in_a_checkout_move_to_a_shared_store() {
     let store = Scene::new(&[]);
     let [old, new] = ["acme/shop", "acme/net"].map(|address| repository(&store, address, "net"));
