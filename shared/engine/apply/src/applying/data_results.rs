@@ -36,6 +36,22 @@ enum Difference {
 
 /// `None` unless the instance is a data source that this run has read only while planning.
 pub(super) fn newest(walk: &ApplyWalk, address: &ResourceInstance, now: &State) -> Option<Newest> {
+    compare(walk, address, now).map(|it| it.newest)
+}
+
+/// A plan's result in relation to the records.
+pub(super) struct Comparison {
+    pub(super) newest: Newest,
+    /// Whether the plan saw no record for the same address and arguments.
+    pub(super) has_new_arguments: bool,
+}
+
+/// `None` in the same cases as [`newest`].
+pub(super) fn compare(
+    walk: &ApplyWalk,
+    address: &ResourceInstance,
+    now: &State,
+) -> Option<Comparison> {
     if address.resource.mode != ResourceMode::Data || walk.records.is_touched(address) {
         return None;
     }
@@ -61,13 +77,14 @@ pub(super) fn newest(walk: &ApplyWalk, address: &ResourceInstance, now: &State) 
             Difference::Arguments
         }
     });
-    Some(match ours.cmp(&theirs) {
+    let newest = match ours.cmp(&theirs) {
         Ordering::Greater => Newest::Planned,
         Ordering::Less => Newest::Recorded,
         Ordering::Equal if ours == Difference::None => Newest::Recorded,
         Ordering::Equal if planned == recorded => Newest::Both,
         Ordering::Equal => Newest::Unknown,
-    })
+    };
+    Some(Comparison { newest, has_new_arguments: ours == Difference::Arguments })
 }
 
 /// The plan's results whose writes yielded to older ones, with the record that each last expected.

@@ -6,7 +6,7 @@
 //!
 //! A run can evaluate only its own definition of an output. If another run has redefined it since, that run's value stays.
 
-use super::data_results::{LostResults, Newest, newest};
+use super::data_results::{LostResults, Newest, compare, newest};
 use super::graph::value_graph;
 use super::resource::{decoded, planned_expansion, value_of};
 use super::{ApplyWalk, module_outputs};
@@ -197,7 +197,7 @@ fn merge(
 /// A read does not count if the output has another data source whose newest result is unknown.
 ///
 /// The read set has the arguments of data sources only for the outputs that the plan changes. Any
-/// other output is left out if it uses a new result, whose arguments may have changed since.
+/// other output is left out if it uses a result for new arguments, which may have changed since.
 fn affected_outputs(
     walk: &ApplyWalk,
     now: &State,
@@ -210,16 +210,14 @@ fn affected_outputs(
     let mut read = Vec::from_iter(walk.plan.drift.iter().map(|change| &change.address));
     let (mut unclear, mut unverified) = (Vec::new(), Vec::new());
     for address in walk.plan.refreshed.keys() {
-        match newest(walk, address, now) {
-            Some(Newest::Planned | Newest::Both) => {
-                read.push(address);
-                unverified.push(address);
-            }
-            Some(Newest::Unknown) => unclear.push(address),
-            Some(Newest::Recorded) | None => {}
+        let Some(result) = compare(walk, address, now) else { continue };
+        match result.newest {
+            Newest::Planned | Newest::Both => read.push(address),
+            Newest::Unknown => unclear.push(address),
+            Newest::Recorded => {}
         }
+        unverified.extend(result.has_new_arguments.then_some(address));
     }
-    unverified.extend(&unclear);
     let [changed, read, unclear, unverified] =
         [changed.collect(), read, unclear, unverified].map(|addresses: Vec<&ResourceInstance>| {
             let ids = addresses.iter().filter_map(|at| graph.id(&Vertex::Resource(at.config())));

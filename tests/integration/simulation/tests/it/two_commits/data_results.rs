@@ -116,3 +116,20 @@ async fn renaming_a_data_source_does_not_undo_a_change_of_its_input() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_new_result_does_not_hide_an_output_that_two_plans_change_only_together() {
+    let commit = |x: u32, y: u32| {
+        files(&format!(
+            "resource PLAIN x {{ a = {x} }}\nresource PLAIN y {{ a = {y} }}\n\
+             data DOCUMENT d {{ a = 1 }}\n\
+             output o {{ value = \"${{data.DOCUMENT.d.a}}${{min(PLAIN.x.a, PLAIN.y.a)}}\" }}\n"
+        ))
+    };
+    let estate = MemoryEstate::new(Dice::new(0));
+    assert_eq!(estate.apply(&estate.plan(&commit(2, 2)).await).await, []);
+    estate.change_cloud(|cloud| cloud.version = 1);
+    let (x, y) = (estate.plan(&commit(7, 2)).await, estate.plan(&commit(2, 8)).await);
+    assert_eq!([estate.apply(&x).await, estate.apply(&y).await], [[], []]);
+    assert_eq!(output(&estate).await, "17");
+}
