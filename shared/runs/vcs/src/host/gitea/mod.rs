@@ -60,6 +60,17 @@ impl Gitea {
         format!("{}/{rest}", self.common.repository)
     }
 
+    /// The commit of a ref, whose `name` starts with `refs/`.
+    async fn commit_at_ref(&self, name: &str) -> Result<String, HostError> {
+        // Gitea lists every ref that starts with the name.
+        let path = self.path(&format!("git/{}", github::segments(name)));
+        let refs: Vec<Ref> = self.api().get(&path).await?;
+        let Some(exact) = refs.into_iter().find(|it| it.name == name) else {
+            return Err(self.api().failed(format!("has no {name}"), HostErrorKind::Absent));
+        };
+        self.common.commit_of(exact.object).await
+    }
+
     /// Reports a failure as `Absent` if the commit does not exist. Most of Gitea's endpoints
     /// respond to that with 400 or 500.
     async fn unless_missing<T>(
@@ -84,14 +95,7 @@ impl Repository for Gitea {
     }
 
     async fn commit_at(&self, kind: RefKind, name: &str) -> Result<String, HostError> {
-        let name = format!("refs/{}/{name}", kind.namespace());
-        // Gitea lists every ref that starts with the name.
-        let path = self.path(&format!("git/{}", github::segments(&name)));
-        let refs: Vec<Ref> = self.api().get(&path).await?;
-        let Some(exact) = refs.into_iter().find(|it| it.name == name) else {
-            return Err(self.api().failed(format!("has no {name}"), HostErrorKind::Absent));
-        };
-        self.common.commit_of(exact.object).await
+        self.commit_at_ref(&format!("refs/{}/{name}", kind.namespace())).await
     }
 
     async fn compare(&self, base: &str, head: &str) -> Result<Comparison, HostError> {

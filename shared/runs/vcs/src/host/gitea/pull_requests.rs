@@ -3,7 +3,7 @@
 use super::Gitea;
 use super::commits::BRIEF;
 use crate::history;
-use crate::host::listed_commit::{Identified, ListedCommit, User};
+use crate::host::listed_commit::{ListedCommit, User};
 use crate::host::reviews::list_all;
 use crate::host::reviews::merge::Merge;
 use crate::repository::{RefKind, Repository, found};
@@ -21,7 +21,6 @@ const MOST_LATER_COMMITS: usize = 250;
 struct PullRequest {
     number: u64,
     user: Option<User>,
-    head: Identified,
     base: Base,
     merged_at: Option<String>,
     merge_commit_sha: Option<String>,
@@ -52,6 +51,8 @@ impl PullRequest {
 impl Gitea {
     pub(super) async fn read_merge(&self, number: u64) -> Result<Merge, HostError> {
         let request: PullRequest = self.api().get(&self.path(&format!("pulls/{number}"))).await?;
+        // The pull request's own `head` keeps following its source branch after the merge.
+        let head = self.commit_at_ref(&format!("refs/pull/{number}/head")).await?;
         let commits = self.commits_of(number).await?;
         let mut authors: BTreeSet<String> = commits.iter().flat_map(ListedCommit::people).collect();
         authors.extend(request.user.and_then(|user| user.login));
@@ -66,7 +67,7 @@ impl Gitea {
             number,
             authors,
             commits: commits.into_iter().map(|commit| commit.sha).collect(),
-            head: request.head.sha,
+            head,
             merged_at: request.merged_at,
             result: request.merge_commit_sha,
             url: String::new(),

@@ -23,6 +23,7 @@ async fn gitea_conforms() {
     let files = Some(wide_paths().collect());
     assert_eq!(host.compare(&base, &updated).await.unwrap(), Comparison::Ahead { files });
     a_merge_commit_has_only_official_approvals(&server, &first).await;
+    super::gitea_merges::check(&server).await;
 }
 
 fn wide_paths() -> impl Iterator<Item = String> {

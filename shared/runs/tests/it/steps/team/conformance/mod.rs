@@ -2,6 +2,7 @@
 //! of GitHub and GitLab, and against a real Gitea. The expected values come from [`history`].
 
 mod gitea;
+mod gitea_merges;
 mod gitea_server;
 mod mocks;
 

@@ -1,0 +1,48 @@
+//! Merges that Gitea's API describes in a misleading way.
+
+use super::gitea_server::GiteaServer;
+use super::{ROOT, Server};
+use run_model::source::Commit;
+use serde_json::json;
+use vcs::markers::PLANS;
+use vcs::repository::RefKind;
+
+pub(super) async fn check(server: &GiteaServer) {
+    a_later_push_does_not_change_the_merged_head(server).await;
+}
+
+/// Commits an empty file with this name.
+fn add_file(server: &GiteaServer, parent: &str, name: &str) -> String {
+    let blob = server.git("hash-object -w --stdin", "");
+    server.git(&format!("read-tree {parent}"), "");
+    server.git("update-index --index-info", &format!("100644 {blob}\t{name}\n"));
+    server.git(&format!("commit-tree {} -p {parent}", server.git("write-tree", "")), name)
+}
+
+/// Opens a pull request from the new branch `NAME-topic` into the new branch `NAME`.
+async fn open(server: &GiteaServer, name: &str, base: &str, head: &str) -> u64 {
+    server.push_refs("ada", &format!("{base}:refs/heads/{name} {head}:refs/heads/{name}-topic"));
+    let request = json!({"head": format!("{name}-topic"), "base": name, "title": name});
+    server.call("ada", "POST ~/pulls", request).await["number"].as_u64().unwrap()
+}
+
+fn on(server: &GiteaServer, branch: &str, sha: &str) -> Commit {
+    Commit { branch: branch.to_owned(), ..server.commit(sha, None) }
+}
+
+async fn merge(server: &GiteaServer, number: u64, style: &str) {
+    server.call("grace", &format!("POST ~/pulls/{number}/merge"), json!({"Do": style})).await;
+}
+
+async fn a_later_push_does_not_change_the_merged_head(server: &GiteaServer) {
+    let root = server.sha(ROOT);
+    let head = add_file(server, &root, "squashed");
+    let number = open(server, "reused", &root, &head).await;
+    merge(server, number, "squash").await;
+    let later = add_file(server, &head, "later");
+    server.push_refs("ada", &format!("{later}:refs/heads/reused-topic"));
+    let host = server.client();
+    let result = host.commit_at(RefKind::Branch, "reused").await.unwrap();
+    let merged = host.merged_pull_request(&on(server, "reused", &result), PLANS).await;
+    assert_eq!(merged.unwrap().unwrap().head, head);
+}
