@@ -11,7 +11,7 @@ use run_model::host_error::HostError;
 use run_model::source::Commit;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
-use std::iter::successors;
+use std::iter::{once, successors};
 use values::quote::percent_encoded;
 
 /// The most commits after a commit that are searched for the merge of its pull request.
@@ -85,23 +85,25 @@ impl Gitea {
     ) -> Result<Option<u64>, HostError> {
         let path = self.path(&format!("commits/{}/pull", percent_encoded(&commit.sha)));
         let linked: Option<PullRequest> = found(self.api().get(&path).await)?;
-        if let Some(request) = linked.filter(|it| it.result_on(&commit.branch).is_some()) {
+        if let Some(request) = linked.as_ref().filter(|it| it.result_on(&commit.branch).is_some()) {
             return Ok(Some(request.number));
         }
-        Ok(found(self.next_merge_with(commit).await)?.flatten())
+        let head = found(self.commit_at(RefKind::Branch, &commit.branch).await)?;
+        // Fast-forwards can move several branches to one commit, and Gitea links only one merge.
+        let Some(head) = head.filter(|head| *head != commit.sha || linked.is_some()) else {
+            return Ok(None);
+        };
+        Ok(found(self.next_merge_with(commit, &head).await)?.flatten())
     }
 
-    /// The first pull request whose merge descends from a commit, if the commit is one of its own.
+    /// The first pull request whose merge contains a commit, if the commit is one of its own.
     async fn next_merge_with(
         &self,
         Commit { sha, branch, .. }: &Commit,
+        head: &str,
     ) -> Result<Option<u64>, HostError> {
-        let head = self.commit_at(RefKind::Branch, branch).await?;
-        if head == *sha {
-            return Ok(None);
-        }
         let own = self.commit(sha).await?;
-        let Some(later) = self.added(sha, &head, MOST_LATER_COMMITS).await? else {
+        let Some(later) = self.added(sha, head, MOST_LATER_COMMITS).await? else {
             return Ok(None);
         };
         let query =
@@ -110,8 +112,8 @@ impl Gitea {
             self.api().page::<PullRequest>(&self.path(&format!("pulls?{query}")), 1).await?;
         let merges: BTreeMap<&str, u64> =
             recent.items.iter().filter_map(|it| Some((it.result_on(branch)?, it.number))).collect();
-        let descendants = descendants(sha, &later, &head);
-        let next = descendants.iter().find_map(|it| merges.get_key_value(it.as_str()));
+        let descendants = descendants(sha, &later, head);
+        let next = once(sha).chain(&descendants).find_map(|it| merges.get_key_value(it.as_str()));
         let Some((result, number)) = next else { return Ok(None) };
         let originals = self.commits_of(*number).await?;
         let known = later.iter().chain([&own]).map(|it| (it.sha.as_str(), it)).collect();

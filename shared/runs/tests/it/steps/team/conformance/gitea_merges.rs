@@ -1,6 +1,6 @@
 //! Merges that Gitea's API describes in a misleading way.
 
-use super::gitea_server::GiteaServer;
+use super::gitea_server::{GiteaServer, OWNER};
 use super::{ROOT, Server};
 use run_model::source::Commit;
 use serde_json::json;
@@ -9,6 +9,7 @@ use vcs::repository::RefKind;
 
 pub(super) async fn check(server: &GiteaServer) {
     a_later_push_does_not_change_the_merged_head(server).await;
+    a_promoted_commit_has_a_pull_request_on_each_branch(server).await;
 }
 
 /// Commits an empty file with this name.
@@ -45,4 +46,17 @@ async fn a_later_push_does_not_change_the_merged_head(server: &GiteaServer) {
     let result = host.commit_at(RefKind::Branch, "reused").await.unwrap();
     let merged = host.merged_pull_request(&on(server, "reused", &result), PLANS).await;
     assert_eq!(merged.unwrap().unwrap().head, head);
+}
+
+async fn a_promoted_commit_has_a_pull_request_on_each_branch(server: &GiteaServer) {
+    let settings = json!({"has_pull_requests": true, "allow_fast_forward_only_merge": true});
+    server.call(OWNER, "PATCH ~", settings).await;
+    let root = server.sha(ROOT);
+    let head = add_file(server, &root, "promoted");
+    for branch in ["staging", "production"] {
+        let number = open(server, branch, &root, &head).await;
+        merge(server, number, "fast-forward-only").await;
+        let found = server.client().pull_request_of(&on(server, branch, &head)).await;
+        assert_eq!(found.unwrap(), Some(number), "{branch}");
+    }
 }
