@@ -143,6 +143,7 @@ fn rebased_copies<'a>(
     let line =
         successors(known.get(result).copied(), |it| known.get(it.parents().last()?).copied());
     let line = line.skip_while(|it| it.sha == result && it.is_merge());
-    let pairs = line.zip(originals.iter().filter(|it| !it.is_merge()));
-    pairs.take_while(|(copy, original)| copy.is_copy_of(original)).map(|(copy, _)| copy).collect()
+    // A rebase keeps the order, but drops the commits whose changes the branch already has.
+    let mut originals = originals.iter().filter(|it| !it.is_merge());
+    line.take_while(|copy| originals.any(|original| copy.is_copy_of(original))).collect()
 }

@@ -10,6 +10,7 @@ use vcs::repository::RefKind;
 pub(super) async fn check(server: &GiteaServer) {
     a_later_push_does_not_change_the_merged_head(server).await;
     a_promoted_commit_has_a_pull_request_on_each_branch(server).await;
+    a_rebase_may_drop_a_commit(server).await;
 }
 
 /// Commits an empty file with this name.
@@ -59,4 +60,18 @@ async fn a_promoted_commit_has_a_pull_request_on_each_branch(server: &GiteaServe
         let found = server.client().pull_request_of(&on(server, branch, &head)).await;
         assert_eq!(found.unwrap(), Some(number), "{branch}");
     }
+}
+
+async fn a_rebase_may_drop_a_commit(server: &GiteaServer) {
+    let root = server.sha(ROOT);
+    let names = ["first", "urgent", "last"].into_iter();
+    let head = names.fold(root.clone(), |parent, name| add_file(server, &parent, name));
+    let number = open(server, "picked", &add_file(server, &root, "urgent"), &head).await;
+    merge(server, number, "rebase").await;
+    let (host, mut found) = (server.client(), Vec::new());
+    let result = host.commit_at(RefKind::Branch, "picked").await.unwrap();
+    for commit in host.additions(&root, &result).await.unwrap().commits.unwrap() {
+        found.push(host.pull_request_of(&on(server, "picked", &commit.sha)).await.unwrap());
+    }
+    assert_eq!(found, [None, Some(number), Some(number)]);
 }
