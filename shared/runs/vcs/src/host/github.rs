@@ -17,6 +17,7 @@ use run_model::host_error::{HostError, HostErrorKind};
 use run_model::source::Commit;
 use serde::Deserialize;
 use serde_json::json;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::quote::percent_encoded;
 
@@ -235,7 +236,7 @@ impl RepositoryHost for GitHub {
     }
 
     async fn discussion(&self, merge: &Merge, marker: &str) -> Result<Discussion, HostError> {
-        github::discussion(&self.api, &self.repository, merge, marker).await
+        github::discussion(&self.api, &self.repository, merge, marker, &BTreeMap::new()).await
     }
 
     async fn find_comment(

@@ -7,6 +7,7 @@ mod trees;
 use super::access::{self, AccessGap};
 use super::api::{Api, Dialect, Paging};
 use super::github::{self, GitHub};
+use super::reviews::github::discussion;
 use super::reviews::merge::{Discussion, Merge, producer_of};
 use super::{MergedPullRequest, RepositoryHost};
 use crate::commits::{Description, HistoryCommit};
@@ -164,7 +165,8 @@ impl RepositoryHost for Gitea {
     }
 
     async fn discussion(&self, merge: &Merge, marker: &str) -> Result<Discussion, HostError> {
-        self.common.discussion(merge, marker).await
+        let times = self.review_times(merge.number).await?;
+        discussion(self.api(), &self.common.repository, merge, marker, &times).await
     }
 
     async fn access_gaps(&self, _branch: &str) -> Result<Vec<AccessGap>, HostError> {

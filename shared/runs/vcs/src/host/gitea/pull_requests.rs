@@ -40,6 +40,14 @@ struct MergeSettings {
     autodetect_manual_merge: bool,
 }
 
+#[derive(Deserialize)]
+struct TimelineEvent {
+    #[serde(rename = "type")]
+    kind: String,
+    review_id: u64,
+    created_at: String,
+}
+
 impl PullRequest {
     /// The commit that the merge has moved this branch to.
     fn result_on(&self, branch: &str) -> Option<&str> {
@@ -72,6 +80,19 @@ impl Gitea {
             result: request.merge_commit_sha,
             url: String::new(),
         })
+    }
+
+    /// When each review was submitted, by its ID. A review's own `submitted_at` is the time of its
+    /// first draft, and its `updated_at` also changes without its reviewer.
+    pub(super) async fn review_times(
+        &self,
+        number: u64,
+    ) -> Result<BTreeMap<u64, String>, HostError> {
+        // Without `page`, Gitea returns all events, oldest first. Its pages have no true total.
+        let path = self.path(&format!("issues/{number}/timeline"));
+        let events: Option<Vec<Option<TimelineEvent>>> = self.api().get(&path).await?;
+        let reviews = events.into_iter().flatten().flatten().filter(|it| it.kind == "review");
+        Ok(reviews.map(|it| (it.review_id, it.created_at)).collect())
     }
 
     /// The commits of a pull request, newest first.

@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 
 #[derive(Deserialize)]
 struct ListedReview {
+    id: Option<u64>,
     user: Option<User>,
     state: String,
     commit_id: Option<String>,
@@ -41,23 +42,29 @@ pub(crate) async fn merge(api: &Api, repository: &str, number: u64) -> Result<Me
     })
 }
 
+/// `submitted` has the times of reviews by their IDs, if the list of reviews does not.
 pub(crate) async fn discussion(
     api: &Api,
     repository: &str,
     Merge { number, .. }: &Merge,
     marker: &str,
+    submitted: &BTreeMap<u64, String>,
 ) -> Result<Discussion, HostError> {
     let comments: Vec<PostedComment> =
         list_all(api, &format!("{repository}/issues/{number}/comments")).await?;
     let reviews = list_all(api, &format!("{repository}/pulls/{number}/reviews")).await?;
     Ok(Discussion {
         comments: markers::select(marker, comments, |it| &it.body),
-        reviews: latest_verdicts(api, reviews)?,
+        reviews: latest_verdicts(api, reviews, submitted)?,
     })
 }
 
 /// Reviews are listed oldest first. One that only comments leaves its author's verdict as it was.
-fn latest_verdicts(api: &Api, reviews: Vec<ListedReview>) -> Result<Vec<Review>, HostError> {
+fn latest_verdicts(
+    api: &Api,
+    reviews: Vec<ListedReview>,
+    times: &BTreeMap<u64, String>,
+) -> Result<Vec<Review>, HostError> {
     let mut latest = BTreeMap::new();
     for review in reviews {
         let verdict = match review.state.as_str() {
@@ -68,7 +75,8 @@ fn latest_verdicts(api: &Api, reviews: Vec<ListedReview>) -> Result<Vec<Review>,
             _ => ReviewVerdict::Dismissed,
         };
         let Some(login) = review.user.and_then(|user| user.login) else { continue };
-        let submitted = required_time(api, review.submitted_at.as_deref())?;
+        let time = review.id.and_then(|id| times.get(&id)).or(review.submitted_at.as_ref());
+        let submitted = required_time(api, time.map(String::as_str))?;
         // The commit is null if it no longer exists, and then it is not the head.
         let commit = Some(review.commit_id.filter(|_| !review.stale).unwrap_or_default());
         latest.insert(

@@ -4,6 +4,7 @@ use super::gitea_server::{GiteaServer, OWNER};
 use super::{ROOT, Server};
 use run_model::source::Commit;
 use serde_json::json;
+use std::time::Duration;
 use vcs::markers::PLANS;
 use vcs::repository::RefKind;
 
@@ -11,6 +12,7 @@ pub(super) async fn check(server: &GiteaServer) {
     a_later_push_does_not_change_the_merged_head(server).await;
     a_promoted_commit_has_a_pull_request_on_each_branch(server).await;
     a_rebase_may_drop_a_commit(server).await;
+    a_review_dates_from_its_submission(server).await;
 }
 
 /// Commits an empty file with this name.
@@ -74,4 +76,28 @@ async fn a_rebase_may_drop_a_commit(server: &GiteaServer) {
         found.push(host.pull_request_of(&on(server, "picked", &commit.sha)).await.unwrap());
     }
     assert_eq!(found, [None, Some(number), Some(number)]);
+}
+
+async fn a_review_dates_from_its_submission(server: &GiteaServer) {
+    let (host, root) = (server.client(), server.sha(ROOT));
+    let number = open(server, "drafted", &root, &add_file(server, &root, "drafted")).await;
+    let reviews = format!("POST ~/pulls/{number}/reviews");
+    let approval = json!({"event": "APPROVED", "body": "Text"});
+    let early = server.call("bob", &reviews, approval.clone()).await;
+    let draft = server.call("grace", &reviews, json!({"event": "PENDING", "body": "Text"})).await;
+    host.put_comment(number, None, PLANS).await.unwrap();
+    // Gitea's times are whole seconds.
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    server.call("grace", &format!("{reviews}/{}", draft["id"]), approval).await;
+    for action in ["dismissals", "undismissals"] {
+        let request = format!("{reviews}/{}/{action}", early["id"]);
+        server.call(OWNER, &request, json!({"message": "Text"})).await;
+    }
+    merge(server, number, "merge").await;
+    let result = host.commit_at(RefKind::Branch, "drafted").await.unwrap();
+    let merged = host.merged_pull_request(&on(server, "drafted", &result), PLANS).await;
+    let merged = merged.unwrap().unwrap();
+    let shown = merged.comment.unwrap().updated;
+    let is_later = merged.reviews.iter().map(|it| (&*it.login, it.submitted > shown));
+    assert_eq!(Vec::from_iter(is_later), [("bob", false), ("grace", true)]);
 }
