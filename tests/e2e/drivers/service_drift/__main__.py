@@ -37,7 +37,7 @@ class Search:
         self.service.settle()
 
     def expect_quiet(self, when: str) -> None:
-        findings = self.estate.findings()
+        findings = self.estate.findings("pending")
         self.check(not findings, f"findings {when}: {findings}")
 
     def apply_saved(self, when: str) -> None:

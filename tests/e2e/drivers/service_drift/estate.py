@@ -72,15 +72,15 @@ class Estate:
         for folder in self.plumb, self.terraform:
             (folder.path / "terraform.tfvars.json").write_text(json.dumps(variables))
 
-    def findings(self) -> dict[str, str | None]:
-        """The addresses with an outside change that needs attention, each with one attribute."""
+    def findings(self, *also: str) -> dict[str, str | None]:
+        """The addresses with an outside change or another given kind, each with one attribute."""
         found = json.loads(self.plumb.succeed("drift", "-json"))["estates"][0].get(
             "findings", []
         )
         return {
             it["address"]: it.get("attribute")
             for it in found
-            if it["kind"] in ("changed", "deleted")
+            if it["kind"] in ("changed", "deleted", *also)
         }
 
     def refreshed(self) -> dict[str, Leaves]:
