@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from . import facts
 from .model import Step
-from .observe import Observation, instance_address
+from .observe import Json, Observation, instance_address
 from .order import reachable
 
 
@@ -74,7 +74,29 @@ class Listed:
         # A targeted or failed apply may keep records of data sources that Terraform drops.
         if self.targets or pair.ours.apply_code:
             drop_extra_data(pair)
+        if drift := pair.ours.plan.get("resource_drift"):
+            drift[:] = [it for it in drift if not self.repeats_unaccepted(it)]
         return pair
+
+    def repeats_unaccepted(self, drift: Json) -> bool:
+        """Whether a refresh shows a target's retagging again, which both sides have recorded."""
+        address, change = drift["address"], drift["change"]
+        is_named = address in self.targets or re.sub(r"\[[^[]*]$", "", address) in self.targets
+        if not (is_named and "-refresh-only" in self.step.flags and change["after"]):
+            return False
+        tags = change["after"].get("tags")
+        recorded = [
+            it["attributes"].get("tags")
+            for seen in self.before
+            for at, it in seen.objects()
+            if at == address and "deposed" not in it
+        ]
+        return bool(
+            tags
+            and tags["v"].endswith("+")
+            and recorded == [tags, tags]
+            and change["before"] | {"tags": tags} == change["after"]
+        )
 
     def may_differ(self, output: str) -> bool:
         theirs, ours = (value_of(output, seen) for seen in self.now)
