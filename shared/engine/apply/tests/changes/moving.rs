@@ -1,6 +1,6 @@
 //! `moved` blocks and implied moves.
 
-use crate::harness::{TestEstate, actions};
+use crate::harness::{TestEstate, actions, block};
 use engine_model::object::{ObjectStatus, StoredObject};
 use engine_model::plan::{Plan, PlanMode};
 use engine_model::state::InstanceState;
@@ -334,4 +334,14 @@ async fn an_object_of_another_type_is_converted_by_its_new_provider() {
     let now = now.current.as_ref().unwrap();
     assert!(now.attributes.contains("\"7\""), "{}", now.attributes);
     assert!(estate.plan(text).await.changes.is_empty());
+}
+
+#[tokio::test]
+async fn a_destroy_accepts_the_move_of_an_instance_whose_sibling_stays_behind() {
+    for moved in ["", "moved {\nfrom = terraform_data.a[0]\nto = terraform_data.a\n}"] {
+        let (estate, text) = (TestEstate::new(), block("a", "") + moved);
+        estate.apply(&block("a", "count = 2")).await;
+        let (_, applied, _) = estate.apply_in(&[("main.tf", &text)], &[], PlanMode::Destroy).await;
+        assert_eq!(applied.summary.destroy, 2, "{moved}");
+    }
 }

@@ -375,7 +375,7 @@ async fn walked(
 /// Adds the diagnostics of `moved` blocks. Their errors replace all others, which they may have
 /// caused.
 fn with_moves(walk: &PlanWalk, mut diagnostics: Diagnostics) -> Diagnostics {
-    let found = walk.moves.validate(&walk.context);
+    let found = walk.moves.validate(&walk.context, walk.options.mode);
     if found.has_errors() {
         return found;
     }

@@ -6,6 +6,7 @@ mod statement;
 mod validation;
 
 use engine_evaluate::evaluation::EvalContext;
+use engine_model::plan::PlanMode;
 use engine_model::plan::moves::MovedInstances;
 use engine_model::state::State;
 use execution::Addresses;
@@ -89,8 +90,8 @@ impl Moves {
     }
 
     /// Validates the `moved` blocks. The configuration must already be expanded.
-    pub(crate) fn validate(&self, context: &EvalContext) -> Diagnostics {
-        validation::validate(context, &self.statements)
+    pub(crate) fn validate(&self, context: &EvalContext, mode: PlanMode) -> Diagnostics {
+        validation::validate(context, mode, &self.statements)
     }
 
     /// The warning about moves whose destination was occupied.

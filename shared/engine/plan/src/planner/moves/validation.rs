@@ -3,15 +3,21 @@
 use super::endpoint::Endpoint;
 use super::statement::{Statement, in_order};
 use engine_evaluate::evaluation::EvalContext;
+use engine_model::plan::PlanMode;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Repetition;
 use language::source::Span;
 use std::collections::BTreeMap;
 use values::address::{ConfigResource, ModuleInstance};
 
-pub(super) fn validate(context: &EvalContext, statements: &[Statement]) -> Diagnostics {
+pub(super) fn validate(
+    context: &EvalContext,
+    mode: PlanMode,
+    statements: &[Statement],
+) -> Diagnostics {
     let mut validation = Validation {
         context,
+        mode,
         found: Diagnostics::new(),
         by_from: BTreeMap::new(),
         by_to: BTreeMap::new(),
@@ -47,6 +53,7 @@ pub(super) fn validate(context: &EvalContext, statements: &[Statement]) -> Diagn
 
 struct Validation<'a> {
     context: &'a EvalContext,
+    mode: PlanMode,
     found: Diagnostics,
     by_from: BTreeMap<Endpoint, (Endpoint, Span)>,
     by_to: BTreeMap<Endpoint, (Endpoint, Span)>,
@@ -63,7 +70,9 @@ impl Validation<'_> {
             return;
         }
         let (noun, short) = from.nouns();
-        if let Some(declared) = declared(self.context, &from) {
+        // A destroy plan takes instance keys from the records, not from their declarations.
+        let is_known = self.mode != PlanMode::Destroy || !matches!(from, Endpoint::Instance(_));
+        if is_known && let Some(declared) = declared(self.context, &from) {
             let declared = declared
                 .map_or_else(String::new, |span| format!(" at {}", place(self.context, span)));
             self.error(at, "Moved object still exists", format!(
