@@ -14,6 +14,7 @@ mod harness;
 mod importing;
 mod module_outputs;
 mod moving;
+mod postponed_reads;
 mod provider_facts;
 mod reads;
 mod refresh_only;

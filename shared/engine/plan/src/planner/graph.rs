@@ -275,8 +275,14 @@ fn data_depends_on(
             }
         }
         // Unlike the data source's own `depends_on`, an enclosing module's includes transitive
-        // dependencies.
-        for (caller, named) in edges.module_depends_on(&resource.module) {
+        // dependencies. As in Terraform, so does that of a module that it refers to as a whole.
+        let referred = edges.targets(node, references_of_block(block));
+        let modules = referred.iter().filter_map(|vertex| match vertex {
+            Vertex::WholeModule(path) => Some(path),
+            _ => None,
+        });
+        let modules = modules.chain([&resource.module]);
+        for (caller, named) in modules.flat_map(|path| edges.module_depends_on(path)) {
             through.extend(edges.depended(&caller, &named));
         }
         // A referenced attribute, such as a name, may be known before the object exists.

@@ -1,0 +1,24 @@
+//! Data sources that are read during the apply because a dependency has a pending change.
+
+use crate::cloud::Cloud;
+use crate::harness::{actions, block};
+use engine_model::plan::PlanMode;
+use providers::limits::CallLimits;
+
+#[test]
+fn a_reference_to_a_whole_module_inherits_its_depends_on() {
+    for (reference, is_postponed) in
+        [("module.m", true), ("module.m[*].o", true), ("module.m[0].o", false)]
+    {
+        let root = block("a", "")
+            + "module m {\nsource = \"./m\"\ncount = 1\ndepends_on = [terraform_data.a]\n}\n"
+            + &format!("data aws_lookup d {{ name = jsonencode({reference}) }}");
+        let files = [("main.tf", &*root), ("m/main.tf", "output o { value = 1 }")];
+        let cloud = Cloud::default();
+        let estate = cloud.estate(CallLimits::default());
+        let (_, plan, diagnostics) = cloud.run(estate.plan_in(&files, &[], PlanMode::Normal));
+        assert!(!diagnostics.has_errors(), "{diagnostics:?}");
+        let read = "data.aws_lookup.d Read (read_because_dependency_pending)".to_owned();
+        assert_eq!(actions(&plan).contains(&read), is_postponed, "{reference}");
+    }
+}
