@@ -146,3 +146,14 @@ fn a_failed_destroy_provisioner_leaves_the_refreshed_object() {
     let kept = state.instances.values().next().unwrap().current.as_ref().unwrap();
     assert!(kept.attributes.contains("drifted"), "{}", kept.attributes);
 }
+
+#[test]
+fn a_destroy_deletes_an_object_that_would_be_forgotten_even_if_it_has_vanished() {
+    let cloud = Cloud::default();
+    let estate = cloud.estate(CallLimits::default());
+    cloud.run(estate.apply(r#"resource "aws_s3_thing" "a" { name = "a" }"#));
+    cloud.state().gone.insert("a".into());
+    let text = "removed {\nfrom = aws_s3_thing.a\nlifecycle { destroy = false }\n}";
+    let (_, applied, _) = cloud.run(estate.apply_in(&[("main.tf", text)], &[], PlanMode::Destroy));
+    assert_eq!(applied.summary.destroy, 1);
+}

@@ -69,7 +69,7 @@ pub(crate) async fn plan(
         };
         note_drift(walk, &target.address, &target.schema, address, &found);
         now = found.now;
-        if now.is_none() && is_destroyed_as_dependent(walk, address) {
+        if now.is_none() && is_destroyed_as_recorded(walk, address) {
             (now, seen) = (Some(found.recorded), Seen::Recorded);
         }
         if walk.options.mode == PlanMode::RefreshOnly {
@@ -94,11 +94,11 @@ pub(crate) async fn plan(
     true
 }
 
-/// Terraform does not refresh the dependents of a destroyed target. It deletes them and runs their
-/// provisioners even if they have vanished.
-fn is_destroyed_as_dependent(walk: &PlanWalk, address: &ResourceInstance) -> bool {
+/// Terraform's destroy refreshes neither the dependents of a target, nor objects that a normal plan
+/// would forget. It deletes them and runs their provisioners even if they have vanished.
+fn is_destroyed_as_recorded(walk: &PlanWalk, address: &ResourceInstance) -> bool {
     walk.options.mode == PlanMode::Destroy
-        && !walk.options.targets.is_empty()
+        && (!walk.options.targets.is_empty() || walk.forgotten.contains(address))
         && !walk.rehearsed.refreshed.contains_key(address)
 }
 

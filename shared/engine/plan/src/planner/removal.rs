@@ -32,7 +32,7 @@ impl Forgotten {
         forgotten
     }
 
-    fn contains(&self, address: &ResourceInstance) -> bool {
+    pub(super) fn contains(&self, address: &ResourceInstance) -> bool {
         let resource = address.config();
         let path = &resource.module.0;
         self.resources.contains(&resource)
