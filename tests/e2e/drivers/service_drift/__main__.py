@@ -36,8 +36,8 @@ class Search:
             change.make(next(self.numbers))
         self.service.settle()
 
-    def expect_quiet(self, when: str) -> None:
-        findings = self.estate.findings("pending")
+    def expect_quiet(self, when: str, *also: str) -> None:
+        findings = self.estate.findings(*also)
         self.check(not findings, f"findings {when}: {findings}")
 
     def apply_saved(self, when: str) -> None:
@@ -73,7 +73,7 @@ class Search:
         self.make(changes)
         self.apply_saved(when)
         self.make([change for change in self.service.routine if change not in changes])
-        self.expect_quiet(when)
+        self.expect_quiet(when, "pending")
 
     def outside_round(self, changes: list[Change]) -> None:
         """A change that Terraform sees is reported until it is reverted or accepted."""
