@@ -1,7 +1,7 @@
 //! Data sources that are read during the apply because a dependency has a pending change.
 
 use crate::cloud::Cloud;
-use crate::harness::{actions, block};
+use crate::harness::actions;
 use engine_model::plan::PlanMode;
 use providers::limits::CallLimits;
 
@@ -10,8 +10,8 @@ fn a_reference_to_a_whole_module_inherits_its_depends_on() {
     for (reference, is_postponed) in
         [("module.m", true), ("module.m[*].o", true), ("module.m[0].o", false)]
     {
-        let root = block("a", "")
-            + "module m {\nsource = \"./m\"\ncount = 1\ndepends_on = [terraform_data.a]\n}\n"
+        let root = "resource aws_s3_thing a { name = 1 }\n".to_owned()
+            + "module m {\nsource = \"./m\"\ncount = 1\ndepends_on = [aws_s3_thing.a]\n}\n"
             + &format!("data aws_lookup d {{ name = jsonencode({reference}) }}");
         let files = [("main.tf", &*root), ("m/main.tf", "output o { value = 1 }")];
         let cloud = Cloud::default();
