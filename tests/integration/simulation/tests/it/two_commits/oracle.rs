@@ -190,9 +190,10 @@ impl Outcome<'_> {
         if authors.iter().any(|plan| plan.redefines(output)) {
             authors.retain(|plan| plan.redefines(output));
         }
-        // The items that an output must have, and those that it may have.
-        let bounds = |plan: &Planned<'_>, commit: &Commit, found: &Items| {
-            let terms = &plan.commit.outputs[&output];
+        let has_value_in = |plan: &Planned<'_>, commit: &Commit| {
+            let (Some(terms), Some(found)) = (plan.commit.outputs.get(&output), found) else {
+                return found.is_none() && !plan.commit.outputs.contains_key(&output);
+            };
             let sources = |extra: &[Tag]| {
                 Vec::from_iter(terms.iter().flat_map(|term| commit.sources(*term, &[], extra)))
             };
@@ -209,22 +210,11 @@ impl Outcome<'_> {
                     required.extend(after);
                 }
             }
-            (required, allowed)
+            required.is_subset(found) && found.is_subset(&allowed)
         };
+        // An output may also have the result of a data source that the other plan has edited.
         let has_value_of = |plan: &&Planned<'_>| {
-            let is_declared = plan.commit.outputs.contains_key(&output);
-            let Some(found) = found.as_ref().filter(|_| is_declared) else {
-                return found.is_none() && !is_declared;
-            };
-            // An output may also have the result of a data source that the other plan has edited.
-            let commits = self.applied.iter().map(|other| plan.with_data_sources_of(other));
-            let mut all = Vec::from_iter(commits.map(|commit| bounds(plan, &commit, found)));
-            // As with objects, a new definition may see only some results of a simultaneous apply.
-            if self.last.len() == 2 && plan.redefines(output) {
-                all = vec![(&all[0].0 & &all[1].0, &all[0].1 | &all[1].1)];
-            }
-            all.iter()
-                .any(|(required, allowed)| required.is_subset(found) && found.is_subset(allowed))
+            self.applied.iter().any(|other| has_value_in(plan, &plan.with_data_sources_of(other)))
         };
         let holds = if authors.is_empty() {
             *found == self.before.outputs[output]
