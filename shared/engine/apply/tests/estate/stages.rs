@@ -265,7 +265,7 @@ async fn claims_doubts_and_strays_of_others_reject() {
     drop(ours);
     let doubt = serde_json::json!({"transaction": "p5", "object": "current", "since": 1});
     let verdict = one(patch("doubt", doubt).await);
-    rejects(&verdict, RejectCode::InDoubt, "plumb adopt 'test_thing.a'");
+    rejects(&verdict, RejectCode::InDoubt, "plumb adopt 'test_thing.a' ID`");
     patch("doubt", serde_json::Value::Null).await;
     let stray = estate.keys().stray(&address("test_thing.a"), &RunId::from_stored("r8")).unwrap();
     let body = store.get(&a).await.unwrap().unwrap().body;
@@ -326,7 +326,7 @@ async fn what_may_exist_and_depends_on_what_is_deleted_rejects() {
     let verdict = checked().await;
     rejects(&verdict, RejectCode::InDoubt, "depends on module.a.test_thing.base");
     assert_eq!(verdict.address.as_deref(), Some("test_thing.late"));
-    assert!(verdict.remedy.unwrap().contains("plumb adopt 'test_thing.late'"));
+    assert!(verdict.remedy.unwrap().contains("plumb adopt 'test_thing.late' ID`"));
     // The dependencies of a result that was stored separately after a write conflict must not be deleted either.
     let run = executing(&estate, "p10").await;
     let other = address("test_thing.stray");

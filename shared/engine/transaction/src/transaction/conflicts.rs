@@ -129,11 +129,12 @@ pub(crate) fn doubtful(
 }
 
 fn with_candidates(address: &ResourceInstance, message: String, found: &[Candidate]) -> Verdict {
-    if found.is_empty() {
-        return in_doubt(address, message);
-    }
     let findings: String = found.iter().map(|one| format!("; {}", one.finding())).collect();
-    let commands: Vec<_> = found.iter().map(|one| format!("`{}`", one.command(address))).collect();
+    let mut commands: Vec<_> =
+        found.iter().map(|one| format!("`{}`", one.command(address))).collect();
+    if commands.is_empty() {
+        commands.push(format!("`{}`", Remedy::Adopt(address, Some("ID"))));
+    }
     in_doubt(address, message + &findings).remedy(format!(
         "if that transaction created it, run {}; if it created nothing, run `{}`",
         commands.join(" or "),
