@@ -52,10 +52,7 @@ pub enum RepositoryError {
     )]
     AppKey(String),
     /// The GitHub App cannot get an installation token.
-    #[error(
-        "cannot get a token for the GitHub App: {0}. Check that the app is installed on the \
-         repository and that its id matches its key"
-    )]
+    #[error("cannot get a token for the GitHub App: {0}{advice}", advice = app_advice(.0))]
     App(#[source] HostError),
     /// A request to the host failed.
     #[error(transparent)]
@@ -87,6 +84,13 @@ pub enum RepositoryError {
         /// The estate's branch.
         branch: String,
     },
+}
+
+fn app_advice(error: &HostError) -> &'static str {
+    if error.is_retryable() {
+        return "";
+    }
+    ". Check that the app is installed on the repository and that its id matches its key"
 }
 
 impl RepositoryError {

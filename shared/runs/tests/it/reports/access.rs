@@ -92,4 +92,11 @@ async fn the_token_of_an_app_is_reused_until_it_is_old_or_refused() {
     let error = host.commit_at(RefKind::Branch, "a").await.unwrap_err();
     assert_eq!(error.kind, HostErrorKind::Forbidden);
     assert!(error.to_string().contains("Check that the app is installed"), "{error}");
+
+    // A rate limit says nothing about the installation.
+    let exhausted = [("x-ratelimit-remaining", "0")];
+    rig.host.once("/installation", response(403, &exhausted, &json!({})));
+    let error = host.commit_at(RefKind::Branch, "a").await.unwrap_err();
+    assert_eq!(error.kind, HostErrorKind::Transient);
+    assert!(!error.to_string().contains("installed"), "{error}");
 }
