@@ -79,6 +79,10 @@ impl FakeHost {
         std::mem::take(&mut self.0.lock().unwrap().chats)
     }
 
+    pub(crate) fn add_comment(&self, body: &str) {
+        self.0.lock().unwrap().comments.push(body.to_owned());
+    }
+
     pub(crate) fn comments(&self) -> Vec<String> {
         self.0.lock().unwrap().comments.clone()
     }

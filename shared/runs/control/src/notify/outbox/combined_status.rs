@@ -15,7 +15,6 @@ use run_store::keys;
 use run_store::ledger::branch::{Branch, follower};
 use run_store::tally::{Event, EventKind, Phase, TallyId};
 use std::collections::{BTreeMap, BTreeSet};
-use std::mem::take;
 use vcs::repository::CommitState;
 
 const CONTEXT: &str = "plumbline";
@@ -27,10 +26,10 @@ pub(super) struct CombinedStatus<'a> {
     pub(super) commit: &'a Commit,
 }
 
-pub(super) struct DueStatus {
+/// What this deployment's runs say about the commit.
+pub(super) struct OwnResult {
     status: StatusUpdate,
-    /// The pull requests that have yet to be searched for another deployment's comment.
-    unchecked: BTreeSet<u64>,
+    pull_requests: BTreeSet<u64>,
 }
 
 pub(super) fn key(commit: &Commit) -> Result<Key, StoreError> {
@@ -38,20 +37,6 @@ pub(super) fn key(commit: &Commit) -> Result<Key, StoreError> {
 }
 
 impl CombinedStatus<'_> {
-    /// `status`, or a failure if another deployment writes the same status for these pull requests.
-    async fn checked(
-        &self,
-        mut status: StatusUpdate,
-        pull_requests: BTreeSet<u64>,
-    ) -> Result<StatusUpdate, DeliveryError> {
-        if status.state != CommitState::Pending
-            && has_namesake(self.sender, &self.commit.repository, pull_requests).await?
-        {
-            (status.state, status.description) = (CommitState::Failure, NAMESAKE.to_owned());
-        }
-        Ok(status)
-    }
-
     /// Whether any of these estates still lists this commit as unapplied in its ledger. The runs' results are not enough to know that:
     /// if a later commit's webhook arrived first, this commit's run ends as "estate not affected" although its changes are not applied
     /// yet.
@@ -102,21 +87,14 @@ impl CombinedStatus<'_> {
         }
         Ok(skipped)
     }
-}
 
-#[async_trait]
-impl Shared for CombinedStatus<'_> {
-    type Sent = Option<StatusUpdate>;
-    type Update = DueStatus;
-
-    /// Computes the commit's status for all estates, and returns it if it needs to be sent. A commit can have both plan-only runs and
-    /// runs that apply it, for example in a merge queue, or as the head of a pull request between two deployed branches. For each
-    /// estate, the run that applies takes precedence over the plan-only run.
-    async fn update(
+    /// Computes the status for all estates. A commit can have both plan-only runs and runs that
+    /// apply it, for example in a merge queue, or as the head of a pull request between two
+    /// deployed branches. For each estate, the run that applies takes precedence.
+    async fn own_result(
         &self,
-        last: &Last<Self::Sent>,
-        is_recheck: bool,
-    ) -> Result<Option<DueStatus>, DeliveryError> {
+        last: &Last<Option<StatusUpdate>>,
+    ) -> Result<Option<OwnResult>, DeliveryError> {
         let (states, mut phases) = (self.sender.states(), BTreeMap::new());
         let (mut has_previews, mut has_rollout, mut in_rollout) = (false, false, BTreeSet::new());
         let mut events = Vec::new();
@@ -163,25 +141,75 @@ impl Shared for CombinedStatus<'_> {
             description: shortened(&description, LONGEST_STATUS),
             link: self.sender.outbox.rollout_link(self.commit),
         };
-        let mut status = status.named(&self.sender.outbox.hosts.deployment);
-        // Look again after writing, because another deployment may have failed in between.
-        if is_recheck {
-            status = self.checked(status, take(&mut pull_requests)).await?;
-        }
-        Ok(is_due(&status, last).then_some(DueStatus { status, unchecked: pull_requests }))
+        let status = status.named(&self.sender.outbox.hosts.deployment);
+        Ok(Some(OwnResult { status, pull_requests }))
     }
 
+    /// The failure that replaces a final result if another deployment writes the same status.
+    async fn conflict(&self, own: &OwnResult) -> Result<Option<StatusUpdate>, DeliveryError> {
+        let is_found = own.status.state != CommitState::Pending
+            && has_namesake(self.sender, &self.commit.repository, &own.pull_requests).await?;
+        Ok(is_found.then(|| StatusUpdate {
+            state: CommitState::Failure,
+            description: NAMESAKE.to_owned(),
+            ..own.status.clone()
+        }))
+    }
+
+    async fn write(&self, status: &StatusUpdate) -> Result<(), DeliveryError> {
+        let host = self.sender.host(&self.commit.repository).await?;
+        Ok(status.write(&*host, self.commit).await?)
+    }
+}
+
+#[async_trait]
+impl Shared for CombinedStatus<'_> {
+    type Sent = Option<StatusUpdate>;
+    type Update = OwnResult;
+
+    async fn update(
+        &self,
+        last: &Last<Self::Sent>,
+        is_recheck: bool,
+    ) -> Result<Option<OwnResult>, DeliveryError> {
+        let has_just_found_conflict = is_recheck && !last.is_in_doubt() && shows_conflict(last);
+        if has_just_found_conflict {
+            return Ok(None);
+        }
+        Ok(self.own_result(last).await?.filter(|own| is_due(&own.status, last)))
+    }
+
+    /// Looks for another deployment before a write that could hide its failure, and again after
+    /// the write. Both happen under the lease, so an interrupted search is repeated.
     async fn send(
         &self,
-        due: DueStatus,
+        mut own: OwnResult,
         last: &Last<Self::Sent>,
     ) -> Result<Self::Sent, DeliveryError> {
-        let status = self.checked(due.status, due.unchecked).await?;
-        if is_due(&status, last) {
-            status.write(&*self.sender.host(&self.commit.repository).await?, self.commit).await?;
+        let may_hide = own.status.state == CommitState::Success || shows_conflict(last);
+        if may_hide && !own.pull_requests.is_empty() {
+            if let Some(conflict) = self.conflict(&own).await? {
+                if is_due(&conflict, last) {
+                    self.write(&conflict).await?;
+                }
+                return Ok(Some(conflict));
+            }
+            // A newer run may have failed while the host was responding.
+            if own.status.state == CommitState::Success {
+                own = self.own_result(last).await?.unwrap_or(own);
+            }
         }
-        Ok(Some(status))
+        if is_due(&own.status, last) {
+            self.write(&own.status).await?;
+        }
+        let Some(conflict) = self.conflict(&own).await? else { return Ok(Some(own.status)) };
+        self.write(&conflict).await?;
+        Ok(Some(conflict))
     }
+}
+
+fn shows_conflict(last: &Last<Option<StatusUpdate>>) -> bool {
+    last.sent.as_ref().is_some_and(|it| it.description == NAMESAKE)
 }
 
 fn is_due(status: &StatusUpdate, last: &Last<Option<StatusUpdate>>) -> bool {

@@ -24,8 +24,7 @@ pub(super) trait Shared: Sync {
     type Update: Send;
 
     /// The update that needs to be sent, if any. `is_recheck` is true if this run has already sent one and is checking for newer
-    /// changes. Only a recheck may call the recipient: all runs that end together make the first
-    /// check at once, before one of them has the lease.
+    /// changes. It must not call the recipient, because all runs that end together check at once.
     async fn update(
         &self,
         last: &Last<Self::Sent>,

@@ -86,7 +86,7 @@ impl Progress {
         for id in &self.tallies {
             result = continued(result)?;
             let Some(tally) = sender.tally_for(self, id).await? else { continue };
-            if tally.estates.values().any(|(_, phase)| *phase == Phase::Failed) {
+            if has_failure(&tally) {
                 // A deployment that overwrites the failed status must already find the comment.
                 result = continued(worse(result, self.send_comments(sender, &tally).await))?;
                 result = worse(result, self.send_combined_status(sender, &tally).await);
@@ -177,7 +177,12 @@ impl Progress {
             (false, true) => News::Minor,
             (false, false) => News::None,
         };
-        let mut due = sender.pace.due(states, tally, news).await?;
+        // Only a comment keeps another deployment from overwriting the failed combined status.
+        let guards_status = published.all == 0
+            && has_failure(tally)
+            && sender.outbox.has_combined_status(repository);
+        let mut due =
+            if guards_status { Due::Now } else { sender.pace.due(states, tally, news).await? };
         if due == Due::Now {
             for number in tally.pull_requests() {
                 let pull_request = PullRequest { states, repository, number };
@@ -199,6 +204,10 @@ impl Progress {
         }
         Ok(())
     }
+}
+
+fn has_failure(tally: &Tally) -> bool {
+    tally.estates.values().any(|(_, phase)| *phase == Phase::Failed)
 }
 
 type Sent = Result<(), DeliveryError>;

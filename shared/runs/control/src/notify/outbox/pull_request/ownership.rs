@@ -15,13 +15,13 @@ use vcs::markers::{MERGED, MarkedComment, PLANS, Signature, has_marker};
 pub(in crate::notify::outbox) async fn has_namesake(
     sender: Sender<'_>,
     repository: &str,
-    pull_requests: BTreeSet<u64>,
+    pull_requests: &BTreeSet<u64>,
 ) -> Result<bool, DeliveryError> {
     if pull_requests.is_empty() {
         return Ok(false);
     }
     let (host, signature) = (sender.host(repository).await?, sender.signature().await?);
-    for number in pull_requests {
+    for &number in pull_requests {
         let pull_request = PullRequest { states: sender.states(), repository, number };
         let comments = match Comments::read(sender, &*host, pull_request, &signature).await {
             // Some tokens may set statuses, but not read pull requests.
