@@ -14,6 +14,9 @@ use engine_model::environment::identifiers::Principal;
 use futures::stream::{StreamExt, iter};
 use run_control::notify::{PresentedPlan, Visibility, presented_plans, store_adoption};
 use run_model::deployment::Action;
+use run_model::run::Run;
+use run_model::status::Status;
+use run_store::approval::{self, Decision};
 use serde_json::json;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -33,9 +36,18 @@ const NOT_OF_MERGE: &str = "not approved. The merge of this pull request did not
 const UNAVAILABLE: &str = "the approval may not have been recorded, because the deployment is \
                            temporarily unavailable. Comment `plumb approve` again.";
 const OUT_OF_TIME: &str = "not approved. There was no time left for this plan.";
-const REPEAT: &str = "There was no time for all plans. Repeat the command for the remaining ones.";
+const REPEAT: &str =
+    "There was no time for all plans. Repeat the command for the remaining ones.\n\n";
 /// The pauses, in seconds, while `report` checks a comment. Hosts give a webhook ten seconds.
 const PAUSES: [u64; 4] = [1, 1, 2, 2];
+
+/// What a command has done with one plan.
+enum Outcome {
+    Approved,
+    ApprovedBefore,
+    /// For a reason that applies only to approvals by comment.
+    Refused(&'static str),
+}
 
 impl Api<'_> {
     /// Returns the response and the reply.
@@ -63,14 +75,15 @@ impl Api<'_> {
         }
         for (plan, outcome) in plans.into_iter().zip(outcomes) {
             unmatched.remove(&plan.estate);
-            let is_approved = matches!(outcome, Ok(Ok(())));
+            let is_approved = matches!(outcome, Ok(Outcome::Approved | Outcome::ApprovedBefore));
             let result = match outcome {
-                Ok(Ok(())) => {
+                Ok(Outcome::Approved) => {
                     approved.push(plan.run.to_string());
                     let early = if plan.is_early { " early" } else { "" };
                     format!("approved the plan {}{early}.", code(&plan.plan_digest))
                 }
-                Ok(Err(refusal)) => refusal.to_owned(),
+                Ok(Outcome::ApprovedBefore) => "already approved.".to_owned(),
+                Ok(Outcome::Refused(refusal)) => refusal.to_owned(),
                 Err(ApiError::OutOfTime) => {
                     is_incomplete = true;
                     OUT_OF_TIME.to_owned()
@@ -84,6 +97,14 @@ impl Api<'_> {
             (true, true) => NOT_MERGED.to_owned(),
             (true, false) => NOTHING_WAITS.to_owned(),
             (false, _) => {
+                let count = results.iter().filter(|(is_approved, _)| *is_approved).count();
+                let mut reply = match results.len() {
+                    1 => String::new(),
+                    all => format!("Approved: {count} of {all} plans.\n\n"),
+                };
+                if is_incomplete {
+                    reply.push_str(REPEAT);
+                }
                 let absent = "not approved. No comment here shows a waiting plan for it.";
                 for name in unmatched {
                     results.push((false, (name.clone(), absent.to_owned())));
@@ -91,8 +112,7 @@ impl Api<'_> {
                 // A long list is truncated, so the refusals go first.
                 results.sort();
                 let lines: Vec<_> = results.into_iter().map(|(_, line)| line).collect();
-                let list = list(&lines);
-                if is_incomplete { format!("{REPEAT}\n\n{list}") } else { list }
+                reply + &list(&lines)
             }
         };
         let reason = "the comment asks for an approval, which starts no run";
@@ -128,13 +148,12 @@ impl Api<'_> {
         Ok(plans)
     }
 
-    /// Approves one plan. The inner error is a refusal that applies only to approvals by comment.
     async fn approve_presented(
         &self,
         comment: &CommandComment,
         plan: &PresentedPlan,
         limit: TimeLimit<'_>,
-    ) -> Result<Result<(), &'static str>, ApiError> {
+    ) -> Result<Outcome, ApiError> {
         let estate = named(&plan.estate)?;
         let principals = self.deployment.principals.iter();
         let principals: Vec<Principal> = principals
@@ -143,20 +162,25 @@ impl Api<'_> {
             .collect();
         let may =
             |principal: &&Principal| self.deployment.permits(principal, Action::Approve, &estate.0);
-        let Some(approver) = principals.iter().find(may) else { return Ok(Err(NOT_PERMITTED)) };
+        let Some(approver) = principals.iter().find(may) else {
+            return Ok(Outcome::Refused(NOT_PERMITTED));
+        };
         match (plan.visibility, comment.written) {
             (Visibility::Since(shown), Some(written)) if shown < written => {}
-            (Visibility::LeftOut, _) => return Ok(Err(LEFT_OUT)),
-            (Visibility::Unsigned, _) => return Ok(Err(UNAVAILABLE)),
-            _ => return Ok(Err(NOT_SEEN)),
+            (Visibility::LeftOut, _) => return Ok(Outcome::Refused(LEFT_OUT)),
+            (Visibility::Unsigned, _) => return Ok(Outcome::Refused(UNAVAILABLE)),
+            _ => return Ok(Outcome::Refused(NOT_SEEN)),
         }
         limit.check()?;
         let state = self.states.read_with_rendering(&estate, &plan.run).await?;
         if !state.follows_from_its_commit() {
-            return Ok(Err(NOT_OF_MERGE));
+            return Ok(Outcome::Refused(NOT_OF_MERGE));
+        }
+        if self.has_passed_approval(&state, plan).await? {
+            return Ok(Outcome::ApprovedBefore);
         }
         if plan.is_early && self.approve_early_plan(&state, approver, &plan.plan_digest).await? {
-            return Ok(Ok(()));
+            return Ok(Outcome::Approved);
         }
         let body = json!({"estate": plan.estate, "plan_digest": plan.plan_digest});
         let request = ApiRequest {
@@ -165,6 +189,21 @@ impl Api<'_> {
             ..ApiRequest::default()
         };
         self.approve(&request, plan.run.as_str()).await?;
-        Ok(Ok(()))
+        Ok(Outcome::Approved)
+    }
+
+    /// Whether the plan was approved and its run has moved on. The comment may not show that yet.
+    async fn has_passed_approval(&self, run: &Run, plan: &PresentedPlan) -> Result<bool, ApiError> {
+        use Status::{Applied, Applying, Approved, NothingToDo, Validated};
+        if !matches!(run.status(), Approved | Validated | Applying | Applied | NothingToDo) {
+            return Ok(false);
+        }
+        let digest = if plan.is_early {
+            self.states.early_approval(&run.estate, &run.id).await?.map(|it| it.digest)
+        } else {
+            let recorded = approval::find(&self.states, &run.estate, &run.id).await?;
+            recorded.filter(|it| it.decision == Decision::Approved).map(|it| it.plan_digest)
+        };
+        Ok(digest.as_ref() == Some(&plan.plan_digest))
     }
 }

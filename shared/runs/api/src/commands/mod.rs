@@ -6,6 +6,7 @@ mod plan;
 use super::error::ApiError;
 use super::names::nothing;
 use super::{Api, ApiResponse};
+use indexmap::IndexMap;
 use run_control::notify::{can_write, store_reply};
 use vcs::webhook::{Command, CommandComment};
 
@@ -19,8 +20,10 @@ const HELP: &str = "\
 | `plumb help` | Shows this table |
 
 Write a command on a line of its own, in a new comment.";
-/// The most estates that a reply reports on.
+/// The most results that a reply lists.
 const MOST_LINES: usize = 100;
+/// The most estates that a reply names for one result.
+const MOST_NAMES: usize = 20;
 /// The most characters of a name or an error message in a reply.
 const LONGEST_QUOTE: usize = 400;
 
@@ -74,12 +77,24 @@ impl Api<'_> {
     }
 }
 
-/// A Markdown list with the result for each estate.
+/// A Markdown list of the estates' results, in their order. Equal results share a line.
 fn list(results: &[(String, String)]) -> String {
-    let line = |(estate, result): &(String, String)| format!("- {}: {result}\n", code(estate));
-    let mut text: String = results.iter().take(MOST_LINES).map(line).collect();
-    if results.len() > MOST_LINES {
-        text.push_str(&format!("- and {} more estates\n", results.len() - MOST_LINES));
+    let mut groups: IndexMap<&str, Vec<&str>> = IndexMap::new();
+    for (estate, result) in results {
+        groups.entry(result).or_default().push(estate);
+    }
+    let mut text = String::new();
+    for (result, estates) in groups.iter().take(MOST_LINES) {
+        let names: Vec<_> = estates.iter().take(MOST_NAMES).map(|it| code(it)).collect();
+        let more = match estates.len() - names.len() {
+            0 => String::new(),
+            count => format!(" and {count} more"),
+        };
+        text.push_str(&format!("- {}{more}: {result}\n", names.join(", ")));
+    }
+    let omitted: usize = groups.values().skip(MOST_LINES).map(Vec::len).sum();
+    if omitted > 0 {
+        text.push_str(&format!("- and {omitted} more estates\n"));
     }
     text
 }

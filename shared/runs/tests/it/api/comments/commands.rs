@@ -193,7 +193,8 @@ async fn approve_approves_the_waiting_runs_that_the_comments_show() {
     let reply = team.reply("Grace", "Looks right.\nplumb approve service", "closed").await;
     assert!(reply.contains(&format!("- `service`: approved the plan `{DIGEST}`")), "{reply}");
     assert_eq!(team.approval(network, "network").await, None);
-    team.reply("grace", "plumb approve", "closed").await;
+    let reply = team.reply("grace", "plumb approve", "closed").await;
+    assert!(reply.contains("- `service`: already approved"), "{reply}");
     let approval = team.approval(network, "network").await.unwrap();
     assert_eq!((approval.principal.as_str(), &*approval.plan_digest), (GRACE, DIGEST));
     assert_eq!(

@@ -1,8 +1,8 @@
 //! A `plumb approve` comment for many plans.
 
 use super::{Fleet, GITHUB, fleet};
-use crate::api::DIGEST;
 use crate::api::comments::comment;
+use crate::api::{DIGEST, reference};
 use async_trait::async_trait;
 use bytes::Bytes;
 use engine_model::environment::clock::{Clock, moment};
@@ -80,11 +80,15 @@ impl Fleet {
         let sent = json!({"inputs": "", "text": "", "is_signed": true, "waiting": waiting});
         let record = json!({"sent": sent}).to_string();
         self.states.store().put_if_absent(&key, record.into()).await.unwrap();
-        let mut command = comment(1, "grace", "plumb approve");
+        self.reply_to_approve(1).await
+    }
+
+    async fn reply_to_approve(&self, comment_id: u64) -> String {
+        let mut command = comment(comment_id, "grace", "plumb approve");
         command["comment"]["created_at"] = json!(moment(self.scene.clock.seconds() + 1));
         self.deliver("issue_comment", command).await;
         self.wait(0).await;
-        self.host.comments().concat()
+        self.host.comments().pop().unwrap()
     }
 }
 
@@ -96,7 +100,7 @@ async fn early_plans_do_not_use_up_the_time_of_a_comment() {
     let store = Arc::new(SlowStore(fleet.store.clone(), clock.clone()));
     fleet.states = RunStates::new(store, clock, fleet.scene.environment.random.clone());
     let reply = fleet.approve_by_comment(waiting).await;
-    assert_eq!(reply.matches(": approved the plan").count(), 30, "{reply}");
+    assert!(reply.contains("Approved: 30 of 30 plans"), "{reply}");
 }
 
 #[tokio::test]
@@ -105,6 +109,35 @@ async fn a_long_reply_shows_the_plan_that_was_not_approved() {
     let mut waiting = fleet.plan_early().await;
     waiting["last"] = json!({"run": waiting["e000"]["run"], "plan_digest": DIGEST, "shown": null});
     let reply = fleet.approve_by_comment(waiting).await;
-    assert!(reply.contains("`e000`: approved"), "{reply}");
+    assert!(reply.contains("Approved: 100 of 101 plans"), "{reply}");
     assert!(reply.contains("`last`: not approved"), "{reply}");
+}
+
+#[tokio::test]
+async fn many_equal_refusals_do_not_hide_an_approval() {
+    let fleet = fleet(GITHUB, 1).await;
+    let mut waiting = fleet.plan_early().await;
+    for number in 0..150 {
+        waiting[format!("a{number}")] =
+            json!({"run": waiting["e000"]["run"], "plan_digest": DIGEST, "shown": null});
+    }
+    let reply = fleet.approve_by_comment(waiting).await;
+    for text in ["`e000`: approved", "and 130 more: not approved", "1 of 151 plans"] {
+        assert!(reply.contains(text), "{reply}");
+    }
+}
+
+#[tokio::test]
+async fn a_repeated_command_reports_earlier_approvals_unless_another_plan_waits() {
+    let fleet = fleet(GITHUB, 2).await;
+    let waiting = fleet.plan_early().await;
+    fleet.approve_by_comment(waiting.clone()).await;
+    for (estate, status) in [("e000", Status::Applied), ("e001", Status::WaitingForApproval)] {
+        let run = serde_json::from_value(waiting[estate]["run"].clone()).unwrap();
+        fleet.states.change(&reference(estate), &run, |it| it.status = status).await.unwrap();
+    }
+    let reply = fleet.reply_to_approve(2).await;
+    for text in ["`e000`: already approved", "`e001`: not approved", "1 of 2 plans"] {
+        assert!(reply.contains(text), "{reply}");
+    }
 }
