@@ -115,6 +115,18 @@ async fn what_was_to_do_is_given_back_what_was_in_flight_is_in_doubt_or_read_aga
     assert!(matches!(again, TransactionError::Used { phase: Phase::Fenced, .. }), "{again}");
 }
 
+/// The first rejection decides the exit code, and a script plans again after a stale plan.
+#[tokio::test]
+async fn a_doubt_rejects_the_plan_by_itself_although_another_create_was_recorded() {
+    let scene = scene().await;
+    scene.after(96);
+    let empty = estate_with(Arc::new(MemoryStore::new()), clock(), 3);
+    let members = members_now(&empty, &[CREATED, DONE]).await;
+    let mut next = undecided(&scene.ours, request("p2", "r2")).await;
+    let verdicts = next.claim(members, None).await.unwrap();
+    assert_eq!(Vec::from_iter(verdicts.iter().map(|it| it.code)), [Some(RejectCode::InDoubt)]);
+}
+
 /// A settler that knows the outcome of every call.
 struct Knows;
 

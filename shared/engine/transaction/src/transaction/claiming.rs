@@ -8,7 +8,8 @@ use crate::estate::{EstateReading, Swapped, swap_instance};
 use crate::transaction::conflicts::{busy, doubtful, moved};
 use engine_model::environment::identifiers::{PlanId, WriteId};
 use engine_model::record_format::body::{
-    Claim, ClaimState, ClaimedAction, InstanceBody, RecordKind, TransactionBody, decode, encode,
+    Claim, ClaimState, ClaimedAction, Doubt, InstanceBody, RecordKind, TransactionBody, decode,
+    encode,
 };
 use engine_model::saved_plan::SavedPlan;
 use engine_model::verdict::{RejectCode, Verdict};
@@ -27,8 +28,9 @@ enum Outcome {
     Wait(Box<Verdict>),
     /// The record is claimed by another transaction, which has died.
     Dead(PlanId),
-    /// The decision depends on other records. A live record may be the leftover source of a move,
-    /// and the candidates of a doubt may have been recorded.
+    InDoubt(Box<Doubt>),
+    /// The plan saw no instance, but there is a live record. Other records show whether it is the
+    /// leftover source of a move, which counts as absent.
     NeedsRecords,
 }
 
@@ -74,7 +76,7 @@ impl Transaction {
         let body = self.lease.body().await;
         let mut pending: Vec<(ResourceInstance, Member)> =
             self.members.iter().map(|(a, m)| (a.clone(), m.clone())).collect();
-        let mut verdicts = Vec::new();
+        let (mut verdicts, mut doubts) = (Vec::new(), Vec::new());
         let mut reading: Option<EstateReading> = None;
         while !pending.is_empty() {
             let outcomes: Vec<_> = stream::iter(pending)
@@ -100,6 +102,10 @@ impl Transaction {
                         verdicts.push(*verdict);
                         continue;
                     }
+                    Outcome::InDoubt(doubt) => {
+                        doubts.push((one.0, doubt));
+                        continue;
+                    }
                     Outcome::NeedsRecords => needs_records = true,
                     Outcome::Wait(verdict) => waiting.push(*verdict),
                     Outcome::Dead(plan) if dead.contains(&plan) => {}
@@ -107,12 +113,10 @@ impl Transaction {
                 }
                 pending.push(one);
             }
-            if !verdicts.is_empty() {
-                // The refusal names every doubt, but waits for nothing.
-                if !needs_records {
-                    break;
-                }
-                (dead, waiting) = (Vec::new(), Vec::new());
+            // A takeover may leave a doubt and record other creates. The rejection's code must then
+            // be that of the doubt, because planning again would not help.
+            if !verdicts.is_empty() || !doubts.is_empty() {
+                break;
             }
             if needs_records {
                 reading = Some(self.estate.read().await?);
@@ -124,6 +128,13 @@ impl Transaction {
             }
             if !waiting.is_empty() && !self.wait_briefly().await {
                 return Ok(waiting);
+            }
+        }
+        if !doubts.is_empty() {
+            // Other instances may have recorded some of the candidates.
+            let reading = self.estate.read().await?;
+            for (address, doubt) in &doubts {
+                verdicts.push(doubtful(address, doubt, &reading.candidates(address)));
             }
         }
         verdicts.sort_by(|a, b| a.address.cmp(&b.address));
@@ -159,10 +170,8 @@ impl Transaction {
                     }
                 }
             }
-            if let Some(doubt) = &body.doubt {
-                let Some(reading) = reading else { return Ok(Outcome::NeedsRecords) };
-                let candidates = reading.candidates(address);
-                return Ok(Outcome::Refused(Box::new(doubtful(address, doubt, &candidates))));
+            if let Some(doubt) = body.doubt {
+                return Ok(Outcome::InDoubt(Box::new(doubt)));
             }
             let revision = match body.kind {
                 RecordKind::Live => body.revision.as_str(),
