@@ -97,6 +97,10 @@ impl Api<'_> {
             (true, true) => NOT_MERGED.to_owned(),
             (true, false) => NOTHING_WAITS.to_owned(),
             (false, _) => {
+                let absent = "not approved. No comment here shows a waiting plan for it.";
+                for name in unmatched {
+                    results.push((false, (name.clone(), absent.to_owned())));
+                }
                 let count = results.iter().filter(|(is_approved, _)| *is_approved).count();
                 let mut reply = match results.len() {
                     1 => String::new(),
@@ -104,10 +108,6 @@ impl Api<'_> {
                 };
                 if is_incomplete {
                     reply.push_str(REPEAT);
-                }
-                let absent = "not approved. No comment here shows a waiting plan for it.";
-                for name in unmatched {
-                    results.push((false, (name.clone(), absent.to_owned())));
                 }
                 // A long list is truncated, so the refusals go first.
                 results.sort();
