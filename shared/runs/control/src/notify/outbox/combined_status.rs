@@ -13,7 +13,7 @@ use run_model::reference::{EstateReference, Mode};
 use run_model::source::Commit;
 use run_store::keys;
 use run_store::ledger::branch::{Branch, follower};
-use run_store::tally::{Event, EventKind, Phase, TallyId};
+use run_store::tally::{Event, EventKind, Phase, Tally, TallyId};
 use std::collections::{BTreeMap, BTreeSet};
 use vcs::repository::CommitState;
 
@@ -34,6 +34,28 @@ pub(super) struct OwnResult {
 
 pub(super) fn key(commit: &Commit) -> Result<Key, StoreError> {
     keys::combined_status(&slot::subject(&commit.repository, &commit.sha))
+}
+
+pub(super) fn has_failure(tally: &Tally) -> bool {
+    tally.estates.values().any(|(_, phase)| *phase == Phase::Failed)
+}
+
+/// Only a comment keeps another deployment from overwriting a failure.
+fn has_uncommented_failure(tally: &Tally) -> bool {
+    has_failure(tally) && tally.commented().all > 0 && tally.published().all == 0
+}
+
+/// Whether the status is about to fail, while the commit's first comment is still held back.
+pub(super) async fn needs_comment_first(
+    sender: Sender<'_>,
+    tally: &Tally,
+) -> Result<bool, DeliveryError> {
+    let Some(commit) = tally.members.as_ref().map(|it| &it.commit) else { return Ok(false) };
+    if !sender.outbox.has_combined_status(&commit.repository) || !has_uncommented_failure(tally) {
+        return Ok(false);
+    }
+    let (last, _) = Last::<Option<StatusUpdate>>::read(sender.states(), &key(commit)?).await?;
+    Ok(last.sent.is_none_or(|it| it.state != CommitState::Failure))
 }
 
 impl CombinedStatus<'_> {
@@ -97,11 +119,12 @@ impl CombinedStatus<'_> {
     ) -> Result<Option<OwnResult>, DeliveryError> {
         let (states, mut phases) = (self.sender.states(), BTreeMap::new());
         let (mut has_previews, mut has_rollout, mut in_rollout) = (false, false, BTreeSet::new());
-        let mut events = Vec::new();
+        let (mut events, mut lacks_comment) = (Vec::new(), false);
         let mut pull_requests = BTreeSet::from_iter(self.commit.pull_request);
         for (mode, exists) in [(Mode::Plan, &mut has_previews), (Mode::Deploy, &mut has_rollout)] {
             let tally = states.tally(&TallyId::of_commit(self.commit, mode)).await?;
             *exists = tally.members.is_some();
+            lacks_comment |= has_uncommented_failure(&tally);
             pull_requests.extend(tally.pull_requests());
             if mode == Mode::Deploy {
                 let with_run =
@@ -134,6 +157,11 @@ impl CombinedStatus<'_> {
         {
             (state, description) =
                 (CommitState::Pending, "Its changes are in the runs of another commit".to_owned());
+        }
+        // The description changes with the comment, so a failure that another deployment has
+        // overwritten until then is sent again.
+        if state == CommitState::Failure && lacks_comment {
+            description = format!("No comment yet. {description}");
         }
         let status = StatusUpdate {
             context: CONTEXT.to_owned(),
@@ -202,7 +230,12 @@ impl Shared for CombinedStatus<'_> {
         if is_due(&own.status, last) {
             self.write(&own.status).await?;
         }
-        let Some(conflict) = self.conflict(&own).await? else { return Ok(Some(own.status)) };
+        let conflict = match self.conflict(&own).await {
+            // A conflict would only change the description, which is not worth another write.
+            Err(_) if own.status.state == CommitState::Failure => None,
+            found => found?,
+        };
+        let Some(conflict) = conflict else { return Ok(Some(own.status)) };
         self.write(&conflict).await?;
         Ok(Some(conflict))
     }

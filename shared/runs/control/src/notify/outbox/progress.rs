@@ -13,7 +13,7 @@ use crate::notify::section::Section;
 use engine_model::environment::identifiers::RunId;
 use run_model::source::Commit;
 use run_store::states::{RunStateError, RunStates};
-use run_store::tally::{Event, Note, Phase, Tally, TallyId};
+use run_store::tally::{Event, Note, Tally, TallyId};
 use serde::{Deserialize, Serialize};
 
 /// A request to update the statuses, comments and chat messages of some commits, usually because one of their runs has made progress.
@@ -86,9 +86,10 @@ impl Progress {
         for id in &self.tallies {
             result = continued(result)?;
             let Some(tally) = sender.tally_for(self, id).await? else { continue };
-            if has_failure(&tally) {
-                // A deployment that overwrites the failed status must already find the comment.
-                result = continued(worse(result, self.send_comments(sender, &tally).await))?;
+            if combined_status::has_failure(&tally) {
+                // Another deployment should find the comment before it overwrites the failure. The
+                // failure is sent in any case, because the commit may still be green.
+                result = worse(result, self.send_comments(sender, &tally).await);
                 result = worse(result, self.send_combined_status(sender, &tally).await);
             } else {
                 result = continued(worse(result, self.send_combined_status(sender, &tally).await))?;
@@ -177,10 +178,7 @@ impl Progress {
             (false, true) => News::Minor,
             (false, false) => News::None,
         };
-        // Only a comment keeps another deployment from overwriting the failed combined status.
-        let guards_status = published.all == 0
-            && has_failure(tally)
-            && sender.outbox.has_combined_status(repository);
+        let guards_status = combined_status::needs_comment_first(sender, tally).await?;
         let mut due =
             if guards_status { Due::Now } else { sender.pace.due(states, tally, news).await? };
         if due == Due::Now {
@@ -206,10 +204,6 @@ impl Progress {
     }
 }
 
-fn has_failure(tally: &Tally) -> bool {
-    tally.estates.values().any(|(_, phase)| *phase == Phase::Failed)
-}
-
 type Sent = Result<(), DeliveryError>;
 
 /// Sorts the result of one request to the git host. A transient failure, such as a rate limit, becomes the outer error, so that the
@@ -222,8 +216,7 @@ fn continued(result: Sent) -> Result<Sent, DeliveryError> {
     }
 }
 
-/// Combines the results of two requests. If both failed, it returns the later error, because only that one can be transient and call for
-/// a retry.
+/// Combines the results of two requests. A transient error wins, because it calls for a retry.
 fn worse(earlier: Sent, later: Sent) -> Sent {
-    later.and(earlier)
+    later.and(continued(earlier)?)
 }

@@ -1,6 +1,6 @@
 //! The combined status hides no failure, of this deployment or of another with the same name.
 
-use super::{GITHUB, fleet};
+use super::{GITHUB, fleet, plan};
 use crate::reports::fake_host::response;
 use futures::future::join;
 use run_model::status::Status;
@@ -67,5 +67,29 @@ async fn a_success_is_not_written_if_a_newer_run_has_failed_during_the_listing()
         respond.send(()).unwrap();
     };
     join(fleet.report(run, Status::Told, Some(1)), replan).await;
+    assert_eq!(fleet.states(), ["failure"]);
+}
+
+#[tokio::test]
+async fn a_failure_is_written_while_comments_are_unavailable_and_once_more_after_its_comment() {
+    let fleet = fleet(GITHUB, 1).await;
+    let run = &fleet.propose("a").await[0];
+    (0..3).for_each(|_| fleet.host.once(LISTING, response(502, &[], &json!({}))));
+    let host = fleet.host.clone();
+    fleet.host.during("/statuses/", async move { assert!(host.comments().is_empty()) });
+    fleet.report(run, Status::Failed, Some(1)).await;
+    assert_eq!(fleet.states(), ["failure", "failure"]);
+    assert!(fleet.comment().contains("e000"));
+}
+
+#[tokio::test]
+async fn a_refused_comment_is_not_tried_again_for_each_estate() {
+    let fleet = fleet(GITHUB, 5).await;
+    let (runs, posting) = (fleet.propose("a").await, LISTING.replace("GET", "POST"));
+    (0..5).for_each(|_| fleet.host.once(&posting, response(403, &[], &json!({}))));
+    for run in &runs[..4] {
+        fleet.try_to_report(run, Status::Failed, Some(plan("e", 1))).await;
+    }
+    assert_eq!(fleet.host.count(&posting), 1);
     assert_eq!(fleet.states(), ["failure"]);
 }
