@@ -113,8 +113,8 @@ impl Transaction {
                 }
                 pending.push(one);
             }
-            // A takeover may leave a doubt and record other creates. The rejection's code must then
-            // be that of the doubt, because planning again would not help.
+            // A takeover may leave a doubt and record other creates. Those are not listed as stale,
+            // because planning again would not help.
             if !verdicts.is_empty() || !doubts.is_empty() {
                 break;
             }

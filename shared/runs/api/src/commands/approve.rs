@@ -41,7 +41,7 @@ const REPEAT: &str =
 /// The pauses, in seconds, while `report` checks a comment. Hosts give a webhook ten seconds.
 const PAUSES: [u64; 4] = [1, 1, 2, 2];
 
-/// What a command has done with one plan.
+/// The result of a command for one plan.
 enum Outcome {
     Approved,
     ApprovedBefore,

@@ -26,7 +26,7 @@ pub(super) struct CombinedStatus<'a> {
     pub(super) commit: &'a Commit,
 }
 
-/// What this deployment's runs say about the commit.
+/// The commit's status according to this deployment's runs alone.
 pub(super) struct OwnResult {
     status: StatusUpdate,
     pull_requests: BTreeSet<u64>,
