@@ -1,64 +1,42 @@
-//! The single commit status that stands for all estates of a commit.
+//! Computes a commit's combined status from this deployment's runs.
 
-use super::lease::{Last, Shared};
-use super::pull_request::ownership::has_namesake;
-use super::{DeliveryError, Sender, slot};
 use crate::notify::comment::{LONGEST_STATUS, shortened};
 use crate::notify::host_update::StatusUpdate;
+use crate::notify::outbox::{DeliveryError, Sender};
 use crate::notify::shared_comment::estates;
-use async_trait::async_trait;
-use records::{Key, StoreError};
 use run_model::ledger::Impact;
 use run_model::reference::{EstateReference, Mode};
 use run_model::source::Commit;
-use run_store::keys;
 use run_store::ledger::branch::{Branch, follower};
 use run_store::tally::{Event, EventKind, Phase, Tally, TallyId};
 use std::collections::{BTreeMap, BTreeSet};
 use vcs::repository::CommitState;
 
 const CONTEXT: &str = "plumbline";
-const NAMESAKE: &str =
-    "Another deployment also writes this status. Give each its own `name` in deployment.toml";
 
-pub(super) struct CombinedStatus<'a> {
-    pub(super) sender: Sender<'a>,
-    pub(super) commit: &'a Commit,
+pub(in crate::notify::outbox) struct OwnResult {
+    pub(super) status: StatusUpdate,
+    pub(super) pull_requests: BTreeSet<u64>,
+    /// Whether the status is a failure, and the commit's first comment is still to be written.
+    pub(super) lacks_comment: bool,
 }
 
-/// The commit's status according to this deployment's runs alone.
-pub(super) struct OwnResult {
-    status: StatusUpdate,
-    pull_requests: BTreeSet<u64>,
-}
-
-pub(super) fn key(commit: &Commit) -> Result<Key, StoreError> {
-    keys::combined_status(&slot::subject(&commit.repository, &commit.sha))
-}
-
-pub(super) fn has_failure(tally: &Tally) -> bool {
+pub(in crate::notify::outbox) fn has_failure(tally: &Tally) -> bool {
     tally.estates.values().any(|(_, phase)| *phase == Phase::Failed)
 }
 
 /// Only a comment keeps another deployment from overwriting a failure.
-fn has_uncommented_failure(tally: &Tally) -> bool {
+pub(super) fn has_uncommented_failure(tally: &Tally) -> bool {
     has_failure(tally) && tally.commented().all > 0 && tally.published().all == 0
 }
 
-/// Whether the status is about to fail, while the commit's first comment is still held back.
-pub(super) async fn needs_comment_first(
-    sender: Sender<'_>,
-    tally: &Tally,
-) -> Result<bool, DeliveryError> {
-    let Some(commit) = tally.members.as_ref().map(|it| &it.commit) else { return Ok(false) };
-    if !sender.outbox.has_combined_status(&commit.repository) || !has_uncommented_failure(tally) {
-        return Ok(false);
-    }
-    let (last, _) = Last::<Option<StatusUpdate>>::read(sender.states(), &key(commit)?).await?;
-    Ok(last.sent.is_none_or(|it| it.state != CommitState::Failure))
+/// This deployment's runs of one commit.
+pub(super) struct CommitRuns<'a> {
+    pub(super) sender: Sender<'a>,
+    pub(super) commit: &'a Commit,
 }
 
-impl CombinedStatus<'_> {
+impl CommitRuns<'_> {
     /// Whether any of these estates still lists this commit as unapplied in its ledger. The runs' results are not enough to know that:
     /// if a later commit's webhook arrived first, this commit's run ends as "estate not affected" although its changes are not applied
     /// yet.
@@ -113,10 +91,9 @@ impl CombinedStatus<'_> {
     /// Computes the status for all estates. A commit can have both plan-only runs and runs that
     /// apply it, for example in a merge queue, or as the head of a pull request between two
     /// deployed branches. For each estate, the run that applies takes precedence.
-    async fn own_result(
-        &self,
-        last: &Last<Option<StatusUpdate>>,
-    ) -> Result<Option<OwnResult>, DeliveryError> {
+    ///
+    /// `is_new` is true if the commit has no combined status yet.
+    pub(super) async fn result(&self, is_new: bool) -> Result<Option<OwnResult>, DeliveryError> {
         let (states, mut phases) = (self.sender.states(), BTreeMap::new());
         let (mut has_previews, mut has_rollout, mut in_rollout) = (false, false, BTreeSet::new());
         let (mut events, mut lacks_comment) = (Vec::new(), false);
@@ -136,7 +113,6 @@ impl CombinedStatus<'_> {
         }
         let may_be_untouched =
             |phase: &Phase| matches!(phase, Phase::Untouched | Phase::Expected | Phase::Unknown);
-        let is_new = last.sent.is_none() && !last.is_in_doubt();
         // A push that affects no estate gets no status.
         if is_new && !has_previews && phases.values().all(may_be_untouched) {
             return Ok(None);
@@ -158,11 +134,6 @@ impl CombinedStatus<'_> {
             (state, description) =
                 (CommitState::Pending, "Its changes are in the runs of another commit".to_owned());
         }
-        // The description changes with the comment, so a failure that another deployment has
-        // overwritten until then is sent again.
-        if state == CommitState::Failure && lacks_comment {
-            description = format!("No comment yet. {description}");
-        }
         let status = StatusUpdate {
             context: CONTEXT.to_owned(),
             state,
@@ -170,83 +141,9 @@ impl CombinedStatus<'_> {
             link: self.sender.outbox.rollout_link(self.commit),
         };
         let status = status.named(&self.sender.outbox.hosts.deployment);
-        Ok(Some(OwnResult { status, pull_requests }))
+        let lacks_comment = lacks_comment && state == CommitState::Failure;
+        Ok(Some(OwnResult { status, pull_requests, lacks_comment }))
     }
-
-    /// The failure that replaces a final result if another deployment writes the same status.
-    async fn conflict(&self, own: &OwnResult) -> Result<Option<StatusUpdate>, DeliveryError> {
-        let is_found = own.status.state != CommitState::Pending
-            && has_namesake(self.sender, &self.commit.repository, &own.pull_requests).await?;
-        Ok(is_found.then(|| StatusUpdate {
-            state: CommitState::Failure,
-            description: NAMESAKE.to_owned(),
-            ..own.status.clone()
-        }))
-    }
-
-    async fn write(&self, status: &StatusUpdate) -> Result<(), DeliveryError> {
-        let host = self.sender.host(&self.commit.repository).await?;
-        Ok(status.write(&*host, self.commit).await?)
-    }
-}
-
-#[async_trait]
-impl Shared for CombinedStatus<'_> {
-    type Sent = Option<StatusUpdate>;
-    type Update = OwnResult;
-
-    async fn update(
-        &self,
-        last: &Last<Self::Sent>,
-        is_recheck: bool,
-    ) -> Result<Option<OwnResult>, DeliveryError> {
-        let has_just_found_conflict = is_recheck && !last.is_in_doubt() && shows_conflict(last);
-        if has_just_found_conflict {
-            return Ok(None);
-        }
-        Ok(self.own_result(last).await?.filter(|own| is_due(&own.status, last)))
-    }
-
-    /// Looks for another deployment before a write that could hide its failure, and again after
-    /// the write. Both happen under the lease, so an interrupted search is repeated.
-    async fn send(
-        &self,
-        mut own: OwnResult,
-        last: &Last<Self::Sent>,
-    ) -> Result<Self::Sent, DeliveryError> {
-        let may_hide = own.status.state == CommitState::Success || shows_conflict(last);
-        if may_hide && !own.pull_requests.is_empty() {
-            if let Some(conflict) = self.conflict(&own).await? {
-                if is_due(&conflict, last) {
-                    self.write(&conflict).await?;
-                }
-                return Ok(Some(conflict));
-            }
-            // A newer run may have failed while the host was responding.
-            if own.status.state == CommitState::Success {
-                own = self.own_result(last).await?.unwrap_or(own);
-            }
-        }
-        if is_due(&own.status, last) {
-            self.write(&own.status).await?;
-        }
-        let conflict = match self.conflict(&own).await {
-            // A conflict would only change the description, which is not worth another write.
-            Err(_) if own.status.state == CommitState::Failure => None,
-            found => found?,
-        };
-        let Some(conflict) = conflict else { return Ok(Some(own.status)) };
-        self.write(&conflict).await?;
-        Ok(Some(conflict))
-    }
-}
-
-fn shows_conflict(last: &Last<Option<StatusUpdate>>) -> bool {
-    last.sent.as_ref().is_some_and(|it| it.description == NAMESAKE)
-}
-
-fn is_due(status: &StatusUpdate, last: &Last<Option<StatusUpdate>>) -> bool {
-    last.is_in_doubt() || last.sent.as_ref() != Some(status)
 }
 
 /// The state and description of the status for all estates. The description has no counts until every run has ended, so that it need

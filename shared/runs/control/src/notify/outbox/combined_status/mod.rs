@@ -1,0 +1,157 @@
+//! Writes the single commit status that stands for all estates of a commit, without hiding the
+//! failure of another deployment that writes the same status.
+
+mod own_result;
+
+use super::lease::{Last, Shared};
+use super::pull_request::ownership::has_namesake;
+use super::{DeliveryError, Sender, slot};
+use crate::notify::host_update::StatusUpdate;
+use async_trait::async_trait;
+pub(super) use own_result::has_failure;
+use own_result::{CommitRuns, OwnResult, has_uncommented_failure};
+use records::{Key, StoreError};
+use run_model::source::Commit;
+use run_store::keys;
+use run_store::tally::Tally;
+use serde::{Deserialize, Serialize};
+use vcs::repository::CommitState;
+
+const NAMESAKE: &str =
+    "Another deployment also writes this status. Give each its own `name` in deployment.toml";
+
+pub(super) struct CombinedStatus<'a> {
+    pub(super) sender: Sender<'a>,
+    pub(super) commit: &'a Commit,
+}
+
+/// A status and the reason for it. It is written again if either changes.
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+pub(super) struct Written {
+    #[serde(flatten)]
+    status: StatusUpdate,
+    #[serde(default)]
+    reason: Reason,
+}
+
+#[derive(Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Reason {
+    #[default]
+    OwnResult,
+    /// Another deployment may overwrite this failure until the comment exists.
+    UncommentedFailure,
+    /// Another deployment writes the same status.
+    Conflict,
+}
+
+impl Written {
+    fn of(own: &OwnResult) -> Written {
+        let reason = if own.lacks_comment { Reason::UncommentedFailure } else { Reason::OwnResult };
+        Written { status: own.status.clone(), reason }
+    }
+
+    fn is_due(&self, last: &Last<Option<Written>>) -> bool {
+        last.is_in_doubt() || last.sent.as_ref() != Some(self)
+    }
+}
+
+pub(super) fn key(commit: &Commit) -> Result<Key, StoreError> {
+    keys::combined_status(&slot::subject(&commit.repository, &commit.sha))
+}
+
+/// Whether the status is about to fail, while the commit's first comment is still held back.
+pub(super) async fn needs_comment_first(
+    sender: Sender<'_>,
+    tally: &Tally,
+) -> Result<bool, DeliveryError> {
+    let Some(commit) = tally.members.as_ref().map(|it| &it.commit) else { return Ok(false) };
+    if !sender.outbox.has_combined_status(&commit.repository) || !has_uncommented_failure(tally) {
+        return Ok(false);
+    }
+    let (last, _) = Last::<Option<Written>>::read(sender.states(), &key(commit)?).await?;
+    Ok(last.sent.is_none_or(|it| it.status.state != CommitState::Failure))
+}
+
+impl CombinedStatus<'_> {
+    async fn own_result(
+        &self,
+        last: &Last<Option<Written>>,
+    ) -> Result<Option<OwnResult>, DeliveryError> {
+        let is_new = last.sent.is_none() && !last.is_in_doubt();
+        CommitRuns { sender: self.sender, commit: self.commit }.result(is_new).await
+    }
+
+    /// The failure that replaces a final result if another deployment writes the same status.
+    async fn conflict(&self, own: &OwnResult) -> Result<Option<Written>, DeliveryError> {
+        let is_found = own.status.state != CommitState::Pending
+            && has_namesake(self.sender, &self.commit.repository, &own.pull_requests).await?;
+        let status = StatusUpdate {
+            state: CommitState::Failure,
+            description: NAMESAKE.to_owned(),
+            ..own.status.clone()
+        };
+        Ok(is_found.then_some(Written { status, reason: Reason::Conflict }))
+    }
+
+    async fn write(&self, status: &StatusUpdate) -> Result<(), DeliveryError> {
+        let host = self.sender.host(&self.commit.repository).await?;
+        Ok(status.write(&*host, self.commit).await?)
+    }
+}
+
+#[async_trait]
+impl Shared for CombinedStatus<'_> {
+    type Sent = Option<Written>;
+    type Update = OwnResult;
+
+    async fn update(
+        &self,
+        last: &Last<Self::Sent>,
+        is_recheck: bool,
+    ) -> Result<Option<OwnResult>, DeliveryError> {
+        let has_just_found_conflict = is_recheck && !last.is_in_doubt() && shows_conflict(last);
+        if has_just_found_conflict {
+            return Ok(None);
+        }
+        Ok(self.own_result(last).await?.filter(|own| Written::of(own).is_due(last)))
+    }
+
+    /// Looks for another deployment before a write that could hide its failure, and again after
+    /// the write. Both happen under the lease, so an interrupted search is repeated.
+    async fn send(
+        &self,
+        mut own: OwnResult,
+        last: &Last<Self::Sent>,
+    ) -> Result<Self::Sent, DeliveryError> {
+        let may_hide = own.status.state == CommitState::Success || shows_conflict(last);
+        if may_hide && !own.pull_requests.is_empty() {
+            if let Some(conflict) = self.conflict(&own).await? {
+                if conflict.is_due(last) {
+                    self.write(&conflict.status).await?;
+                }
+                return Ok(Some(conflict));
+            }
+            // A newer run may have failed while the host was responding.
+            if own.status.state == CommitState::Success {
+                own = self.own_result(last).await?.unwrap_or(own);
+            }
+        }
+        let written = Written::of(&own);
+        if written.is_due(last) {
+            self.write(&own.status).await?;
+        }
+        let conflict = match self.conflict(&own).await {
+            // A conflict would only change the description, which is not worth another write.
+            Err(_) if own.status.state == CommitState::Failure => None,
+            found => found?,
+        };
+        let Some(conflict) = conflict else { return Ok(Some(written)) };
+        self.write(&conflict.status).await?;
+        Ok(Some(conflict))
+    }
+}
+
+fn shows_conflict(last: &Last<Option<Written>>) -> bool {
+    last.sent.as_ref().is_some_and(|it| it.reason == Reason::Conflict)
+}
