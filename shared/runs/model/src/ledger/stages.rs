@@ -90,7 +90,8 @@ impl Ledger {
         missed.drain(..missed.len().saturating_sub(MOST_MISSED));
         for old in missed.iter_mut().filter(|_| !is_empty) {
             if undone.iter().any(|(_, files)| files.overlaps(&old.files)) {
-                (old.rollbacks, old.retried_at) = (old.rollbacks + 1, Vec::new());
+                old.rollbacks += 1;
+                old.retried_at.retain(|commit| contained().any(|it| it.has(commit)));
             }
             let used_again = self.uses.used_by(&open.files, &old.unused);
             old.unused = old.unused.without(&used_again);

@@ -309,3 +309,28 @@ fn histories_beyond_the_depth_of_the_gate() {
         Family { approvals: &[Production], opening, depth: 1, ..EVERYTHING }.check();
     }
 }
+
+/// Staging misses a push, and then applies its files after all.
+#[test]
+fn force_pushes_after_a_restored_push() {
+    Family {
+        approvals: &[Production],
+        opening: &[
+            Unreported(Change(&[StagingVars, ProductionVars])),
+            Unreported(Change(&[StagingVars])),
+            Unreported(Revert(&[])),
+            Deliver,
+        ],
+        actions: &[
+            STAGING,
+            README,
+            Push(Amend(&[Readme])),
+            Push(Replace(&[ProductionVars])),
+            Push(Reset),
+            Approve(Staging),
+            RollBack(Staging),
+        ],
+        depth: 4,
+    }
+    .check();
+}

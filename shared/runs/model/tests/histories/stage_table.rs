@@ -138,13 +138,13 @@ impl StageTable {
         let has_files = |it: &Success| {
             uses_all(it.commit) && !overlap(&git.diff(push.after, it.commit), &files)
         };
-        if let Some(found) = since.iter().find(|it| has_files(it)) {
-            // A commit that a force push has removed counts only while staging has its files.
-            let still_counts =
-                |last: &Success| has_files(last) || git.contains(last.commit, found.commit);
-            let is_kept = !found.is_empty
-                && since.last().is_some_and(still_counts)
-                && since.is_sorted_by_key(|it| it.commit);
+        // An apply no longer counts after staging has applied a force push that undoes it.
+        let last = since.last().unwrap_or(first);
+        let is_undone = |it: &Success| {
+            it.commit < last.commit && !git.contains(last.commit, it.commit) && !has_files(last)
+        };
+        if let Some(found) = since.iter().find(|it| has_files(it) && !is_undone(it)) {
+            let is_kept = !found.is_empty && since.is_sorted_by_key(|it| it.commit);
             return if is_kept { Need::Continues } else { Need::Either };
         }
         if first.is_empty || !uses_all(first.commit) {
