@@ -69,6 +69,11 @@ impl FakeHost {
         self.0.lock().unwrap().requests.iter().filter(|line| line.contains(text)).count()
     }
 
+    /// The method and URL of each request, in order.
+    pub(crate) fn requests(&self) -> Vec<String> {
+        self.0.lock().unwrap().requests.clone()
+    }
+
     /// The bodies of the statuses that were accepted, in order.
     pub(crate) fn statuses(&self) -> Vec<Value> {
         self.0.lock().unwrap().statuses.clone()

@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use engine_model::environment::identifiers::RunId;
 use records::{Key, StoreError, Version};
 use run_store::states::{RunStateError, RunStates};
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 
 /// How long one run may hold the right to send a shared status or comment, in seconds. It is longer than the time limit for sending.
@@ -65,6 +65,16 @@ impl<T: Default + DeserializeOwned> Last<T> {
     ) -> Result<(Last<T>, Version), RunStateError> {
         Ok(states.read_json(key).await?.unwrap_or_else(|| (Last::default(), Version::absent())))
     }
+}
+
+/// Whether another run is sending the message, or made the last attempt and failed.
+pub(super) async fn is_attempted_by_other(
+    states: &RunStates,
+    key: &Key,
+    holder: &RunId,
+) -> Result<bool, RunStateError> {
+    let (last, _) = Last::<IgnoredAny>::read(states, key).await?;
+    Ok(last.lease.is_some_and(|it| it.holder != *holder))
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -178,15 +178,25 @@ impl Progress {
             (false, true) => News::Minor,
             (false, false) => News::None,
         };
-        let guards_status = combined_status::needs_comment_first(sender, tally).await?;
+        let mut comments = Vec::new();
+        for number in tally.pull_requests() {
+            let pull_request = PullRequest { states, repository, number };
+            let comment = Comment { sender, pull_request, tally };
+            comments.push((pull_request.comment_key(comment.marker())?, comment));
+        }
+        // The first failure is commented at once. If that fails, only the same run tries again.
+        let mut guards_status = tally.members.is_some()
+            && sender.outbox.has_combined_status(repository)
+            && combined_status::has_uncommented_failure(tally);
+        for (key, _) in &comments {
+            guards_status =
+                guards_status && !lease::is_attempted_by_other(states, key, &self.holder).await?;
+        }
         let mut due =
             if guards_status { Due::Now } else { sender.pace.due(states, tally, news).await? };
         if due == Due::Now {
-            for number in tally.pull_requests() {
-                let pull_request = PullRequest { states, repository, number };
-                let comment = Comment { sender, pull_request, tally };
-                let key = pull_request.comment_key(comment.marker())?;
-                if lease::refresh(states, &key, &self.holder, &comment).await?
+            for (key, comment) in &comments {
+                if lease::refresh(states, key, &self.holder, comment).await?
                     == Refreshed::LeftToOther
                 {
                     due = Due::Soon;

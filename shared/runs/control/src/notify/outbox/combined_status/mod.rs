@@ -8,12 +8,11 @@ use super::pull_request::ownership::has_namesake;
 use super::{DeliveryError, Sender, slot};
 use crate::notify::host_update::StatusUpdate;
 use async_trait::async_trait;
-pub(super) use own_result::has_failure;
-use own_result::{CommitRuns, OwnResult, has_uncommented_failure};
+use own_result::{CommitRuns, OwnResult};
+pub(super) use own_result::{has_failure, has_uncommented_failure};
 use records::{Key, StoreError};
 use run_model::source::Commit;
 use run_store::keys;
-use run_store::tally::Tally;
 use serde::{Deserialize, Serialize};
 use vcs::repository::CommitState;
 
@@ -25,30 +24,22 @@ pub(super) struct CombinedStatus<'a> {
     pub(super) commit: &'a Commit,
 }
 
-/// A status and the reason for it. It is written again if either changes.
+/// A status and its circumstances. It is written again if any of them changes.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 pub(super) struct Written {
     #[serde(flatten)]
     status: StatusUpdate,
+    /// Another deployment may overwrite a failure until its comment exists.
     #[serde(default)]
-    reason: Reason,
-}
-
-#[derive(Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-enum Reason {
-    #[default]
-    OwnResult,
-    /// Another deployment may overwrite this failure until the comment exists.
-    UncommentedFailure,
-    /// Another deployment writes the same status.
-    Conflict,
+    lacks_comment: bool,
+    /// Whether it reports that another deployment writes the same status.
+    #[serde(default)]
+    is_conflict: bool,
 }
 
 impl Written {
     fn of(own: &OwnResult) -> Written {
-        let reason = if own.lacks_comment { Reason::UncommentedFailure } else { Reason::OwnResult };
-        Written { status: own.status.clone(), reason }
+        Written { status: own.status.clone(), lacks_comment: own.lacks_comment, is_conflict: false }
     }
 
     fn is_due(&self, last: &Last<Option<Written>>) -> bool {
@@ -58,19 +49,6 @@ impl Written {
 
 pub(super) fn key(commit: &Commit) -> Result<Key, StoreError> {
     keys::combined_status(&slot::subject(&commit.repository, &commit.sha))
-}
-
-/// Whether the status is about to fail, while the commit's first comment is still held back.
-pub(super) async fn needs_comment_first(
-    sender: Sender<'_>,
-    tally: &Tally,
-) -> Result<bool, DeliveryError> {
-    let Some(commit) = tally.members.as_ref().map(|it| &it.commit) else { return Ok(false) };
-    if !sender.outbox.has_combined_status(&commit.repository) || !has_uncommented_failure(tally) {
-        return Ok(false);
-    }
-    let (last, _) = Last::<Option<Written>>::read(sender.states(), &key(commit)?).await?;
-    Ok(last.sent.is_none_or(|it| it.status.state != CommitState::Failure))
 }
 
 impl CombinedStatus<'_> {
@@ -91,7 +69,11 @@ impl CombinedStatus<'_> {
             description: NAMESAKE.to_owned(),
             ..own.status.clone()
         };
-        Ok(is_found.then_some(Written { status, reason: Reason::Conflict }))
+        Ok(is_found.then_some(Written {
+            status,
+            lacks_comment: own.lacks_comment,
+            is_conflict: true,
+        }))
     }
 
     async fn write(&self, status: &StatusUpdate) -> Result<(), DeliveryError> {
@@ -153,5 +135,5 @@ impl Shared for CombinedStatus<'_> {
 }
 
 fn shows_conflict(last: &Last<Option<Written>>) -> bool {
-    last.sent.as_ref().is_some_and(|it| it.reason == Reason::Conflict)
+    last.sent.as_ref().is_some_and(|it| it.is_conflict)
 }

@@ -26,8 +26,8 @@ pub(in crate::notify::outbox) fn has_failure(tally: &Tally) -> bool {
 }
 
 /// Only a comment keeps another deployment from overwriting a failure.
-pub(super) fn has_uncommented_failure(tally: &Tally) -> bool {
-    has_failure(tally) && tally.commented().all > 0 && tally.published().all == 0
+pub(in crate::notify::outbox) fn has_uncommented_failure(tally: &Tally) -> bool {
+    has_failure(tally) && tally.published().all == 0
 }
 
 /// This deployment's runs of one commit.

@@ -1,10 +1,13 @@
 //! The combined status hides no failure, of this deployment or of another with the same name.
 
-use super::{GITHUB, fleet, plan};
+use super::{Fleet, GITHUB, fleet, plan};
 use crate::reports::fake_host::response;
 use futures::future::join;
+use run_model::artifact::digest;
 use run_model::status::Status;
-use serde_json::json;
+use run_store::keys;
+use run_store::tally::EventKind;
+use serde_json::{Value, json};
 use tokio::sync::oneshot;
 
 const LISTING: &str = "GET https://api.github.com/repos/acme/infra/issues/7/comments";
@@ -70,16 +73,48 @@ async fn a_success_is_not_written_if_a_newer_run_has_failed_during_the_listing()
     assert_eq!(fleet.states(), ["failure"]);
 }
 
+/// Another deployment may overwrite the failure at any time before the comment exists.
 #[tokio::test]
 async fn a_failure_is_written_while_comments_are_unavailable_and_once_more_after_its_comment() {
-    let fleet = fleet(GITHUB, 1).await;
-    let run = &fleet.propose("a").await[0];
-    (0..3).for_each(|_| fleet.host.once(LISTING, response(502, &[], &json!({}))));
-    let host = fleet.host.clone();
-    fleet.host.during("/statuses/", async move { assert!(host.comments().is_empty()) });
+    let posting = LISTING.replace("GET", "POST");
+    let mut wrong = Vec::new();
+    for (request, failures) in [(LISTING, 3), (&posting, 1)] {
+        for (estates, has_namesake) in [(1, false), (1, true), (2, false), (2, true)] {
+            let fleet = fleet(GITHUB, estates).await;
+            if has_namesake {
+                fleet.host.add_comment(OF_ANOTHER);
+            }
+            let run = &fleet.propose("a").await[0];
+            (0..failures).for_each(|_| fleet.host.once(request, response(502, &[], &json!({}))));
+            fleet.report(run, Status::Failed, Some(1)).await;
+            if !fails_around_its_comment(&fleet) {
+                wrong.push((request, estates, has_namesake));
+            }
+        }
+    }
+    assert_eq!(wrong, []);
+}
+
+#[tokio::test]
+async fn a_failure_is_written_once_more_if_its_pull_request_is_found_late() {
+    let fleet = fleet(GITHUB, 2).await;
+    let run = &fleet.push("a").await[0];
+    fleet.order(run, EventKind::Failed).await;
     fleet.report(run, Status::Failed, Some(1)).await;
-    assert_eq!(fleet.states(), ["failure", "failure"]);
-    assert!(fleet.comment().contains("e000"));
+    assert!(fails_around_its_comment(&fleet), "{:#?}", fleet.host.requests());
+}
+
+fn fails_around_its_comment(fleet: &Fleet) -> bool {
+    let mut writes = fleet.host.requests();
+    writes.retain(|it| it.starts_with("POST https://api.github.com"));
+    let Some(comment) = writes.iter().rposition(|it| it.ends_with("/comments")) else {
+        return false;
+    };
+    let has_status = |writes: &[String]| writes.iter().any(|it| it.contains("/statuses/"));
+    fleet.host.comments().iter().any(|it| it.contains("e000"))
+        && fleet.states().iter().all(|it| it == "failure")
+        && has_status(&writes[..comment])
+        && has_status(&writes[comment..])
 }
 
 #[tokio::test]
@@ -92,4 +127,19 @@ async fn a_refused_comment_is_not_tried_again_for_each_estate() {
     }
     assert_eq!(fleet.host.count(&posting), 1);
     assert_eq!(fleet.states(), ["failure"]);
+}
+
+#[tokio::test]
+async fn a_failure_replaces_a_success_that_an_earlier_release_has_recorded() {
+    const RECORD: &str = r#"{"sent": {"context": "plumbline", "state": "success",
+        "description": "1 estate planned", "link": null}, "lease": null}"#;
+    let fleet = fleet(GITHUB, 1).await;
+    let run = &fleet.propose("a").await[0];
+    let subject = digest(format!("{GITHUB} {}", "a".repeat(40)).as_bytes());
+    let (store, key) = (fleet.states.store(), keys::combined_status(&subject).unwrap());
+    store.put_if_absent(&key, RECORD.into()).await.unwrap();
+    fleet.report(run, Status::Failed, Some(1)).await;
+    assert_eq!(fleet.states(), ["failure"]);
+    let (record, _): (Value, _) = fleet.states.read_json(&key).await.unwrap().unwrap();
+    assert_eq!(record["sent"]["state"], "failure");
 }
