@@ -83,16 +83,23 @@ impl Ledger {
             let unused = open.has_complete_plan.then(|| self.uses.dropped_by(&open.files, files));
             unused.unwrap_or_default()
         };
-        let brought = pushes(contained().filter(|it| it.state != State::Applied));
+        // A part of a merge may already have changed an earlier push's files.
+        let touched = self.changes.iter().filter(|it| reach.touches(it));
+        let brought = pushes(touched.filter(|it| it.state != State::Applied));
         let undone =
             pushes(self.changes.iter().filter(|it| !reach.contains(it) && it.is_in_place()));
         let mut missed = std::mem::take(&mut self.missed);
         missed.drain(..missed.len().saturating_sub(MOST_MISSED));
-        for old in missed.iter_mut().filter(|_| !is_empty) {
-            if undone.iter().any(|(_, files)| files.overlaps(&old.files)) {
+        for old in &mut missed {
+            // An undone push may have restored the files, or only their use.
+            let is_unused = !old.unused.is_empty() || !unused(&old.files).is_empty();
+            let changes_files = |files: &ChangedPaths| !is_empty && files.overlaps(&old.files);
+            if undone.iter().any(|(_, files)| is_unused || changes_files(files)) {
                 old.rollbacks += 1;
                 old.retried_at.retain(|commit| contained().any(|it| it.has(commit)));
             }
+        }
+        for old in missed.iter_mut().filter(|_| !is_empty) {
             let used_again = self.uses.used_by(&open.files, &old.unused);
             old.unused = old.unused.without(&used_again);
             old.unused.add(&unused(&old.files));
@@ -132,7 +139,8 @@ impl Ledger {
                 MissedPush { is_dropped, fixes, unused, retried_at, ..MissedPush::default() },
             );
         }
-        if let Some((push, files)) = pushes(contained()).last() {
+        if let Some((push, files)) = pushes(contained()).last().filter(|_| reach.part_of.is_none())
+        {
             note(push, files, MissedPush::default());
         }
         self.missed = missed;

@@ -334,3 +334,23 @@ fn force_pushes_after_a_restored_push() {
     }
     .check();
 }
+
+/// Staging misses a push, stops using its file, and then uses it again.
+#[test]
+fn force_pushes_after_a_file_is_used_again() {
+    Family {
+        approvals: &[Production],
+        opening: &[With(&DATA, Staging, FailedPlan), SWITCH, SWITCH],
+        actions: &[
+            STAGING,
+            PRODUCTION,
+            SWITCH,
+            Push(Replace(&[ProductionVars])),
+            Push(Reset),
+            Approve(Staging),
+            Approve(Production),
+        ],
+        depth: 4,
+    }
+    .check();
+}

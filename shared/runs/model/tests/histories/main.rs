@@ -2,6 +2,7 @@
 
 mod families;
 mod first_runs;
+mod merges;
 mod oracle;
 mod repository;
 mod search;

@@ -141,7 +141,10 @@ impl StageTable {
         // An apply no longer counts after staging has applied a force push that undoes it.
         let last = since.last().unwrap_or(first);
         let is_undone = |it: &Success| {
-            it.commit < last.commit && !git.contains(last.commit, it.commit) && !has_files(last)
+            let mut removed = git.added(last.commit, it.commit).into_iter();
+            let concerns_staging =
+                |commit| git.changed_by(commit).iter().any(|it| Staging.may_use(*it));
+            it.commit < last.commit && removed.any(concerns_staging) && !has_files(last)
         };
         if let Some(found) = since.iter().find(|it| has_files(it) && !is_undone(it)) {
             let is_kept = !found.is_empty && since.is_sorted_by_key(|it| it.commit);

@@ -1,0 +1,66 @@
+//! Staging applies a commit inside a merge, which the searched histories cannot express.
+
+use engine_model::environment::identifiers::RunId;
+use engine_model::record_format::key::EstateName;
+use run_model::branch_log::{BranchLog, Move, Place};
+use run_model::ledger::{Ending, Event, Follower, Ledger, Outcome, Proposal};
+use run_model::reference::EstateReference;
+use run_model::run_facts::{RunFacts, Scope, Trigger};
+use run_model::used_paths::PlanUsage;
+
+fn push(log: &mut BranchLog, commit: &str, estates: &[&str]) {
+    log.append(vec![Move {
+        files: estates.iter().map(|it| format!("{it}/main.tf")).collect(),
+        removed: Some([].into()),
+        ..Move::unknown(log.head(), commit)
+    }]);
+}
+
+fn plan(ledger: &mut Ledger, name: &str, log: &BranchLog, commit: &str) -> RunFacts {
+    let run = RunFacts {
+        id: RunId::from_stored(commit),
+        commit: Some(commit.to_owned()),
+        scope: Scope::Full,
+        trigger: Trigger::Request,
+        authors: [].into(),
+        rollback: None,
+        requested: 0,
+    };
+    let within = (commit != log.head()).then(|| log.head().to_owned());
+    let place = Place { later: within.iter().cloned().collect(), within };
+    let paths = [name.into()].into_iter().collect();
+    let usage = &PlanUsage { paths, read: None, is_complete: true };
+    let estate = Follower { name, paths: &[name.to_owned()], has_authors: true };
+    ledger.handle(&Event::BranchMoved { estate, log });
+    ledger.handle(&Event::Proposed(&Proposal { run: run.clone(), place }));
+    ledger.handle(&Event::Planned { run: &run.id, usage });
+    run
+}
+
+fn apply(ledger: &mut Ledger, name: &str, log: &BranchLog, commit: &str) {
+    let run = &plan(ledger, name, log, commit);
+    let ending = Ending { outcome: Outcome::Applied, was_stopped: false, approved: None, now: 0 };
+    ledger.handle(&Event::Ended { run, ending });
+}
+
+#[test]
+fn a_part_of_a_fix_for_staging_alone_does_not_pass_the_missed_push() {
+    let histories: [&[&str]; 3] = [&["merge"], &["merge", "part"], &["part"]];
+    let missed = histories.map(|applied| {
+        let log = &mut BranchLog::starting_at("start");
+        let (mut staging, mut production) = (Ledger::default(), Ledger::default());
+        apply(&mut staging, "staging", log, "start");
+        apply(&mut production, "production", log, "start");
+        push(log, "both", &["staging", "production"]);
+        push(log, "merge", &["staging"]);
+        applied.iter().for_each(|commit| apply(&mut staging, "staging", log, commit));
+        push(log, "last", &["staging"]);
+        apply(&mut staging, "staging", log, "last");
+
+        let run = &plan(&mut production, "production", log, "last");
+        let name = EstateReference(EstateName::new("staging").unwrap());
+        production.handle(&Event::StagesRead { run, earlier: &[(name.clone(), staging)].into() });
+        production.missed_by(run, &name)
+    });
+    assert_eq!(missed, [["both"]; 3]);
+}
