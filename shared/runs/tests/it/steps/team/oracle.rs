@@ -462,11 +462,16 @@ impl Oracle {
                 continue;
             }
             let hosted = self.host.lock();
-            let pull_request = hosted.git.commits[self.last_merge(&hosted, run)].pull_request;
+            let is_commented = |commit: usize| {
+                hosted.git.commits[commit].pull_request == Some(command.pull_request)
+            };
+            // The first run of a renamed estate cannot know which of the commits affect it.
+            let is_of_merge = is_commented(self.last_merge(&hosted, run))
+                || (self.estates[run.estate].contents.is_renamed && is_commented(run.commit));
             drop(hosted);
             let is_meant = is_valid
                 && (words.is_empty() || words.contains(&ESTATES[run.estate]))
-                && pull_request == Some(command.pull_request)
+                && is_of_merge
                 && run.requester.is_none()
                 && shown.is_some_and(|shown| shown < command.written);
             let approved = response.map(|it| it["approved"].as_array());
