@@ -117,7 +117,7 @@ impl<'a> Coordinator<'a> {
         Ok(self.due_run(&ended.estate, &ledger).await?.map(|run| run.rollout))
     }
 
-    fn followed_branch(&self, estate: &EstateReference) -> Option<Branch> {
+    pub(super) fn followed_branch(&self, estate: &EstateReference) -> Option<Branch> {
         let settings = self.deployment.estate(&estate.0).ok()?;
         let branch =
             Branch { repository: settings.repository.clone()?, name: settings.branch.clone() };

@@ -12,7 +12,7 @@ use engine_model::environment::identifiers::RunId;
 use engine_model::verdict::RejectCode;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_model::author::Author;
-use run_model::codes::{STOPPED, UNTOUCHED};
+use run_model::codes::{STOPPED, UNAVAILABLE, UNTOUCHED};
 use run_model::hold::HoldReason;
 use run_model::ids::derived_id;
 use run_model::kind::RunKind;
@@ -393,7 +393,8 @@ impl Coordinator<'_> {
             self.states.add_event(&TallyId::rollout(rollout), &event, "").await?;
         }
         let ending = Ending { status, code, at: state.progress.updated, successor };
-        let pays = status.is_success() || status == Status::Superseded;
+        let is_interrupted = ending.code.as_deref() == Some(UNAVAILABLE) && !state.is_stopped();
+        let pays = status.is_success() || status == Status::Superseded || is_interrupted;
         // A run can apply the saved plan of an earlier run that timed out or was declined. If it succeeds, it overwrites the
         // unsuccessful result that the earlier run left in the rollout.
         let completes = origin.kind() == RunKind::SavedPlan && ended.is_complete();

@@ -8,7 +8,7 @@ use super::{Coordinator, OrderAnswer, PARALLELISM};
 use crate::effects::unless_woken;
 use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};
-use run_model::codes::{BLOCKED, STOPPED};
+use run_model::codes::{BLOCKED, STOPPED, UNAVAILABLE};
 use run_model::kind::RunKind;
 use run_model::ledger::{self, Ledger, OpenRun};
 use run_model::order::{Blocker, Reason, Rollout, UpstreamRun};
@@ -20,6 +20,7 @@ use run_model::run_facts::Scope;
 use run_model::status::Status;
 use run_step::error::StepError;
 use run_step::step::refuse_stopped;
+use run_store::ledger::branch::Branch;
 use run_store::promotion;
 use run_store::states::RunStateError;
 use std::collections::{BTreeMap, BTreeSet};
@@ -288,8 +289,10 @@ impl Coordinator<'_> {
         let mut previous = None;
         loop {
             let snapshot = self.snapshot(candidate).await?;
-            if let Some(blocker) = candidate.blocker(&snapshot) {
-                return Ok(Verdict::Block(blocker));
+            for blocker in candidate.blockers(&snapshot) {
+                if !Box::pin(self.was_unnecessary(&blocker, candidate.state)).await? {
+                    return Ok(Verdict::Block(blocker));
+                }
             }
             let open = snapshot.entries.iter().filter(|(_, entry)| entry.ending().is_none());
             let open: Vec<&UpstreamRun> = open.map(|(upstream, _)| upstream).collect();
@@ -304,6 +307,24 @@ impl Coordinator<'_> {
             }
             previous = Some(snapshot);
         }
+    }
+
+    /// Whether an outage has ended an upstream run before its plan, although its estate has no
+    /// commit or changed output to apply. No check repeats such a run, so it must not block others.
+    async fn was_unnecessary(&self, upstream: &Blocker, run: &Run) -> Result<bool, StepError> {
+        let branch = self.followed_branch(&upstream.estate);
+        let has_same_branch = branch.is_some() && branch == run.commit().map(Branch::of);
+        if upstream.code.as_deref() != Some(UNAVAILABLE) || !has_same_branch {
+            return Ok(false);
+        }
+        let state = self.find(&upstream.estate, &upstream.run).await?;
+        let has_work =
+            |it: &StoredRun| it.progress.plan.is_some() || it.unverified_request().cause.is_some();
+        if state.is_none_or(|it| has_work(&it) || it.is_stopped()) {
+            return Ok(false);
+        }
+        let (ledgers, gaps) = self.read_stages(run, std::slice::from_ref(&upstream.estate)).await?;
+        Ok(gaps.is_empty() && ledgers.values().all(|it| !it.is_due() && it.runs().is_empty()))
     }
 
     async fn snapshot(&self, candidate: &Candidate<'_>) -> Result<Snapshot, RunStateError> {
@@ -416,9 +437,8 @@ fn is_of_head(run: &Run, ledger: &Ledger) -> bool {
 }
 
 impl Candidate<'_> {
-    /// Finds an upstream estate whose newest run did not succeed and so blocks this run. If there are several, returns the one furthest
-    /// upstream.
-    fn blocker(&self, snapshot: &Snapshot) -> Option<Blocker> {
+    /// The upstream estates whose newest run did not succeed, starting furthest upstream.
+    fn blockers(&self, snapshot: &Snapshot) -> Vec<Blocker> {
         let mut newest: BTreeMap<&EstateReference, &(UpstreamRun, Entry)> = BTreeMap::new();
         for found @ (upstream, entry) in &snapshot.entries {
             let successor = entry.ending().and_then(|ending| ending.successor.as_ref());
@@ -429,12 +449,13 @@ impl Candidate<'_> {
                 newest.insert(&upstream.estate, found);
             }
         }
-        self.predecessors.iter().rev().find_map(|estate| {
+        let blockers = self.predecessors.iter().rev().filter_map(|estate| {
             let (upstream, entry) = newest.get(estate)?;
             let ending = entry.ending().filter(|ending| self.is_blocked_by(upstream, ending))?;
             let (estate, run) = (estate.clone(), entry.run.clone());
             Some(Blocker::new(estate, run, Some(ending.status), ending.code.clone()))
-        })
+        });
+        blockers.collect()
     }
 
     /// Whether an upstream run's unsuccessful end blocks this run. It does not if the upstream run ended before this run was requested,

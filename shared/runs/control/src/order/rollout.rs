@@ -35,8 +35,8 @@ pub(super) struct Entry {
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) notified_by: BTreeSet<RunId>,
     /// Set if an upstream run asked for this estate to be planned while `run` was still pending. Normally `run` covers that request. If
-    /// it succeeds or is superseded without planning, for example because its commit does not affect the estate, a new run is started
-    /// with this cause.
+    /// it succeeds, is superseded or ends in an outage without planning, a new run is started with
+    /// this cause.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) owed: Option<Cause>,
 }

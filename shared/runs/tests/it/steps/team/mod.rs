@@ -11,6 +11,7 @@ mod holds;
 mod host;
 mod machine;
 mod oracle;
+mod outages;
 mod people;
 mod process;
 mod rollout_page;

@@ -1,0 +1,74 @@
+//! An outage ends the run of an estate that the push has not changed.
+
+use super::git::{GUARDED, OPEN, REVIEWED};
+use super::machine::{Next, Stage};
+use super::{HostKind, STACK, Setup, Stages, Team};
+use run_model::reference::{Outcome, RunReference};
+
+/// `open` reads an output of `guarded`. GitLab's webhooks start a run for every estate.
+fn scenario(script: impl FnOnce(&mut Team)) {
+    stacker::grow(STACK, || {
+        let setup = Setup {
+            host: HostKind::GitLab,
+            estates: vec![GUARDED, REVIEWED, OPEN],
+            stages: Stages::default(),
+            is_combined: false,
+            has_approvals: false,
+            has_shared_directory: false,
+        };
+        let mut team = Team::with_setup(0, setup);
+        {
+            let git = &mut team.host.lock().git;
+            (git.downstream, git.is_chained, git.reads_upstream) = (OPEN, true, true);
+        }
+        team.deploy();
+        script(&mut team);
+    });
+}
+
+/// Pushes a change, and returns the run of the estate `stalled`, whose fetch does not respond.
+fn push(team: &mut Team, changed: &[usize], input: u64, stalled: &str) -> RunReference {
+    let push = team.push("ada", "ada", team.changing(changed, input));
+    team.deliver(push);
+    let mut runs = team.machine.at(&Stage::Fetch).into_iter();
+    let run = runs.find(|it| it.estate.0.as_str() == stalled).unwrap();
+    team.machine.set(run.run.as_str(), Next::Nothing);
+    run
+}
+
+fn use_up_retries(team: &mut Team, run: &RunReference) {
+    let caught = Stage::Report(Outcome::Failed, Some("Unavailable".to_owned()));
+    team.machine.set(run.run.as_str(), Next::Run(Box::new(run.clone()), caught));
+    team.work();
+}
+
+#[test]
+fn an_upstream_run_blocks_only_if_the_push_has_changed_its_estate() {
+    scenario(|team| {
+        for (changed, input) in [(&[OPEN][..], 3), (&[GUARDED, OPEN], 4)] {
+            let run = push(team, changed, input, "guarded");
+            use_up_retries(team, &run);
+            assert_eq!(team.inputs(OPEN), [3, 2]);
+        }
+        team.clock.advance(60 * 60);
+        team.schedule();
+        team.settle();
+        assert_eq!([GUARDED, OPEN].map(|it| team.inputs(it)), [[4, 2]; 2]);
+    });
+}
+
+#[test]
+fn an_output_that_has_changed_during_the_outage_is_still_applied() {
+    scenario(|team| {
+        let applies = |team: &Team| {
+            let list = team.get("/runs", OPEN);
+            list["runs"].as_array().unwrap().iter().filter(|it| it["status"] == "applied").count()
+        };
+        let before = applies(team);
+        let run = push(team, &[GUARDED], 3, "open");
+        team.settle();
+        assert_eq!((team.inputs(GUARDED), applies(team)), ([3, 2], before));
+        use_up_retries(team, &run);
+        assert_eq!(applies(team), before + 1);
+    });
+}
