@@ -300,11 +300,16 @@ proptest! {
             CallLimit { provider: Some("aws".into()), calls_per_second: NonZeroU32::new(rate), ..CallLimit::default() },
         ];
         let refreshes = if adapts { RefreshConcurrency::Adaptive } else { RefreshConcurrency::Fixed };
-        let without = observed(1, CallLimits::default());
+        let mut without = observed(1, CallLimits::default());
         let mut with = observed(parallelism, CallLimits { limits, refreshes });
         if without.failed {
             // Reads that had started before the error are the only difference.
             with.read.retain(|name| without.read.contains(name));
+            // This request may walk again, so such a read can repeat one of an earlier walk.
+            if matches!(request, Request::Changed) {
+                with.read.dedup();
+                without.read.dedup();
+            }
         }
         prop_assert_eq!(with, without);
     }
