@@ -59,6 +59,9 @@ pub struct Origin {
     pub requested: i64,
     /// The plan to apply, if an earlier run made it.
     pub plan: Option<PlanReference>,
+    /// The run that made that plan. Earlier releases did not record it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub planned_by: Option<RunId>,
     /// The commit, once it is known. It never changes, even if a ref moves.
     pub commit: Option<Commit>,
     /// Whether `fetch` has established that the commit is on the estate's branch.
@@ -193,6 +196,7 @@ impl Origin {
             rollback_title: None,
             hold: None,
             overruled_hold: None,
+            planned_by: None,
             wants_latest_commit: false,
             wants_applied_commit: false,
             preview_basis: None,
@@ -277,6 +281,7 @@ impl Origin {
             before: None,
             requested,
             plan: Some(plan),
+            planned_by: Some(self.facts().planner().clone()),
             cause: None,
             trigger: None,
             stopped_by: None,
@@ -331,6 +336,7 @@ impl Origin {
             trigger,
             authors,
             rollback: self.rollback.clone(),
+            planned_by: self.planned_by.clone(),
             requested: self.requested,
         }
     }

@@ -16,6 +16,8 @@ pub struct RunFacts {
     pub authors: BTreeSet<String>,
     /// The newer commit whose changes it is known to undo.
     pub rollback: Option<String>,
+    /// The earlier run whose plan it applies.
+    pub planned_by: Option<RunId>,
     pub requested: i64,
 }
 
@@ -53,6 +55,13 @@ pub enum Scope {
     Partial,
     /// None of it: the run destroys the estate.
     Destroy,
+}
+
+impl RunFacts {
+    /// The run that makes, or has made, this run's plan.
+    pub fn planner(&self) -> &RunId {
+        self.planned_by.as_ref().unwrap_or(&self.id)
+    }
 }
 
 impl Trigger {

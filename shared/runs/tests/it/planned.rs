@@ -19,6 +19,7 @@ pub(crate) async fn record(states: &RunStates, estate: &str, commit: &str, paths
         trigger: Trigger::Request,
         authors: [].into(),
         rollback: None,
+        planned_by: None,
         requested: 0,
     };
     let ending = Ending { outcome: Outcome::Skipped, was_stopped: false, approved: None, now: 0 };

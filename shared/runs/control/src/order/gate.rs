@@ -72,7 +72,7 @@ impl Coordinator<'_> {
         }
         let mut ledger = Ledger::default();
         if state.origin().is_some() {
-            ledger = self.states.enter_in_ledger(&state).await?;
+            ledger = self.announce_plan(&state).await?;
             self.end_obsolete(estate, &ledger).await?;
         }
         if let Err(stopped) = refuse_stopped(&state) {
@@ -111,6 +111,10 @@ impl Coordinator<'_> {
         };
         match verdict {
             Verdict::Admit => {
+                // Another run may have ended during this check, and the plan will see its changes.
+                if ledger.runs().len() > 1 {
+                    self.announce_plan(&state).await?;
+                }
                 let gap = promotion.and_then(|promotion| promotion.gaps.into_iter().next());
                 let behind = gap.map(|gap| gap.estate).filter(|_| is_of_head(&state, &ledger));
                 self.admit(&candidate, &graph, behind).await
@@ -129,6 +133,10 @@ impl Coordinator<'_> {
             }
             Verdict::Block(blocker) => self.block(&candidate, blocker, stage).await,
         }
+    }
+
+    async fn announce_plan(&self, state: &Run) -> Result<Ledger, RunStateError> {
+        self.states.record_in_ledger(state, ledger::Event::AboutToPlan(&state.facts())).await
     }
 
     /// Arranges for a waiting run to be woken when its upstream run ends: stores the Step Functions task token and registers the run as

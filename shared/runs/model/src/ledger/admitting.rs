@@ -29,8 +29,7 @@ impl Ledger {
     }
 
     pub(super) fn enter(&mut self, run: &RunFacts) {
-        if let Some(open) = self.runs.iter_mut().find(|open| open.run == run.id) {
-            open.is_overtaken = false;
+        if self.open_run(&run.id).is_some() {
             return;
         }
         // The host is not asked, so a commit that is planned for the first time counts as the head.
@@ -183,6 +182,7 @@ impl Ledger {
             self.commits.drain(..self.commits.len().saturating_sub(MOST_LISTED));
         }
         self.add_input(run);
+        self.begin_plan(run);
         self.runs.push(open);
     }
 

@@ -36,6 +36,13 @@ impl Ledger {
         {
             self.not_enabled_at = None;
         }
+        let is_overtaken = self.is_overtaken(run);
+        if ending.outcome.is_success() {
+            self.forget_plan(run);
+        }
+        if matches!(ending.outcome, Outcome::Applied | Outcome::PartlyApplied) {
+            self.overtake_plans(&open);
+        }
         match (open.scope, ending.outcome) {
             (Scope::Partial, _) | (_, Outcome::Skipped) => {}
             (_, Outcome::NotEnabled) if self.is_behind(open.reach) => {}
@@ -52,10 +59,11 @@ impl Ledger {
             (Scope::Destroy, outcome) => {
                 self.applied.take_if(|_| outcome.is_success());
                 self.mark_tried(open.reach);
-                self.hold_after_undoing(HoldReason::Destroyed, ending.now);
+                self.place_hold(HoldReason::Destroyed, Some(ending.now));
             }
-            // The plan may be older than the rollback or destroy.
-            (_, Outcome::Unchanged) if open.is_overtaken => {}
+            (_, Outcome::Applied | Outcome::Unchanged) if is_overtaken => {
+                self.end_overtaken(&open, ending);
+            }
             (_, Outcome::Applied | Outcome::Unchanged) => {
                 self.lift_hold(run, &open, ending);
                 self.settle(&open, index, ending);
@@ -89,8 +97,30 @@ impl Ledger {
         }
     }
 
+    /// An overtaken plan shows nothing about the resources that it leaves alone. It counts as a
+    /// partial apply, and the head of the branch gets another run.
+    fn end_overtaken(&mut self, open: &OpenRun, ending: Ending) {
+        self.owes_run |= open.applies_branch();
+        if ending.outcome == Outcome::Applied {
+            self.owes_run |= self.goes_back_by_accident(open);
+            self.applied.take_if(|_| open.commit.is_none());
+            self.fail(open, Ending { outcome: Outcome::PartlyApplied, ..ending });
+        }
+    }
+
+    /// Whether a commit lacks a later change that is applied.
+    fn goes_back(&self, reach: Reach) -> bool {
+        self.changes.iter().any(|it| it.number > reach.last && it.state == State::Applied)
+    }
+
+    /// Whether an older commit's run, which is no rollback, ends after a newer one's.
+    fn goes_back_by_accident(&self, open: &OpenRun) -> bool {
+        open.commit.is_some() && open.rollback.is_none() && self.goes_back(open.reach)
+    }
+
     fn fail(&mut self, open: &OpenRun, Ending { outcome, now, .. }: Ending) {
         let Some(commit) = &open.commit else { return };
+        let undoes = open.rollback.is_some() && (open.is_behind || self.goes_back(open.reach));
         for change in &mut self.changes {
             let is_included = open.reach.touches(change);
             change.state = match (change.state, outcome) {
@@ -105,8 +135,8 @@ impl Ledger {
                 (state, _) => state,
             };
         }
-        if outcome == Outcome::PartlyApplied && open.rollback.is_some() && open.is_behind {
-            self.hold_after_undoing(HoldReason::RolledBack { to: commit.clone() }, now);
+        if outcome == Outcome::PartlyApplied && undoes {
+            self.place_hold(HoldReason::RolledBack { to: commit.clone() }, Some(now));
         }
     }
 
@@ -121,15 +151,12 @@ impl Ledger {
         };
         let (reach, is_empty) = (open.reach, outcome == Outcome::Unchanged);
         self.note_missed_pushes(open, is_empty);
-        let mut later = self.changes.iter().filter(|it| it.number > reach.last);
-        let goes_back = later.any(|it| it.state == State::Applied);
-        if is_empty && goes_back && self.applied.is_some() {
+        if is_empty && self.goes_back(reach) && self.applied.is_some() {
             return;
         }
-        // An older run that is no rollback was applied after a newer one by accident.
         let is_rollback = open.rollback.is_some() && !is_empty;
         let is_still_owed = self.owes_run && reach.last < self.last_affecting();
-        self.owes_run = is_still_owed || (goes_back && open.rollback.is_none());
+        self.owes_run = is_still_owed || self.goes_back_by_accident(open);
         let has_undone = self.mark_applied(reach, is_rollback);
         for known in &mut self.commits {
             let is_same = known.reach == reach && known.state == State::Undone;
@@ -142,9 +169,9 @@ impl Ledger {
         }
         self.applied = Some(Applied { commit: commit.clone(), run: open.run.clone() });
         self.predecessor = None;
-        self.supersede_overtaken(open, older, is_empty);
+        self.supersede_earlier_commits(open, older, is_empty);
         if has_undone || (is_rollback && open.is_behind) {
-            self.hold_after_undoing(HoldReason::RolledBack { to: commit.clone() }, now);
+            self.place_hold(HoldReason::RolledBack { to: commit.clone() }, Some(now));
         }
         if open.has_complete_plan && self.runs.is_empty() && reach.last >= self.last_affecting() {
             self.uses.files.clone_from(&open.files);
@@ -177,22 +204,16 @@ impl Ledger {
     }
 
     /// Supersedes the runs of commits that are older than one that was just applied.
-    fn supersede_overtaken(&mut self, applied: &OpenRun, older: usize, is_empty: bool) {
+    fn supersede_earlier_commits(&mut self, applied: &OpenRun, older: usize, is_empty: bool) {
         for (index, other) in self.runs.iter_mut().enumerate() {
             let is_other = other.commit.is_some() && other.commit != applied.commit;
-            let is_overtaken = other.reach.last < applied.reach.last
+            let is_earlier = other.reach.last < applied.reach.last
                 || (other.reach.last == applied.reach.last && index < older);
-            // A deliberate rollback goes on, unless the apply has made its plan stale.
-            let is_stale = !is_empty && (index < older || other.has_plan);
-            let yields = other.rollback.is_none() || is_stale;
-            if other.scope.is_full() && is_other && is_overtaken && yields {
+            // A deliberate rollback goes on, unless a later run has changed the estate.
+            let yields = other.rollback.is_none() || (!is_empty && index < older);
+            if other.scope.is_full() && is_other && is_earlier && yields {
                 other.superseded_by.get_or_insert_with(|| applied.run.clone());
             }
         }
-    }
-
-    fn hold_after_undoing(&mut self, reason: HoldReason, now: i64) {
-        self.runs.iter_mut().for_each(|open| open.is_overtaken = true);
-        self.place_hold(reason, Some(now));
     }
 }

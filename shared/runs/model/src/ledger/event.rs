@@ -29,9 +29,11 @@ pub enum Event<'e> {
     },
     /// `fetch` asks whether a run of a commit should plan.
     Proposed(&'e Proposal),
-    /// A run is about to plan or apply. It is added if it was never proposed: an upload, the apply
-    /// of an earlier plan, or a run that an earlier release has fetched.
+    /// Adds a run if it was never proposed: an upload, the apply of an earlier plan, or a run that
+    /// an earlier release has fetched.
     Entered(&'e RunFacts),
+    /// Like `Entered`, for a run that has not yet read the records for its plan.
+    AboutToPlan(&'e RunFacts),
     Fetched {
         run: &'e RunId,
         configuration: &'e Configuration,

@@ -12,6 +12,7 @@ mod event;
 mod following;
 mod holding;
 mod open_run;
+mod overtaking;
 mod queries;
 pub mod released;
 mod stages;
@@ -27,6 +28,7 @@ use crate::reference::EstateReference;
 use change::{Change, Input, KnownCommit, Number};
 use engine_model::environment::identifiers::RunId;
 use holding::Hold;
+use overtaking::CurrentPlan;
 use serde::{Deserialize, Serialize};
 use stages::MissedPush;
 use uses::Uses;
@@ -56,6 +58,8 @@ pub struct Ledger {
     predecessor: Option<Predecessor>,
     /// The runs in flight that may apply, oldest first.
     runs: Vec<OpenRun>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    current_plans: Vec<CurrentPlan>,
     /// Commits beyond `position` whose runs have ended for good before they were admitted.
     abandoned: Vec<String>,
     /// The estate that has blocked the last run of the head.
@@ -83,6 +87,10 @@ impl Ledger {
             Event::HistoryExtended { estate, moves } => self.extend_backwards(estate, moves),
             Event::Proposed(proposal) => return Some(self.propose(proposal)),
             Event::Entered(run) => self.enter(run),
+            Event::AboutToPlan(run) => {
+                self.enter(run);
+                self.begin_plan(run);
+            }
             Event::Fetched { run, configuration } => self.add_configuration(run, configuration),
             Event::Planned { run, usage } => self.add_plan(run, usage),
             Event::PredecessorFound(predecessor) => self.predecessor = Some(predecessor.clone()),

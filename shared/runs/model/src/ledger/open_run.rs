@@ -20,8 +20,6 @@ pub struct OpenRun {
     pub(super) rollback: Option<String>,
     /// Whether it lacked a change of the branch when it was admitted, or lacks a declined one.
     pub(super) is_behind: bool,
-    /// Whether a rollback or a destroy has ended since it last was about to plan.
-    pub(super) is_overtaken: bool,
     pub(super) is_declined: bool,
     /// Whether it has made a plan or an early plan.
     pub(super) has_plan: bool,
@@ -41,7 +39,6 @@ impl OpenRun {
             reach,
             rollback: run.rollback.clone(),
             is_behind: false,
-            is_overtaken: false,
             is_declined: false,
             has_plan: false,
             files: Files::default(),

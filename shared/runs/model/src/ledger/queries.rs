@@ -196,6 +196,7 @@ impl Ledger {
         self.changes.drain(..applied.saturating_sub(1));
         self.commits.drain(..self.commits.len().saturating_sub(ABRIDGED_COMMITS));
         self.runs.iter_mut().for_each(|open| open.files = Files::default());
+        self.current_plans.clear();
         self
     }
 

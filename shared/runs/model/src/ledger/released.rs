@@ -269,6 +269,7 @@ impl ReleasedLedger {
                 trigger: origin.map_or(Trigger::Check, |it| it.facts().trigger),
                 authors: BTreeSet::new(),
                 rollback: old.rollback.clone(),
+                planned_by: None,
                 requested: 0,
             };
             let is_unknown =
@@ -280,6 +281,7 @@ impl ReleasedLedger {
             let overtaker = old.overtaken_by.as_ref().map(|it| it.run.clone());
             open.superseded_by = old.superseded_by.clone().or(overtaker);
             open.files.clone_from(&ledger.uses.files);
+            ledger.begin_plan(&run);
             ledger.runs.push(open);
         }
     }

@@ -101,6 +101,25 @@ const IN_FLIGHT: Family = Family {
     depth: 4,
 };
 
+/// Plans that change different objects do not make each other stale.
+const WAITING_PLANS: Family = Family {
+    approvals: &[Staging],
+    opening: &[SHARED, Approve(Staging), STAGING],
+    actions: &[
+        SHARED,
+        REVERT,
+        Approve(Staging),
+        ApproveNewest,
+        ApplySaved(Staging),
+        Reject(Staging),
+        Submit(Staging),
+        SubmitOlder(Staging),
+        RollBack(Staging),
+        With(&Submit(Staging), Staging, FailedApply),
+    ],
+    depth: 3,
+};
+
 const MISSED_PUSHES: Family = Family {
     approvals: &[],
     opening: &[],
@@ -205,6 +224,11 @@ const FORCE_PUSHES: Family = Family {
     ],
     depth: 3,
 };
+
+#[test]
+fn plans_that_wait_while_others_apply() {
+    WAITING_PLANS.check();
+}
 
 #[test]
 fn all_kinds_of_action() {

@@ -29,6 +29,7 @@ fn first_plan(moves: Vec<Move>) -> (Option<HoldReason>, Option<String>) {
         trigger: Trigger::Push,
         authors: [].into(),
         rollback: None,
+        planned_by: None,
         requested: 0,
     };
     let paths = [DIRECTORY.into()].into_iter().collect();

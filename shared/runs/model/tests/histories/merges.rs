@@ -24,6 +24,7 @@ fn plan(ledger: &mut Ledger, name: &str, log: &BranchLog, commit: &str) -> RunFa
         trigger: Trigger::Request,
         authors: [].into(),
         rollback: None,
+        planned_by: None,
         requested: 0,
     };
     let within = (commit != log.head()).then(|| log.head().to_owned());

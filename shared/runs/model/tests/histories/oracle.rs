@@ -17,6 +17,7 @@ pub(crate) enum Violation {
     BystanderIsAuthor,
     UnrelatedPushApplies,
     SilentlyBehind,
+    FalseAppliedCommit,
     NeverRests,
     NotIdempotent,
 }
@@ -25,6 +26,8 @@ pub(crate) enum Violation {
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Shown {
     pub(crate) commit: Commit,
+    /// The objects against which it has planned.
+    pub(crate) basis: Objects,
     pub(crate) destroys: bool,
     pub(crate) is_for_push: bool,
     /// Whether a person has chosen a commit other than the head.
@@ -90,6 +93,22 @@ impl Oracle {
 
     pub(crate) fn wanted(&self, stage: Stage, run: &Shown) -> Objects {
         if run.destroys { Objects::default() } else { self.git.objects(stage, run.commit) }
+    }
+
+    /// The objects after a run's apply. It leaves those alone for which it has planned no change.
+    fn result(&self, stage: Stage, run: &Shown) -> Objects {
+        let (wanted, now) = (self.wanted(stage, run), self.objects(stage));
+        std::array::from_fn(|it| if wanted[it] == run.basis[it] { now[it] } else { wanted[it] })
+    }
+
+    /// Whether the objects that a plan changes are still as it found them.
+    pub(crate) fn can_apply(&self, stage: Stage, run: &Shown) -> bool {
+        let objects = self.wanted(stage, run).into_iter().zip(self.objects(stage));
+        objects.zip(run.basis).all(|((new, now), old)| now == old || (new == old && !run.destroys))
+    }
+
+    pub(crate) fn shown_as_applied(&mut self, stage: Stage, run: &Shown) {
+        self.forbid(Violation::FalseAppliedCommit, self.objects(stage) != self.wanted(stage, run));
     }
 
     pub(crate) fn is_like_head(&self, stage: Stage, commit: Commit) -> bool {
@@ -198,7 +217,7 @@ impl Oracle {
 
     /// A failed apply has changed the first object of its plan.
     pub(crate) fn partly_applied(&mut self, stage: Stage, run: &Shown) {
-        let wanted = self.wanted(stage, run);
+        let wanted = self.result(stage, run);
         self.note_undoing(stage, run);
         let estate = &mut self.estates[stage as usize];
         if let Some((old, new)) = estate.objects.iter_mut().zip(wanted).find(|(a, b)| **a != *b) {
@@ -208,7 +227,12 @@ impl Oracle {
     }
 
     pub(crate) fn succeeded(&mut self, stage: Stage, run: &Shown) {
-        let (git, wanted) = (&self.git, self.wanted(stage, run));
+        let (git, wanted, result) = (&self.git, self.wanted(stage, run), self.result(stage, run));
+        if result != wanted {
+            self.note_undoing(stage, run);
+            self.estates[stage as usize].objects = result;
+            return;
+        }
         let is_current = !run.is_old || self.is_like_head(stage, run.commit);
         let estate = &mut self.estates[stage as usize];
         let is_empty = estate.objects == wanted;

@@ -23,6 +23,7 @@ fn a_push_that_no_run_has_judged_passes_only_if_staging_applied_it_or_has_its_fi
         trigger: Trigger::Push,
         authors: [].into(),
         rollback: None,
+        planned_by: None,
         requested: 0,
     };
     for (outcome, passes) in [("applied", true), ("refused", false)] {

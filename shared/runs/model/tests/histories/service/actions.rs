@@ -3,7 +3,7 @@
 use super::{Mishap, Phase, Push, Run, Service};
 use crate::repository::{Edit, Stage};
 use run_model::ledger::{Event, Outcome};
-use run_model::run_facts::{Scope, Trigger};
+use run_model::run_facts::{RunFacts, Scope, Trigger};
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Action {
@@ -17,6 +17,9 @@ pub(crate) enum Action {
     Resume(Stage),
     /// Approves the oldest waiting plan, with an override if it asks for one.
     Approve(Stage),
+    ApproveNewest,
+    /// Applies the saved plan of the last run that has ended while it waited for an approval.
+    ApplySaved(Stage),
     Reject(Stage),
     /// Cancels the newest run that does not apply yet.
     Cancel(Stage),
@@ -63,6 +66,8 @@ impl Service {
                 runs.find(|it| it.stage == stage && it.is_paused())?.mishap = None;
             }
             Action::Approve(stage) => self.approve(self.find(stage, Phase::Approval)?)?,
+            Action::ApproveNewest => self.approve_newest()?,
+            Action::ApplySaved(stage) => self.apply_saved(stage)?,
             Action::Reject(stage) => self.decline(self.find(stage, Phase::Approval)?),
             Action::Cancel(stage) => {
                 let may_cancel = |it: &Run| it.stage == stage && it.phase != Phase::Apply;
@@ -116,6 +121,19 @@ impl Service {
         self.run_all();
         let waits = |it: &Run| it.facts.id == id && it.phase == Phase::Approval;
         self.runs.iter().position(waits).map_or(Some(()), |index| self.approve(index))
+    }
+
+    fn apply_saved(&mut self, stage: Stage) -> Option<()> {
+        let failures = &self.estate(stage).failures;
+        let made = failures.iter().rfind(|it| it.phase == Phase::Approval)?.clone();
+        let facts = RunFacts { trigger: Trigger::SavedPlan, ..made.facts };
+        let rollback = self.ledger(stage).rollback_of(&facts).or(facts.rollback);
+        let run = self.start(stage, made.shown.commit, Trigger::SavedPlan);
+        (run.facts.rollback, run.shown.basis) = (rollback, made.shown.basis);
+        run.facts.planned_by = Some(facts.id);
+        let facts = run.facts.clone();
+        self.record(stage, Event::Entered(&facts));
+        self.approve(self.runs.len() - 1)
     }
 
     fn decline(&mut self, index: usize) {

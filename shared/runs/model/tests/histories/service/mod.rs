@@ -8,7 +8,7 @@ mod stages;
 pub(crate) use actions::Action;
 
 use crate::oracle::{Oracle, Shown, Violation};
-use crate::repository::{Commit, Objects, STAGES, Stage};
+use crate::repository::{Commit, STAGES, Stage};
 use run_model::branch_log::BranchLog;
 use run_model::ledger::{Effect, Event, Ledger, Outcome};
 use run_model::run_facts::RunFacts;
@@ -48,8 +48,6 @@ struct Run {
     shown: Shown,
     phase: Phase,
     mishap: Option<Mishap>,
-    /// The objects against which it has planned.
-    basis: Objects,
     /// Whether it has planned ahead of staging.
     is_ahead: bool,
     was_stopped: bool,

@@ -31,6 +31,7 @@ impl Service {
             trigger,
             authors: [].into(),
             rollback: None,
+            planned_by: None,
             requested: now,
         };
         let shown = Shown {
@@ -48,7 +49,6 @@ impl Service {
             shown,
             phase: Phase::Fetch,
             mishap: estate.next_mishap.take(),
-            basis: Default::default(),
             is_ahead: false,
             was_stopped: false,
             approved: None,
@@ -126,7 +126,7 @@ impl Service {
 
     fn plan(&mut self, index: usize) {
         let Run { stage, facts, shown, mishap, .. } = self.runs[index].clone();
-        self.record(stage, Event::Entered(&facts));
+        self.record(stage, Event::AboutToPlan(&facts));
         let fails = mishap == Some(Mishap::FailedPlan);
         let reads = !fails && self.oracle.git.uses(stage, shown.commit, File::Data);
         let paths: UsedPaths = reads.then(|| File::Data.path().into()).into_iter().collect();
@@ -137,6 +137,7 @@ impl Service {
         if fails {
             return self.end(index, Outcome::Failed);
         }
+        self.runs[index].shown.basis = self.oracle.objects(stage);
         if self.oracle.wanted(stage, &shown) == self.oracle.objects(stage) {
             return self.end(index, Outcome::Unchanged);
         }
@@ -145,7 +146,6 @@ impl Service {
         run.facts.rollback = facts.rollback.clone().or(estate.ledger.rollback_of(&facts));
         run.shown.is_rollback = run.facts.rollback.is_some();
         run.shown.is_held |= estate.ledger.hold_on(&run.facts).is_some();
-        run.basis = self.oracle.objects(stage);
         let authors = estate.ledger.contributions(&run.facts).into_iter().flat_map(|it| it.authors);
         let authors: Vec<Commit> = authors.filter_map(|it| it.parse().ok()).collect();
         self.oracle.planned(stage, &run.shown, &authors);
@@ -159,10 +159,10 @@ impl Service {
     }
 
     pub(super) fn approve(&mut self, index: usize) -> Option<()> {
-        let Run { stage, basis, .. } = self.runs[index];
+        let stage = self.runs[index].stage;
         self.find(stage, Phase::Apply).is_none().then_some(())?;
         self.check_stages_again(index);
-        if basis == self.oracle.objects(stage) {
+        if self.oracle.can_apply(stage, &self.runs[index].shown) {
             let (run, now) = (&mut self.runs[index], Some(self.oracle.now));
             (run.phase, run.approved, run.shown.decided) = (Phase::Apply, now, now);
             self.oracle.apply_begins(stage, &run.shown);
@@ -181,6 +181,9 @@ impl Service {
         self.record(stage, Event::Ended { run: &run.facts, ending });
         if outcome.is_success() {
             self.oracle.succeeded(stage, &run.shown);
+            if self.ledger(stage).applied().is_some_and(|it| it.run == run.facts.id) {
+                self.oracle.shown_as_applied(stage, &run.shown);
+            }
             self.estate(stage).failures.retain(|it| {
                 it.shown.started > run.shown.started || it.shown.commit > run.shown.commit
             });

@@ -145,8 +145,9 @@ impl Git {
             } else {
                 format!("directory = '{name}'\n")
             };
-            if self.has_upstream(estate) {
-                project += &format!("depends_on = ['{}']\n", names.of(GUARDED));
+            if self.has_upstream(estate) || self.middle == Some(estate) {
+                let upstream = self.middle.filter(|it| *it != estate).unwrap_or(GUARDED);
+                project += &format!("depends_on = ['{}']\n", names.of(upstream));
             }
         }
         if sandbox > 0 {

@@ -41,6 +41,8 @@ pub(super) struct Git {
     pub(super) downstream: usize,
     /// Whether it depends on `guarded`.
     pub(super) is_chained: bool,
+    /// The estate through which it does so, if not directly.
+    pub(super) middle: Option<usize>,
     /// Whether its resource `note` holds the output `a` of `guarded`.
     pub(super) reads_upstream: bool,
     /// Whether all estates have one root module, with a variable file for each.
@@ -73,6 +75,7 @@ impl Git {
             head: 0,
             downstream: REVIEWED,
             is_chained: false,
+            middle: None,
             reads_upstream: false,
             has_shared_directory: false,
         }

@@ -6,7 +6,7 @@ use super::{HostKind, STACK, Setup, Stages, Team};
 use run_model::reference::{Outcome, RunReference};
 
 /// `open` reads an output of `guarded`. GitLab's webhooks start a run for every estate.
-fn scenario(script: impl FnOnce(&mut Team)) {
+fn scenario(middle: Option<usize>, script: impl FnOnce(&mut Team)) {
     stacker::grow(STACK, || {
         let setup = Setup {
             host: HostKind::GitLab,
@@ -20,6 +20,7 @@ fn scenario(script: impl FnOnce(&mut Team)) {
         {
             let git = &mut team.host.lock().git;
             (git.downstream, git.is_chained, git.reads_upstream) = (OPEN, true, true);
+            git.middle = middle;
         }
         team.deploy();
         script(&mut team);
@@ -30,6 +31,10 @@ fn scenario(script: impl FnOnce(&mut Team)) {
 fn push(team: &mut Team, changed: &[usize], input: u64, stalled: &str) -> RunReference {
     let push = team.push("ada", "ada", team.changing(changed, input));
     team.deliver(push);
+    stall(team, stalled)
+}
+
+fn stall(team: &mut Team, stalled: &str) -> RunReference {
     let mut runs = team.machine.at(&Stage::Fetch).into_iter();
     let run = runs.find(|it| it.estate.0.as_str() == stalled).unwrap();
     team.machine.set(run.run.as_str(), Next::Nothing);
@@ -37,14 +42,18 @@ fn push(team: &mut Team, changed: &[usize], input: u64, stalled: &str) -> RunRef
 }
 
 fn use_up_retries(team: &mut Team, run: &RunReference) {
+    give_up(team, run);
+    team.work();
+}
+
+fn give_up(team: &mut Team, run: &RunReference) {
     let caught = Stage::Report(Outcome::Failed, Some("Unavailable".to_owned()));
     team.machine.set(run.run.as_str(), Next::Run(Box::new(run.clone()), caught));
-    team.work();
 }
 
 #[test]
 fn an_upstream_run_blocks_only_if_the_push_has_changed_its_estate() {
-    scenario(|team| {
+    scenario(None, |team| {
         for (changed, input) in [(&[OPEN][..], 3), (&[GUARDED, OPEN], 4)] {
             let run = push(team, changed, input, "guarded");
             use_up_retries(team, &run);
@@ -59,7 +68,7 @@ fn an_upstream_run_blocks_only_if_the_push_has_changed_its_estate() {
 
 #[test]
 fn an_output_that_has_changed_during_the_outage_is_still_applied() {
-    scenario(|team| {
+    scenario(None, |team| {
         let applies = |team: &Team| {
             let list = team.get("/runs", OPEN);
             list["runs"].as_array().unwrap().iter().filter(|it| it["status"] == "applied").count()
@@ -70,5 +79,24 @@ fn an_output_that_has_changed_during_the_outage_is_still_applied() {
         assert_eq!((team.inputs(GUARDED), applies(team)), ([3, 2], before));
         use_up_retries(team, &run);
         assert_eq!(applies(team), before + 1);
+    });
+}
+
+#[test]
+fn an_upstream_run_for_a_changed_output_blocks() {
+    scenario(Some(REVIEWED), |team| {
+        let run = push(team, &[GUARDED, OPEN], 3, "reviewed");
+        team.work();
+        give_up(team, &run);
+        while team.machine.at(&Stage::Fetch).is_empty() {
+            assert!(team.step(), "no run has started for the changed output");
+        }
+        let follow_up = stall(team, "reviewed");
+        use_up_retries(team, &follow_up);
+        assert_eq!([GUARDED, OPEN].map(|it| team.inputs(it)), [[3, 2], [2, 2]]);
+        team.clock.advance(60 * 60);
+        team.schedule();
+        team.settle();
+        assert_eq!(team.inputs(OPEN), [3, 2]);
     });
 }

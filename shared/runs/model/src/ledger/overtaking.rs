@@ -1,0 +1,60 @@
+//! Tracks which plans have seen every apply of their estate.
+//!
+//! A plan stays valid if another run changes only resources that it neither reads nor writes. Such
+//! a plan is *overtaken*: its apply leaves the other run's changes in place, so the estate may then
+//! match neither configuration.
+
+use super::Ledger;
+use super::open_run::OpenRun;
+use crate::run_facts::{RunFacts, Scope};
+use engine_model::environment::identifiers::RunId;
+use serde::{Deserialize, Serialize};
+
+/// The most current plans that are listed. An older one counts as overtaken.
+const MOST_PLANS: usize = 50;
+
+/// A plan that is not overtaken. It outlives its run, because another run can apply it.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(super) struct CurrentPlan {
+    run: RunId,
+    commit: Option<String>,
+}
+
+impl Ledger {
+    /// Notes that a run's plan will see every apply that has ended so far.
+    pub(super) fn begin_plan(&mut self, run: &RunFacts) {
+        if run.scope.is_full() && run.planned_by.is_none() && self.is_overtaken(run) {
+            let plans = &mut self.current_plans;
+            plans.push(CurrentPlan { run: run.id.clone(), commit: run.commit.clone() });
+            plans.drain(..plans.len().saturating_sub(MOST_PLANS));
+        }
+    }
+
+    /// Drops a plan that no run can apply any more.
+    pub(super) fn forget_plan(&mut self, run: &RunFacts) {
+        self.current_plans.retain(|plan| plan.run != *run.planner());
+    }
+
+    pub(super) fn is_overtaken(&self, run: &RunFacts) -> bool {
+        !self.current_plans.iter().any(|plan| plan.run == *run.planner())
+    }
+
+    /// Records that a run may have changed the estate.
+    pub(super) fn overtake_plans(&mut self, by: &OpenRun) {
+        let agrees = |commit: &Option<String>| match by.scope {
+            // It would not change the applied commit if it came later either.
+            Scope::Partial => true,
+            Scope::Destroy => false,
+            Scope::Full | Scope::FullWithOptions => commit.is_some() && *commit == by.commit,
+        };
+        self.current_plans.retain(|plan| agrees(&plan.commit));
+        // No automatic run would complete an overtaken rollback, so it must not be approved.
+        let mut runs = std::mem::take(&mut self.runs);
+        for other in runs.iter_mut().filter(|it| it.scope.is_full() && !agrees(&it.commit)) {
+            if other.has_plan && other.rollback.is_some() && self.is_behind(other.reach) {
+                other.superseded_by.get_or_insert_with(|| by.run.clone());
+            }
+        }
+        self.runs = runs;
+    }
+}
