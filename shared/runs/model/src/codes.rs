@@ -12,6 +12,8 @@ pub const CANCELLED: &str = "cancelled";
 pub const STOPPED: &str = "stopped";
 /// The code of a run that a newer push replaced.
 pub const SUPERSEDED: &str = "superseded";
+/// The code of a failed run whose plan was applied, but did not cover what another run had changed.
+pub const OVERTAKEN: &str = "overtaken";
 /// The code of a run that needs more time than its deployment can give it.
 pub const TOO_LONG: &str = "too_long";
 /// The code of a run for which CodeBuild has refused to start a build.

@@ -3,6 +3,7 @@
 
 use engine_model::verdict::RejectCode;
 use run_model::advice::audience;
+use run_model::codes::OVERTAKEN;
 use run_model::explanation::obstacle;
 use run_model::order::{Cause, Reason};
 use run_model::run::Run;
@@ -23,7 +24,7 @@ pub(crate) fn preface(state: &Run) -> String {
 /// The lines after the output of a run's steps.
 pub(crate) fn postscript(state: &Run, api: Option<&str>) -> String {
     let obstacle = remedy::with(audience(state, api), || obstacle(state));
-    let lines = warnings(state, api).chain(obstacle);
+    let lines = warnings(state, api).chain(obstacle).chain(overtaking(state));
     let basis = preview_basis(state).filter(|_| state.status().is_final());
     paragraph(lines.chain(basis).chain(replanning(state).map(str::to_owned)))
 }
@@ -55,6 +56,7 @@ pub(crate) fn annotate(report: &mut RunReport, state: &Run, api: Option<&str>) {
     for text in preview_basis(state).into_iter().chain(obstacle) {
         report.messages.push(Message { error: state.progress.blocked_by.is_some(), text });
     }
+    report.messages.extend(overtaking(state).map(|text| Message { error: true, text }));
     report.messages.sort_by_key(|message| !message.error);
     if let Some((next, replanning)) = report.next.as_mut().zip(replanning(state)) {
         next.sentence = format!("The plan is no longer valid. Nothing was changed. {replanning}");
@@ -123,6 +125,15 @@ fn downstream_names(state: &Run, show: impl Fn(&str) -> String) -> String {
 
 fn options(state: &Run) -> Option<String> {
     (!state.request.options.is_empty()).then(|| state.shown_options().arguments().join(" "))
+}
+
+fn overtaking(state: &Run) -> Option<String> {
+    (state.progress.code.as_deref() == Some(OVERTAKEN)).then(|| {
+        "All planned changes were applied, but another run changed the estate after this plan was \
+         made, so the estate may not match this commit. The head of the branch is planned again \
+         automatically. For another commit, or a run with options, submit a new run."
+            .to_owned()
+    })
 }
 
 fn replanning(state: &Run) -> Option<&'static str> {

@@ -332,7 +332,8 @@ impl Coordinator<'_> {
             return Ok(false);
         }
         let (ledgers, gaps) = self.read_stages(run, std::slice::from_ref(&upstream.estate)).await?;
-        Ok(gaps.is_empty() && ledgers.values().all(|it| !it.is_due() && it.runs().is_empty()))
+        let will_apply = |it: &Ledger| it.is_due() || it.runs().iter().any(OpenRun::applies_branch);
+        Ok(gaps.is_empty() && !ledgers.values().any(will_apply))
     }
 
     async fn snapshot(&self, candidate: &Candidate<'_>) -> Result<Snapshot, RunStateError> {

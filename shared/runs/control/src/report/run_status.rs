@@ -1,5 +1,6 @@
 //! Turns the outcome that the state machine reports into the status of a run.
 
+use run_model::codes::OVERTAKEN;
 use run_model::reference::{Mode, Outcome, RunReference};
 use run_model::run::StoredRun;
 use run_model::run::lifecycle::{self, Event};
@@ -12,8 +13,8 @@ use run_store::states::{RunStateError, RunStates};
 pub(super) async fn record(
     states: &RunStates,
     run: &RunReference,
-    outcome: Outcome,
-    code: Option<String>,
+    mut outcome: Outcome,
+    mut code: Option<String>,
     task_token: Option<String>,
 ) -> Result<StoredRun, StepError> {
     // Update the estate's ledger (its record of what is applied) before the status, so that anyone who sees the final status also finds
@@ -27,7 +28,10 @@ pub(super) async fn record(
                 let approval = approval::find(states, &run.estate, &run.run).await?;
                 approved = approval.filter(|it| it.reviews.is_empty()).map(|it| it.decided);
             }
-            states.close_in_ledger(&state, status, code.as_deref(), approved).await?;
+            let ledger = states.close_in_ledger(&state, status, code.as_deref(), approved).await?;
+            if ledger.was_overtaken(&run.run) {
+                (outcome, code) = (Outcome::Failed, Some(OVERTAKEN.to_owned()));
+            }
         }
     }
     let event = Event::Reported { outcome, code, task_token };

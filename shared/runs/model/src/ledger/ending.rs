@@ -100,10 +100,16 @@ impl Ledger {
     /// An overtaken plan shows nothing about the resources that it leaves alone. It counts as a
     /// partial apply, and the head of the branch gets another run.
     fn end_overtaken(&mut self, open: &OpenRun, ending: Ending) {
+        let has_changes = ending.outcome == Outcome::Applied;
+        if open.commit.is_none() {
+            // Uploads succeed side by side, as applies from the CLI do.
+            self.applied.take_if(|_| has_changes);
+            return;
+        }
+        self.note_overtaken(&open.run);
         self.owes_run |= open.applies_branch();
-        if ending.outcome == Outcome::Applied {
+        if has_changes {
             self.owes_run |= self.goes_back_by_accident(open);
-            self.applied.take_if(|_| open.commit.is_none());
             self.fail(open, Ending { outcome: Outcome::PartlyApplied, ..ending });
         }
     }
@@ -115,12 +121,15 @@ impl Ledger {
 
     /// Whether an older commit's run, which is no rollback, ends after a newer one's.
     fn goes_back_by_accident(&self, open: &OpenRun) -> bool {
-        open.commit.is_some() && open.rollback.is_none() && self.goes_back(open.reach)
+        open.rollback.is_none() && self.goes_back(open.reach)
     }
 
     fn fail(&mut self, open: &OpenRun, Ending { outcome, now, .. }: Ending) {
         let Some(commit) = &open.commit else { return };
         let undoes = open.rollback.is_some() && (open.is_behind || self.goes_back(open.reach));
+        if outcome == Outcome::PartlyApplied {
+            self.note_undone_pushes(open);
+        }
         for change in &mut self.changes {
             let is_included = open.reach.touches(change);
             change.state = match (change.state, outcome) {
@@ -150,6 +159,7 @@ impl Ledger {
             return;
         };
         let (reach, is_empty) = (open.reach, outcome == Outcome::Unchanged);
+        self.note_undone_pushes(open);
         self.note_missed_pushes(open, is_empty);
         if is_empty && self.goes_back(reach) && self.applied.is_some() {
             return;

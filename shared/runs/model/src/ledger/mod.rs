@@ -60,6 +60,9 @@ pub struct Ledger {
     runs: Vec<OpenRun>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     current_plans: Vec<CurrentPlan>,
+    /// The last runs that have applied an overtaken plan of a commit.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    overtaken: Vec<RunId>,
     /// Commits beyond `position` whose runs have ended for good before they were admitted.
     abandoned: Vec<String>,
     /// The estate that has blocked the last run of the head.

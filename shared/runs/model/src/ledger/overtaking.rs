@@ -12,6 +12,8 @@ use serde::{Deserialize, Serialize};
 
 /// The most current plans that are listed. An older one counts as overtaken.
 const MOST_PLANS: usize = 50;
+/// The most overtaken runs that are listed. Each is needed only until its status is stored.
+const MOST_OVERTAKEN: usize = 5;
 
 /// A plan that is not overtaken. It outlives its run, because another run can apply it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -24,10 +26,13 @@ impl Ledger {
     /// Notes that a run's plan will see every apply that has ended so far.
     pub(super) fn begin_plan(&mut self, run: &RunFacts) {
         if run.scope.is_full() && run.planned_by.is_none() && self.is_overtaken(run) {
-            let plans = &mut self.current_plans;
-            plans.push(CurrentPlan { run: run.id.clone(), commit: run.commit.clone() });
-            plans.drain(..plans.len().saturating_sub(MOST_PLANS));
+            self.add_current_plan(run.id.clone(), run.commit.clone());
         }
+    }
+
+    pub(super) fn add_current_plan(&mut self, run: RunId, commit: Option<String>) {
+        self.current_plans.push(CurrentPlan { run, commit });
+        self.current_plans.drain(..self.current_plans.len().saturating_sub(MOST_PLANS));
     }
 
     /// Drops a plan that no run can apply any more.
@@ -37,6 +42,16 @@ impl Ledger {
 
     pub(super) fn is_overtaken(&self, run: &RunFacts) -> bool {
         !self.current_plans.iter().any(|plan| plan.run == *run.planner())
+    }
+
+    /// Whether a run that has just ended falls short of its commit, because its plan was overtaken.
+    pub fn was_overtaken(&self, run: &RunId) -> bool {
+        self.overtaken.contains(run)
+    }
+
+    pub(super) fn note_overtaken(&mut self, run: &RunId) {
+        self.overtaken.push(run.clone());
+        self.overtaken.drain(..self.overtaken.len().saturating_sub(MOST_OVERTAKEN));
     }
 
     /// Records that a run may have changed the estate.

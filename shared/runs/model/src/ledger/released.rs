@@ -260,6 +260,11 @@ impl ReleasedLedger {
     }
 
     fn add_runs(&self, ledger: &mut Ledger, related: &Related) {
+        // The plan of a run that has ended can still be applied.
+        if let Some(change) = self.unapplied.last() {
+            let commit = related.origins.get(&change.run).and_then(|it| it.facts().commit);
+            ledger.add_current_plan(change.run.clone(), commit);
+        }
         for old in &self.runs {
             let origin = related.origins.get(&old.run);
             let run = RunFacts {

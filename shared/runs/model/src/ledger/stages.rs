@@ -75,6 +75,23 @@ impl MissedPush {
 }
 
 impl Ledger {
+    /// Notes the missed pushes whose files the estate may have lost again, because a run's commit
+    /// lacks a push that was in place. Call it before the states of the changes are updated.
+    pub(super) fn note_undone_pushes(&mut self, open: &OpenRun) {
+        let contained = || self.changes.iter().filter(|it| open.reach.contains(it));
+        let lacked = self.changes.iter().filter(|it| !open.reach.contains(it));
+        let undone = pushes(lacked.filter(|it| it.is_in_place()));
+        for old in &mut self.missed {
+            // An undone push may have restored the files, or only their use.
+            let is_dropped = !self.uses.dropped_by(&open.files, &old.files).is_empty();
+            let is_unused = !old.unused.is_empty() || (open.has_complete_plan && is_dropped);
+            if undone.iter().any(|(_, files)| is_unused || files.overlaps(&old.files)) {
+                old.rollbacks += 1;
+                old.retried_at.retain(|commit| contained().any(|it| it.has(commit)));
+            }
+        }
+    }
+
     /// Call it before the changes of a successful run are marked as applied.
     pub(super) fn note_missed_pushes(&mut self, open: &OpenRun, is_empty: bool) {
         let reach = open.reach;
@@ -86,19 +103,8 @@ impl Ledger {
         // A part of a merge may already have changed an earlier push's files.
         let touched = self.changes.iter().filter(|it| reach.touches(it));
         let brought = pushes(touched.filter(|it| it.state != State::Applied));
-        let undone =
-            pushes(self.changes.iter().filter(|it| !reach.contains(it) && it.is_in_place()));
         let mut missed = std::mem::take(&mut self.missed);
         missed.drain(..missed.len().saturating_sub(MOST_MISSED));
-        for old in &mut missed {
-            // An undone push may have restored the files, or only their use.
-            let is_unused = !old.unused.is_empty() || !unused(&old.files).is_empty();
-            let changes_files = |files: &ChangedPaths| !is_empty && files.overlaps(&old.files);
-            if undone.iter().any(|(_, files)| is_unused || changes_files(files)) {
-                old.rollbacks += 1;
-                old.retried_at.retain(|commit| contained().any(|it| it.has(commit)));
-            }
-        }
         for old in missed.iter_mut().filter(|_| !is_empty) {
             let used_again = self.uses.used_by(&open.files, &old.unused);
             old.unused = old.unused.without(&used_again);

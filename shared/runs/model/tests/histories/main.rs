@@ -5,6 +5,7 @@ mod first_runs;
 mod merges;
 mod oracle;
 mod repository;
+mod restored;
 mod search;
 mod service;
 mod settings;

@@ -8,7 +8,7 @@ use run_model::reference::EstateReference;
 use run_model::run_facts::{RunFacts, Scope, Trigger};
 use run_model::used_paths::PlanUsage;
 
-fn push(log: &mut BranchLog, commit: &str, estates: &[&str]) {
+pub(crate) fn push(log: &mut BranchLog, commit: &str, estates: &[&str]) {
     log.append(vec![Move {
         files: estates.iter().map(|it| format!("{it}/main.tf")).collect(),
         removed: Some([].into()),
@@ -16,7 +16,7 @@ fn push(log: &mut BranchLog, commit: &str, estates: &[&str]) {
     }]);
 }
 
-fn plan(ledger: &mut Ledger, name: &str, log: &BranchLog, commit: &str) -> RunFacts {
+pub(crate) fn plan(ledger: &mut Ledger, name: &str, log: &BranchLog, commit: &str) -> RunFacts {
     let run = RunFacts {
         id: RunId::from_stored(commit),
         commit: Some(commit.to_owned()),
@@ -38,7 +38,7 @@ fn plan(ledger: &mut Ledger, name: &str, log: &BranchLog, commit: &str) -> RunFa
     run
 }
 
-fn apply(ledger: &mut Ledger, name: &str, log: &BranchLog, commit: &str) {
+pub(crate) fn apply(ledger: &mut Ledger, name: &str, log: &BranchLog, commit: &str) {
     let run = &plan(ledger, name, log, commit);
     let ending = Ending { outcome: Outcome::Applied, was_stopped: false, approved: None, now: 0 };
     ledger.handle(&Event::Ended { run, ending });

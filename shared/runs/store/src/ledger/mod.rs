@@ -214,7 +214,7 @@ impl RunStates {
         status: Status,
         code: Option<&str>,
         approved: Option<i64>,
-    ) -> Result<(), RunStateError> {
+    ) -> Result<Ledger, RunStateError> {
         let ending = Ending { approved, ..ending::of(run, status, code, self.clock().seconds()) };
         // A run that was fetched and is not listed has been closed before.
         let is_unfetched = run.request.archive.is_none() && !run.status().is_final();
@@ -223,7 +223,7 @@ impl RunStates {
                 ledger.handle(&ledger::Event::Ended { run: &run.facts(), ending });
             }
         };
-        self.change_ledger(run, close).await.map(drop)
+        Ok(self.change_ledger(run, close).await?.0)
     }
 
     /// The states of the runs in a ledger that have not ended, oldest first.

@@ -197,7 +197,8 @@ impl Service {
             }
             self.catch_up(stage);
         }
-        if outcome.is_success() && stage == Stage::Staging {
+        let is_overtaken = self.ledger(stage).was_overtaken(&run.facts.id);
+        if outcome.is_success() && !is_overtaken && stage == Stage::Staging {
             self.unblock_production();
         }
     }

@@ -288,7 +288,8 @@ impl Team {
             (Stage::Render(_), Answer::Success { .. }) => Stage::Validate,
             (Stage::Validate, Answer::Success { .. }) => Stage::Apply,
             (Stage::Apply, Answer::Success { .. }) => {
-                if self.is_deployed(run) {
+                // The oracle knows only runs that make their own plans.
+                if self.is_deployed(run) && run.mode == Mode::Deploy {
                     self.check_applied(run);
                 }
                 Stage::Report(Outcome::Applied, None)

@@ -83,39 +83,6 @@ fn a_rollback_stands_until_a_person_approves_the_head() {
 }
 
 #[test]
-fn a_plan_from_before_a_rollback_neither_counts_as_its_commit_nor_ends_the_hold() {
-    for is_applied_by_request in [false, true] {
-        scenario(|team| {
-            let good = team.head();
-            team.change_upstream(3);
-            team.push_own("ada", team.with(GUARDED, 1, 4));
-            let old = team.only_waiting();
-            team.submit(PLANNER, GUARDED, json!({"commit": sha(good)}));
-            team.work();
-            let rollback = team.waiting().into_iter().find(|it| *it != old).unwrap();
-            assert!(team.approve(&rollback, APPROVER));
-            team.work();
-            if is_applied_by_request {
-                team.cancel(&old, PLANNER);
-                team.work();
-                let plan = old.plan.as_ref().unwrap();
-                let body =
-                    json!({"estate": old.estate, "run": old.run, "plan_digest": plan.plan_digest});
-                team.post(APPROVER, &format!("/plans/{}/apply", plan.id), &body).unwrap().unwrap();
-            } else {
-                assert!(team.approve(&old, APPROVER));
-            }
-            team.work();
-            assert_eq!(team.inputs(GUARDED), [2, 4]);
-            let rest = team.text(&team.only_waiting());
-            assert!(rest.contains("rolled back"), "{rest}");
-            team.approve_only();
-            assert_eq!((team.waiting(), team.inputs(GUARDED)), (vec![], [3, 4]));
-        });
-    }
-}
-
-#[test]
 fn a_renamed_estate_is_held_until_an_approval_and_its_old_runs_end() {
     scenario(|team| {
         team.submit(PLANNER, OPEN, json!({"replace": ["terraform_data.note"]}));

@@ -114,7 +114,10 @@ impl Machine {
 impl Executions for Machine {
     async fn start(&self, name: &str, input: &Value) -> Result<(), ExecutionError> {
         let first = match (input.get("run").cloned(), input.get("delivery").cloned()) {
-            (Some(run), _) => Next::Run(serde_json::from_value(run).unwrap(), Stage::Fetch),
+            (Some(run), _) => {
+                let stage = if run["mode"] == "apply" { Stage::Validate } else { Stage::Fetch };
+                Next::Run(serde_json::from_value(run).unwrap(), stage)
+            }
             (_, Some(delivery)) => Next::Deliver(serde_json::from_value(delivery).unwrap()),
             _ => Next::Reconcile(input["reconcile"].clone()),
         };

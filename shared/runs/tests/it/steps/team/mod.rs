@@ -12,6 +12,7 @@ mod host;
 mod machine;
 mod oracle;
 mod outages;
+mod overtaking;
 mod people;
 mod process;
 mod rollout_page;

@@ -2,8 +2,9 @@
 
 use super::git::{GUARDED, OPEN, REVIEWED};
 use super::machine::{Next, Stage};
-use super::{HostKind, STACK, Setup, Stages, Team};
+use super::{HostKind, PLANNER, STACK, Setup, Stages, Team};
 use run_model::reference::{Outcome, RunReference};
+use serde_json::json;
 
 /// `open` reads an output of `guarded`. GitLab's webhooks start a run for every estate.
 fn scenario(middle: Option<usize>, script: impl FnOnce(&mut Team)) {
@@ -63,6 +64,18 @@ fn an_upstream_run_blocks_only_if_the_push_has_changed_its_estate() {
         team.schedule();
         team.settle();
         assert_eq!([GUARDED, OPEN].map(|it| team.inputs(it)), [[4, 2]; 2]);
+    });
+}
+
+#[test]
+fn a_targeted_upstream_run_does_not_make_the_interrupted_one_block() {
+    scenario(None, |team| {
+        let note = ["terraform_data.note"];
+        team.submit(PLANNER, GUARDED, json!({"targets": note, "replace": note}));
+        team.work();
+        let run = push(team, &[OPEN], 3, "guarded");
+        use_up_retries(team, &run);
+        assert_eq!((team.waiting().len(), team.inputs(OPEN)), (1, [3, 2]));
     });
 }
 

@@ -1,0 +1,59 @@
+//! A rollback is applied while the plan of the head waits for its approval.
+
+use super::git::{GUARDED, OPEN, sha};
+use super::holds::scenario;
+use super::{APPROVER, PLANNER, Team};
+use run_model::reference::RunReference;
+use serde_json::json;
+
+/// Changes `open` and one resource of `guarded`, and then rolls back the other resource of
+/// `guarded`. Returns the run that still waits.
+fn overtake(team: &mut Team) -> RunReference {
+    let good = team.head();
+    team.change("ada", &[GUARDED], 3);
+    team.approve_only();
+    let mut tree = team.with(GUARDED, 1, 4);
+    tree[OPEN][1] = 4;
+    team.push_own("ada", tree);
+    let old = team.only_waiting();
+    team.clock.advance(60);
+    team.submit(PLANNER, GUARDED, json!({"commit": sha(good)}));
+    team.work();
+    let rollback = team.waiting().into_iter().find(|it| *it != old).unwrap();
+    assert!(team.approve(&rollback, APPROVER));
+    team.work();
+    team.clock.advance(60);
+    old
+}
+
+fn assert_overtaken(team: &Team, run: &str) {
+    let shown = team.get(&format!("/runs/{run}"), GUARDED);
+    assert!(shown["status"] == "failed" && shown["code"] == "overtaken", "{shown}");
+    assert!(shown["text"].as_str().unwrap().contains("may not match this commit"), "{shown}");
+    assert_eq!([GUARDED, OPEN].map(|it| team.inputs(it)), [[2, 4], [2, 2]]);
+}
+
+#[test]
+fn the_hold_and_the_downstream_estate_wait_for_a_new_plan() {
+    scenario(|team| {
+        let old = overtake(team);
+        team.approve_only();
+        assert_overtaken(team, old.run.as_str());
+        let rest = team.text(&team.only_waiting());
+        assert!(rest.contains("rolled back"), "{rest}");
+        team.approve_only();
+        assert_eq!([GUARDED, OPEN].map(|it| team.inputs(it)), [[3, 4], [2, 4]]);
+    });
+}
+
+#[test]
+fn a_plan_stays_overtaken_if_another_run_applies_it() {
+    scenario(|team| {
+        let old = overtake(team);
+        let plan = old.plan.as_ref().unwrap();
+        let body = json!({"estate": old.estate, "run": old.run, "plan_digest": plan.plan_digest});
+        let started = team.post(APPROVER, &format!("/plans/{}/apply", plan.id), &body);
+        team.work();
+        assert_overtaken(team, started.unwrap().unwrap()["run"].as_str().unwrap());
+    });
+}
