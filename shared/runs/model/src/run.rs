@@ -125,6 +125,11 @@ impl Run {
         }
     }
 
+    /// Whether it has failed only because another run changed the estate after its plan.
+    pub fn was_overtaken(&self) -> bool {
+        self.progress.code.as_deref() == Some(crate::codes::OVERTAKEN)
+    }
+
     pub fn scope(&self) -> Scope {
         self.facts().scope
     }

@@ -329,6 +329,14 @@ async fn every_state_is_visited_and_every_end_is_reported() {
         assert!(ENDS.contains(&states.last().unwrap().as_str()), "{states:?}");
         visited.extend(states);
     }
+    let script = Script::new(&[
+        ("ValidateFunction", &[fine()]),
+        ("ApplyFunction", &[fine()]),
+        ("ReportFunction", &[code("failed", "overtaken")]),
+    ]);
+    visited.extend(run_to_end("apply", &script, Person::IsNotAsked).await.0);
+    let event = script.announced.lock().unwrap()[0][0]["Detail"].clone();
+    assert!(event["outcome"] == "failed" && event["code"] == "overtaken", "{event}");
     for (list, reports) in sweeps::ENDS {
         visited.extend(sweeps::run_to_end(list, reports).await);
     }

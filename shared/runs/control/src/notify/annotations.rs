@@ -3,7 +3,6 @@
 
 use engine_model::verdict::RejectCode;
 use run_model::advice::audience;
-use run_model::codes::OVERTAKEN;
 use run_model::explanation::obstacle;
 use run_model::order::{Cause, Reason};
 use run_model::run::Run;
@@ -128,10 +127,10 @@ fn options(state: &Run) -> Option<String> {
 }
 
 fn overtaking(state: &Run) -> Option<String> {
-    (state.progress.code.as_deref() == Some(OVERTAKEN)).then(|| {
-        "All planned changes were applied, but another run changed the estate after this plan was \
-         made, so the estate may not match this commit. The head of the branch is planned again \
-         automatically. For another commit, or a run with options, submit a new run."
+    state.was_overtaken().then(|| {
+        "Nothing in this plan is left to apply. But another run changed the estate after the plan \
+         was made, so the estate may not match this commit. If no new run of the branch has \
+         started, submit the commit that you want, without -replace."
             .to_owned()
     })
 }

@@ -195,6 +195,8 @@ fn next(
             "The apply is stopping. Calls in flight finish and are recorded, and no new one starts.",
             Vec::new(),
         ),
+        // Its error has the advice. The same options would replace a resource again.
+        Status::Failed if state.was_overtaken() => None,
         Status::Failed if state.request.stopped_by.is_some() => step(
             "The apply was stopped, and its finished changes are recorded. A retry plans what remains.",
             vec![("Retry", format!("{COMMAND} -estate={estate} retry -remote={remote} {run}"))],

@@ -387,7 +387,7 @@ impl Coordinator<'_> {
         let Ended { state, rollout } = ended;
         let origin = &state.request;
         let (status, mut code, now) = (state.status(), state.progress.code.clone(), self.now());
-        if status == Status::Applied && origin.stopped_by.is_some() {
+        if (status == Status::Applied || state.was_overtaken()) && origin.stopped_by.is_some() {
             code = Some(STOPPED.to_owned());
             let event = Event::of(state, EventKind::StoppedLate);
             self.states.add_event(&TallyId::rollout(rollout), &event, "").await?;

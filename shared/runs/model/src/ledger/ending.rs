@@ -107,6 +107,9 @@ impl Ledger {
             return;
         }
         self.note_overtaken(&open.run);
+        if ending.was_stopped {
+            self.place_hold(HoldReason::Stopped { run: open.run.clone() }, Some(ending.now));
+        }
         self.owes_run |= open.applies_branch();
         if has_changes {
             self.owes_run |= self.goes_back_by_accident(open);

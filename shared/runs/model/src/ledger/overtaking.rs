@@ -5,6 +5,7 @@
 //! match neither configuration.
 
 use super::Ledger;
+use super::change::{Change, Impact, State};
 use super::open_run::OpenRun;
 use crate::run_facts::{RunFacts, Scope};
 use engine_model::environment::identifiers::RunId;
@@ -56,11 +57,12 @@ impl Ledger {
 
     /// Records that a run may have changed the estate.
     pub(super) fn overtake_plans(&mut self, by: &OpenRun) {
-        let agrees = |commit: &Option<String>| match by.scope {
-            // It would not change the applied commit if it came later either.
-            Scope::Partial => true,
-            Scope::Destroy => false,
-            Scope::Full | Scope::FullWithOptions => commit.is_some() && *commit == by.commit,
+        // These runs would not change the applied commit if they came after a plan's apply either.
+        if by.scope == Scope::Partial || self.repeats_applied_commit(by) {
+            return;
+        }
+        let agrees = |commit: &Option<String>| {
+            by.scope.is_full() && commit.is_some() && *commit == by.commit
         };
         self.current_plans.retain(|plan| agrees(&plan.commit));
         // No automatic run would complete an overtaken rollback, so it must not be approved.
@@ -71,5 +73,19 @@ impl Ledger {
             }
         }
         self.runs = runs;
+    }
+
+    /// Whether a run has exactly the changes that the estate had before it.
+    fn repeats_applied_commit(&self, run: &OpenRun) -> bool {
+        let is_same = |change: &Change| {
+            if run.reach.touches(change) {
+                change.state == State::Applied
+                    || (change.impact == Impact::Unaffected && change.push.is_some())
+            } else {
+                !change.is_in_place()
+            }
+        };
+        let is_plain = run.scope.is_full() && run.commit.is_some() && run.rollback.is_none();
+        is_plain && self.applied.is_some() && self.changes.iter().all(is_same)
     }
 }

@@ -260,8 +260,14 @@ impl ReleasedLedger {
     }
 
     fn add_runs(&self, ledger: &mut Ledger, related: &Related) {
+        // Only a plan that was rendered under the hold is known to be newer than its cause.
+        let has_undone =
+            matches!(ledger.hold(), Some(HoldReason::RolledBack { .. } | HoldReason::Destroyed));
+        let is_current = |run: &RunId| {
+            !has_undone || related.origins.get(run).is_some_and(|origin| origin.hold.is_some())
+        };
         // The plan of a run that has ended can still be applied.
-        if let Some(change) = self.unapplied.last() {
+        if let Some(change) = self.unapplied.last().filter(|it| is_current(&it.run)) {
             let commit = related.origins.get(&change.run).and_then(|it| it.facts().commit);
             ledger.add_current_plan(change.run.clone(), commit);
         }
@@ -286,7 +292,9 @@ impl ReleasedLedger {
             let overtaker = old.overtaken_by.as_ref().map(|it| it.run.clone());
             open.superseded_by = old.superseded_by.clone().or(overtaker);
             open.files.clone_from(&ledger.uses.files);
-            ledger.begin_plan(&run);
+            if is_current(&run.id) {
+                ledger.begin_plan(&run);
+            }
             ledger.runs.push(open);
         }
     }

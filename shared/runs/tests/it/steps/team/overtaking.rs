@@ -57,3 +57,21 @@ fn a_plan_stays_overtaken_if_another_run_applies_it() {
         assert_overtaken(team, started.unwrap().unwrap()["run"].as_str().unwrap());
     });
 }
+
+#[test]
+fn a_replacement_at_the_applied_commit_overtakes_no_plan() {
+    scenario(|team| {
+        let applied = team.head();
+        team.push_own("ada", team.with(GUARDED, 1, 4));
+        let head = team.only_waiting();
+        let request = json!({"commit": sha(applied), "replace": ["terraform_data.note"]});
+        team.submit(PLANNER, GUARDED, request);
+        team.work();
+        let replacement = team.waiting().into_iter().find(|it| *it != head).unwrap();
+        for run in [replacement, head] {
+            assert!(team.approve(&run, APPROVER));
+            team.work();
+            assert_eq!(team.get(&format!("/runs/{}", run.run), GUARDED)["status"], "applied");
+        }
+    });
+}
