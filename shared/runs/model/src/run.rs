@@ -9,6 +9,7 @@ mod stored;
 pub use stored::{RequestCopy, StoredRun};
 
 use crate::author::Author;
+use crate::codes::OVERTAKEN;
 use crate::kind::RunKind;
 use crate::options::RunOptions;
 use crate::order::Rollout;
@@ -127,7 +128,7 @@ impl Run {
 
     /// Whether it has failed only because another run changed the estate after its plan.
     pub fn was_overtaken(&self) -> bool {
-        self.progress.code.as_deref() == Some(crate::codes::OVERTAKEN)
+        self.progress.code.as_deref() == Some(OVERTAKEN)
     }
 
     pub fn scope(&self) -> Scope {

@@ -5,7 +5,7 @@
 //! match neither configuration.
 
 use super::Ledger;
-use super::change::{Change, Impact, State};
+use super::change::{Change, Impact};
 use super::open_run::OpenRun;
 use crate::run_facts::{RunFacts, Scope};
 use engine_model::environment::identifiers::RunId;
@@ -57,35 +57,38 @@ impl Ledger {
 
     /// Records that a run may have changed the estate.
     pub(super) fn overtake_plans(&mut self, by: &OpenRun) {
-        // These runs would not change the applied commit if they came after a plan's apply either.
-        if by.scope == Scope::Partial || self.repeats_applied_commit(by) {
+        // Such a run would not change the applied commit if it came after a plan's apply either.
+        if by.scope == Scope::Partial {
             return;
         }
-        let agrees = |commit: &Option<String>| {
-            by.scope.is_full() && commit.is_some() && *commit == by.commit
-        };
-        self.current_plans.retain(|plan| agrees(&plan.commit));
+        let mut plans = std::mem::take(&mut self.current_plans);
+        plans.retain(|plan| self.applies_same(by, plan.commit.as_deref()));
+        self.current_plans = plans;
         // No automatic run would complete an overtaken rollback, so it must not be approved.
         let mut runs = std::mem::take(&mut self.runs);
-        for other in runs.iter_mut().filter(|it| it.scope.is_full() && !agrees(&it.commit)) {
-            if other.has_plan && other.rollback.is_some() && self.is_behind(other.reach) {
+        for other in runs.iter_mut().filter(|it| it.scope.is_full() && it.has_plan) {
+            let is_rollback = other.rollback.is_some() && self.is_behind(other.reach);
+            if is_rollback && !self.applies_same(by, other.commit.as_deref()) {
                 other.superseded_by.get_or_insert_with(|| by.run.clone());
             }
         }
         self.runs = runs;
     }
 
-    /// Whether a run has exactly the changes that the estate had before it.
-    fn repeats_applied_commit(&self, run: &OpenRun) -> bool {
-        let is_same = |change: &Change| {
-            if run.reach.touches(change) {
-                change.state == State::Applied
-                    || (change.impact == Impact::Unaffected && change.push.is_some())
-            } else {
-                !change.is_in_place()
-            }
+    /// Whether a run applies this commit, or one that differs from it only by unrelated pushes.
+    fn applies_same(&self, run: &OpenRun, commit: Option<&str>) -> bool {
+        let commits = run.commit.as_deref().zip(commit).filter(|_| run.scope.is_full());
+        let Some((own, other)) = commits else { return false };
+        if own == other {
+            return true;
+        }
+        let Some(reach) = self.reach_of_commit(other) else { return false };
+        let is_same = |it: &Change| {
+            (it.impact == Impact::Unaffected && it.push.is_some())
+                || (run.reach.contains(it) && reach.contains(it))
+                || !(run.reach.touches(it) || reach.touches(it))
         };
-        let is_plain = run.scope.is_full() && run.commit.is_some() && run.rollback.is_none();
-        is_plain && self.applied.is_some() && self.changes.iter().all(is_same)
+        // A rollback may undo changes that are not listed.
+        run.rollback.is_none() && self.changes.iter().all(is_same)
     }
 }

@@ -260,11 +260,16 @@ impl ReleasedLedger {
     }
 
     fn add_runs(&self, ledger: &mut Ledger, related: &Related) {
-        // Only a plan that was rendered under the hold is known to be newer than its cause.
-        let has_undone =
-            matches!(ledger.hold(), Some(HoldReason::RolledBack { .. } | HoldReason::Destroyed));
+        let undoing = ledger.hold.clone().filter(|hold| {
+            matches!(hold.reason, HoldReason::RolledBack { .. } | HoldReason::Destroyed)
+        });
+        // A plan is newer than the hold if it was rendered under it, or requested after it.
         let is_current = |run: &RunId| {
-            !has_undone || related.origins.get(run).is_some_and(|origin| origin.hold.is_some())
+            let Some(hold) = &undoing else { return true };
+            related.origins.get(run).is_some_and(|origin| {
+                origin.hold.as_ref() == Some(&hold.reason)
+                    || hold.since.is_some_and(|since| since < origin.requested)
+            })
         };
         // The plan of a run that has ended can still be applied.
         if let Some(change) = self.unapplied.last().filter(|it| is_current(&it.run)) {

@@ -1,4 +1,4 @@
-//! A rollback is applied while the plan of the head waits for its approval.
+//! Another run applies while the plan of the head waits for its approval.
 
 use super::git::{GUARDED, OPEN, sha};
 use super::holds::scenario;
@@ -59,19 +59,23 @@ fn a_plan_stays_overtaken_if_another_run_applies_it() {
 }
 
 #[test]
-fn a_replacement_at_the_applied_commit_overtakes_no_plan() {
-    scenario(|team| {
-        let applied = team.head();
-        team.push_own("ada", team.with(GUARDED, 1, 4));
-        let head = team.only_waiting();
-        let request = json!({"commit": sha(applied), "replace": ["terraform_data.note"]});
-        team.submit(PLANNER, GUARDED, request);
-        team.work();
-        let replacement = team.waiting().into_iter().find(|it| *it != head).unwrap();
-        for run in [replacement, head] {
-            assert!(team.approve(&run, APPROVER));
-            team.work();
-            assert_eq!(team.get(&format!("/runs/{}", run.run), GUARDED)["status"], "applied");
-        }
-    });
+fn a_replacement_overtakes_a_later_commit_only_if_that_affects_the_estate() {
+    for (changed, status) in [(OPEN, "applied"), (GUARDED, "failed")] {
+        scenario(|team| {
+            let applied = team.head();
+            team.push_own("ada", team.with(changed, 1, 4));
+            let runs = [(applied, "note"), (team.head(), "b")].map(|(commit, name)| {
+                let (before, replace) = (team.waiting(), [format!("terraform_data.{name}")]);
+                team.submit(PLANNER, GUARDED, json!({"commit": sha(commit), "replace": replace}));
+                team.work();
+                team.waiting().into_iter().find(|it| !before.contains(it)).unwrap()
+            });
+            let statuses = runs.map(|run| {
+                assert!(team.approve(&run, APPROVER));
+                team.work();
+                team.get(&format!("/runs/{}", run.run), GUARDED)["status"].clone()
+            });
+            assert_eq!(statuses, ["applied", status]);
+        });
+    }
 }
