@@ -17,6 +17,7 @@ impl Ledger {
         if self.open_run(&run.id).is_none() {
             let mut open = OpenRun::new(run, self.reach_at(place));
             open.is_behind = self.is_behind(open.reach);
+            open.was_at_head = run.commit == self.position;
             self.confirm_push(run, open.reach);
             if let Some(skip) = self.reason_to_skip(&open, place) {
                 return Effect::Skip(skip);

@@ -20,6 +20,9 @@ pub struct OpenRun {
     pub(super) rollback: Option<String>,
     /// Whether it lacked a change of the branch when it was admitted, or lacks a declined one.
     pub(super) is_behind: bool,
+    /// Whether its commit was the head of the branch when it was proposed.
+    #[serde(default)]
+    pub(super) was_at_head: bool,
     pub(super) is_declined: bool,
     /// Whether it has made a plan or an early plan.
     pub(super) has_plan: bool,
@@ -39,6 +42,7 @@ impl OpenRun {
             reach,
             rollback: run.rollback.clone(),
             is_behind: false,
+            was_at_head: false,
             is_declined: false,
             has_plan: false,
             files: Files::default(),

@@ -88,7 +88,7 @@ impl Ledger {
                 || (run.reach.contains(it) && reach.contains(it))
                 || !(run.reach.touches(it) || reach.touches(it))
         };
-        // A rollback may undo changes that are not listed.
-        run.rollback.is_none() && self.changes.iter().all(is_same)
+        // A rollback, an old commit or a part of a merge may differ in ways that are not listed.
+        run.was_at_head && run.rollback.is_none() && self.changes.iter().all(is_same)
     }
 }

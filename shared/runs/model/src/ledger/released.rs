@@ -260,17 +260,17 @@ impl ReleasedLedger {
     }
 
     fn add_runs(&self, ledger: &mut Ledger, related: &Related) {
-        let undoing = ledger.hold.clone().filter(|hold| {
-            matches!(hold.reason, HoldReason::RolledBack { .. } | HoldReason::Destroyed)
+        let undoing = ledger.hold().cloned().filter(|reason| {
+            matches!(reason, HoldReason::RolledBack { .. } | HoldReason::Destroyed)
         });
-        // A plan is newer than the hold if it was rendered under it, or requested after it.
-        let is_current = |run: &RunId| {
-            let Some(hold) = &undoing else { return true };
-            related.origins.get(run).is_some_and(|origin| {
-                origin.hold.as_ref() == Some(&hold.reason)
-                    || hold.since.is_some_and(|since| since < origin.requested)
-            })
+        let stored = self.hold.as_ref().filter(|hold| Some(&hold.reason) == undoing.as_ref());
+        // A plan is newer than the hold if it was requested later, or else was rendered under it.
+        let is_newer = |origin: &Origin| match stored.and_then(|hold| hold.since) {
+            Some(since) if since != origin.requested => since < origin.requested,
+            _ => origin.hold == undoing,
         };
+        let is_current =
+            |run: &RunId| undoing.is_none() || related.origins.get(run).is_some_and(is_newer);
         // The plan of a run that has ended can still be applied.
         if let Some(change) = self.unapplied.last().filter(|it| is_current(&it.run)) {
             let commit = related.origins.get(&change.run).and_then(|it| it.facts().commit);

@@ -4,7 +4,7 @@ use super::git::{GUARDED, OPEN, sha};
 use super::holds::scenario;
 use super::{APPROVER, PLANNER, Team};
 use run_model::reference::RunReference;
-use serde_json::json;
+use serde_json::{Value, json};
 
 /// Changes `open` and one resource of `guarded`, and then rolls back the other resource of
 /// `guarded`. Returns the run that still waits.
@@ -58,24 +58,36 @@ fn a_plan_stays_overtaken_if_another_run_applies_it() {
     });
 }
 
+fn replace(team: &mut Team, commit: usize, name: &str) -> RunReference {
+    let (before, replace) = (team.waiting(), [format!("terraform_data.{name}")]);
+    team.submit(PLANNER, GUARDED, json!({"commit": sha(commit), "replace": replace}));
+    team.work();
+    team.waiting().into_iter().find(|it| !before.contains(it)).unwrap()
+}
+
+fn status_after_approval(team: &mut Team, run: &RunReference) -> Value {
+    assert!(team.approve(run, APPROVER));
+    team.work();
+    team.get(&format!("/runs/{}", run.run), GUARDED)["status"].clone()
+}
+
 #[test]
-fn a_replacement_overtakes_a_later_commit_only_if_that_affects_the_estate() {
-    for (changed, status) in [(OPEN, "applied"), (GUARDED, "failed")] {
-        scenario(|team| {
-            let applied = team.head();
-            team.push_own("ada", team.with(changed, 1, 4));
-            let runs = [(applied, "note"), (team.head(), "b")].map(|(commit, name)| {
-                let (before, replace) = (team.waiting(), [format!("terraform_data.{name}")]);
-                team.submit(PLANNER, GUARDED, json!({"commit": sha(commit), "replace": replace}));
-                team.work();
-                team.waiting().into_iter().find(|it| !before.contains(it)).unwrap()
-            });
-            let statuses = runs.map(|run| {
-                assert!(team.approve(&run, APPROVER));
-                team.work();
-                team.get(&format!("/runs/{}", run.run), GUARDED)["status"].clone()
-            });
-            assert_eq!(statuses, ["applied", status]);
-        });
-    }
+fn an_unrelated_push_between_two_replacements_fails_neither() {
+    scenario(|team| {
+        let first = replace(team, team.head(), "note");
+        team.push_own("ada", team.with(OPEN, 1, 4));
+        let second = replace(team, team.head(), "b");
+        assert_eq!([first, second].map(|it| status_after_approval(team, &it)), ["applied"; 2]);
+    });
+}
+
+#[test]
+fn a_run_of_the_applied_commit_overtakes_the_plan_of_a_later_change() {
+    scenario(|team| {
+        let applied = team.head();
+        team.push_own("ada", team.with(GUARDED, 1, 4));
+        let head = team.only_waiting();
+        let runs = [replace(team, applied, "note"), head];
+        assert_eq!(runs.map(|it| status_after_approval(team, &it)), ["applied", "failed"]);
+    });
 }
