@@ -220,7 +220,10 @@ fn payloads_carry_references_alone() {
                 let delivers = ["Report", "Reply", "WaitForHost", "Deliver"].contains(&&*name);
                 // CodeBuild writes this message, before any code of a repository has run.
                 let is_refusal = name.ends_with("BuildRefused") && text == "$.error.Cause";
+                // It keeps only what `Report` has selected.
+                let keeps_report = name == "Overtaken" && text == "$.told";
                 let known = SELECTORS.contains(&text)
+                    || keeps_report
                     || is_refusal
                     || delivers && DELIVERY_SELECTORS.contains(&text);
                 assert!(known, "{name} hands on {text}");

@@ -96,6 +96,12 @@ def altered(scene, estate):
     run, _ = scene.pushed(estate, ONE % 4)
     event = scene.announced(run)
     assert event["detail-type"] == "Run ended without a report" and event["detail"]["outcome"] == "failed", event
+    told = {"answer": "failed", "host": {"response": {"code": "overtaken"}}}
+    alter(Plan=function("Plan", absent), Report={"Type": "Pass", "Parameters": told, "ResultPath": "$.told"})
+    run, _ = scene.pushed(estate, ONE % 6)
+    assert scene.announced(run)["detail"]["code"] == "overtaken"
+    scene.cloud.wait_for_end(run)
+    assert "Overtaken" in scene.cloud.visited(run), scene.cloud.visited(run)
     # A sweep of no estates, as somebody who may administer the stack starts it.
     alter(ReportDrift=function("ReportDrift", absent))
     key = "runs/~drift/none"
