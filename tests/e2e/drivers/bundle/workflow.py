@@ -97,9 +97,10 @@ def altered(scene, estate):
     event = scene.announced(run)
     assert event["detail-type"] == "Run ended without a report" and event["detail"]["outcome"] == "failed", event
     told = {"answer": "failed", "host": {"response": {"code": "overtaken"}}}
-    alter(Plan=function("Plan", absent), Report={"Type": "Pass", "Parameters": told, "ResultPath": "$.told"})
+    alter(Plan=function("Plan", absent), Report={"ResultSelector": told})
     run, _ = scene.pushed(estate, ONE % 6)
-    assert scene.announced(run)["detail"]["code"] == "overtaken"
+    event = scene.announced(run)
+    assert event["detail"]["code"] == "overtaken", (event, scene.cloud.visited(run))
     scene.cloud.wait_for_end(run)
     assert "Overtaken" in scene.cloud.visited(run), scene.cloud.visited(run)
     # A sweep of no estates, as somebody who may administer the stack starts it.
