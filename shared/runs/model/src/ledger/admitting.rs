@@ -33,6 +33,7 @@ impl Ledger {
         if self.open_run(&run.id).is_some() {
             return;
         }
+        let was_at_head = run.commit == self.position;
         // The host is not asked, so a commit that is planned for the first time counts as the head.
         if let Some(commit) = run.commit.as_ref().filter(|it| self.reach_of_commit(it).is_none())
             && run.scope.is_full()
@@ -43,7 +44,7 @@ impl Ledger {
             self.take_for_push(run);
         }
         let mut open = OpenRun::new(run, self.reach_of(run));
-        open.is_behind = self.is_behind(open.reach);
+        (open.is_behind, open.was_at_head) = (self.is_behind(open.reach), was_at_head);
         self.admit(run, open);
     }
 

@@ -36,7 +36,7 @@ impl Ledger {
         {
             self.not_enabled_at = None;
         }
-        let is_overtaken = self.is_overtaken(run);
+        let is_overtaken = !self.has_current_plan(run);
         if ending.outcome.is_success() {
             self.forget_plan(run);
         }
@@ -98,7 +98,7 @@ impl Ledger {
     }
 
     /// An overtaken plan shows nothing about the resources that it leaves alone. It counts as a
-    /// partial apply, and the head of the branch gets another run.
+    /// partial apply, and the head of the branch gets another run, unless a person has stopped it.
     fn end_overtaken(&mut self, open: &OpenRun, ending: Ending) {
         let has_changes = ending.outcome == Outcome::Applied;
         if open.commit.is_none() {
@@ -109,10 +109,11 @@ impl Ledger {
         self.note_overtaken(&open.run);
         if ending.was_stopped {
             self.place_hold(HoldReason::Stopped { run: open.run.clone() }, Some(ending.now));
+        } else {
+            self.owes_run |=
+                open.applies_branch() || (has_changes && self.goes_back_by_accident(open));
         }
-        self.owes_run |= open.applies_branch();
         if has_changes {
-            self.owes_run |= self.goes_back_by_accident(open);
             self.fail(open, Ending { outcome: Outcome::PartlyApplied, ..ending });
         }
     }

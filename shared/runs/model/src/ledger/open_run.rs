@@ -20,7 +20,7 @@ pub struct OpenRun {
     pub(super) rollback: Option<String>,
     /// Whether it lacked a change of the branch when it was admitted, or lacks a declined one.
     pub(super) is_behind: bool,
-    /// Whether its commit was the head of the branch when it was proposed.
+    /// Whether its commit was the head of the branch when it was admitted.
     #[serde(default)]
     pub(super) was_at_head: bool,
     pub(super) is_declined: bool,

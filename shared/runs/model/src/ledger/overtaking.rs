@@ -26,14 +26,11 @@ pub(super) struct CurrentPlan {
 impl Ledger {
     /// Notes that a run's plan will see every apply that has ended so far.
     pub(super) fn begin_plan(&mut self, run: &RunFacts) {
-        if run.scope.is_full() && run.planned_by.is_none() && self.is_overtaken(run) {
-            self.add_current_plan(run.id.clone(), run.commit.clone());
+        if run.scope.is_full() && run.planned_by.is_none() && !self.has_current_plan(run) {
+            self.current_plans
+                .push(CurrentPlan { run: run.id.clone(), commit: run.commit.clone() });
+            self.current_plans.drain(..self.current_plans.len().saturating_sub(MOST_PLANS));
         }
-    }
-
-    pub(super) fn add_current_plan(&mut self, run: RunId, commit: Option<String>) {
-        self.current_plans.push(CurrentPlan { run, commit });
-        self.current_plans.drain(..self.current_plans.len().saturating_sub(MOST_PLANS));
     }
 
     /// Drops a plan that no run can apply any more.
@@ -41,8 +38,8 @@ impl Ledger {
         self.current_plans.retain(|plan| plan.run != *run.planner());
     }
 
-    pub(super) fn is_overtaken(&self, run: &RunFacts) -> bool {
-        !self.current_plans.iter().any(|plan| plan.run == *run.planner())
+    pub(super) fn has_current_plan(&self, run: &RunFacts) -> bool {
+        self.current_plans.iter().any(|plan| plan.run == *run.planner())
     }
 
     /// Whether a run that has just ended falls short of its commit, because its plan was overtaken.
@@ -84,7 +81,8 @@ impl Ledger {
         }
         let Some(reach) = self.reach_of_commit(other) else { return false };
         let is_same = |it: &Change| {
-            (it.impact == Impact::Unaffected && it.push.is_some())
+            // An earlier release may have listed a commit without examining it.
+            (it.impact == Impact::Unaffected && it.push.is_some() && it.converted.is_none())
                 || (run.reach.contains(it) && reach.contains(it))
                 || !(run.reach.touches(it) || reach.touches(it))
         };

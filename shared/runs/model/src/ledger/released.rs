@@ -51,6 +51,8 @@ pub struct Related {
     pub is_complete: Option<bool>,
     /// Two commits between which the estate has needed no run.
     pub unaffected: Option<(String, String)>,
+    /// The runs whose plans are not overtaken, oldest first.
+    pub current_plans: Vec<RunFacts>,
 }
 
 #[derive(Deserialize)]
@@ -144,6 +146,15 @@ impl ReleasedLedger {
         listed.map(|it| &it.run).chain(open).chain(self.applied.iter().map(|it| &it.run)).collect()
     }
 
+    /// Whether the estate has neither an unapplied change nor a run in flight.
+    pub fn is_settled(&self) -> bool {
+        self.unapplied.is_empty() && self.runs.is_empty()
+    }
+
+    pub fn is_open(&self, run: &RunId) -> bool {
+        self.runs.iter().any(|it| it.run == *run)
+    }
+
     pub fn upgrade(&self, related: &Related) -> Ledger {
         let is_listed = |commit| self.unapplied.iter().any(|it| it.commit() == Some(commit));
         let failed = self.failed.iter().filter(|commit| !is_listed(commit));
@@ -169,6 +180,7 @@ impl ReleasedLedger {
             add_hold(&mut ledger, reason, since);
         }
         self.add_runs(&mut ledger, related);
+        related.current_plans.iter().for_each(|run| ledger.begin_plan(run));
         add_overrides(&mut ledger, related);
         if let Some((base, until)) = &related.unaffected
             && ledger.position.as_ref() == Some(base)
@@ -260,22 +272,6 @@ impl ReleasedLedger {
     }
 
     fn add_runs(&self, ledger: &mut Ledger, related: &Related) {
-        let undoing = ledger.hold().cloned().filter(|reason| {
-            matches!(reason, HoldReason::RolledBack { .. } | HoldReason::Destroyed)
-        });
-        let stored = self.hold.as_ref().filter(|hold| Some(&hold.reason) == undoing.as_ref());
-        // A plan is newer than the hold if it was requested later, or else was rendered under it.
-        let is_newer = |origin: &Origin| match stored.and_then(|hold| hold.since) {
-            Some(since) if since != origin.requested => since < origin.requested,
-            _ => origin.hold == undoing,
-        };
-        let is_current =
-            |run: &RunId| undoing.is_none() || related.origins.get(run).is_some_and(is_newer);
-        // The plan of a run that has ended can still be applied.
-        if let Some(change) = self.unapplied.last().filter(|it| is_current(&it.run)) {
-            let commit = related.origins.get(&change.run).and_then(|it| it.facts().commit);
-            ledger.add_current_plan(change.run.clone(), commit);
-        }
         for old in &self.runs {
             let origin = related.origins.get(&old.run);
             let run = RunFacts {
@@ -297,9 +293,6 @@ impl ReleasedLedger {
             let overtaker = old.overtaken_by.as_ref().map(|it| it.run.clone());
             open.superseded_by = old.superseded_by.clone().or(overtaker);
             open.files.clone_from(&ledger.uses.files);
-            if is_current(&run.id) {
-                ledger.begin_plan(&run);
-            }
             ledger.runs.push(open);
         }
     }

@@ -78,6 +78,7 @@ impl RunStates {
             let own = all.and_then(|mut all| all.remove(estate.0.as_str()));
             related.unaffected = own.and_then(|it| Some((it.base?, it.until)));
         }
+        related.current_plans = self.current_plans_from_runs(estate, ledger).await?;
         Ok(ledger.upgrade(&related))
     }
 

@@ -1,19 +1,30 @@
-//! Derives the ledger's records from the runs of releases that had none. No other decision searches old runs.
+//! Derives from old runs what earlier releases did not store in a ledger. No other decision searches old runs.
 
 use super::ending;
 use crate::states::{RunStateError, RunStates};
 use futures::future::try_join_all;
 use run_model::codes::UNTOUCHED;
 use run_model::kind::RunKind;
+use run_model::ledger::released::ReleasedLedger;
 use run_model::ledger::{Event, Ledger};
 use run_model::origin::Origin;
 use run_model::reference::EstateReference;
 use run_model::run::StoredRun;
+use run_model::run_facts::{RunFacts, Scope};
 use run_model::source::Commit;
 use run_model::status::Status;
 
 /// The most runs of an estate that are read. If none of them has applied a commit, the applied commit is unknown.
 const SEARCHED: usize = 300;
+
+/// Whether a run of the whole estate has applied its plan, or failed with one.
+fn may_have_changed_estate(run: &StoredRun) -> bool {
+    let request = run.unverified_request();
+    request.kind().applies()
+        && request.facts().scope != Scope::Partial
+        && matches!(run.status(), Status::Applied | Status::Failed)
+        && run.progress.plan.is_some()
+}
 
 impl RunStates {
     /// Builds an estate's ledger by replaying its runs since its last applied push. This starts no run.
@@ -47,6 +58,40 @@ impl RunStates {
             }
         }
         Ok(ledger)
+    }
+
+    /// The runs whose plans are not overtaken, oldest first. Those releases stored no time of a plan,
+    /// so a plan counts if its run was requested after the last run that changed the estate, and was
+    /// updated after that one ended.
+    pub(super) async fn current_plans_from_runs(
+        &self,
+        estate: &EstateReference,
+        ledger: &ReleasedLedger,
+    ) -> Result<Vec<RunFacts>, RunStateError> {
+        if ledger.is_settled() {
+            return Ok(Vec::new());
+        }
+        let overtakes = |run: &StoredRun| may_have_changed_estate(run) && !ledger.is_open(&run.id);
+        let mut runs = match self.newest_runs_until(estate, SEARCHED, overtakes).await {
+            // A damaged run must not make the ledger unreadable.
+            Err(RunStateError::Unreadable { .. }) => Vec::new(),
+            found => found?,
+        };
+        let changed = runs.pop_if(|run| overtakes(run)).map(|run| run.progress.updated);
+        runs.retain(|run| changed <= Some(run.progress.updated));
+        let planners = runs.iter().filter(|it| it.unverified_request().kind().plans_and_applies());
+        let plans = Vec::from_iter(planners.filter_map(|run| run.progress.plan.as_ref()));
+        let is_current = |request: &&Origin| match &request.plan {
+            Some(saved) => plans.contains(&saved),
+            None => request.kind().plans_and_applies(),
+        };
+        let usable =
+            runs.iter().rev().filter(|it| it.progress.plan.is_some() || ledger.is_open(&it.id));
+        Ok(usable
+            .map(StoredRun::unverified_request)
+            .filter(is_current)
+            .map(Origin::facts)
+            .collect())
     }
 
     /// The commit at which an estate was last planned for a pull request.
