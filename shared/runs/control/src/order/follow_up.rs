@@ -392,7 +392,8 @@ impl Coordinator<'_> {
             let event = Event::of(state, EventKind::StoppedLate);
             self.states.add_event(&TallyId::rollout(rollout), &event, "").await?;
         }
-        let ending = Ending { status, code, at: state.progress.updated, successor };
+        let (at, had_plan) = (state.progress.updated, state.progress.changes.is_some());
+        let ending = Ending { status, code, at, successor, had_plan };
         let is_interrupted = ending.code.as_deref() == Some(UNAVAILABLE) && !state.is_stopped();
         let pays = status.is_success() || status == Status::Superseded || is_interrupted;
         // A run can apply the saved plan of an earlier run that timed out or was declined. If it succeeds, it overwrites the

@@ -446,25 +446,32 @@ fn is_of_head(run: &Run, ledger: &Ledger) -> bool {
 }
 
 impl Candidate<'_> {
-    /// The upstream estates whose newest run did not succeed, starting furthest upstream.
+    /// The upstream estates whose last run did not succeed, starting furthest upstream.
     fn blockers(&self, snapshot: &Snapshot) -> Vec<Blocker> {
-        let mut newest: BTreeMap<&EstateReference, &(UpstreamRun, Entry)> = BTreeMap::new();
+        let mut runs: BTreeMap<&EstateReference, Vec<_>> = BTreeMap::new();
         for found @ (upstream, entry) in &snapshot.entries {
             let successor = entry.ending().and_then(|ending| ending.successor.as_ref());
-            let is_replaced = successor.is_some_and(|it| snapshot.rollouts.contains(it));
-            let rank = |entry: &Entry| (entry.ending().is_none(), entry.requested);
-            let is_newer = |(_, other): &&(UpstreamRun, Entry)| rank(entry) > rank(other);
-            if !is_replaced && newest.get(&upstream.estate).is_none_or(is_newer) {
-                newest.insert(&upstream.estate, found);
+            if !successor.is_some_and(|it| snapshot.rollouts.contains(it)) {
+                runs.entry(&upstream.estate).or_default().push(found);
             }
         }
-        let blockers = self.predecessors.iter().rev().filter_map(|estate| {
-            let (upstream, entry) = newest.get(estate)?;
+        let estates = self.predecessors.iter().rev();
+        estates.filter_map(|estate| self.blocker_among(runs.get(estate)?)).collect()
+    }
+
+    /// Of one estate's runs, the newest decides once all have ended. So does an older one whose plan
+    /// has outlived it, as the plan of the head outlives a rollback.
+    fn blocker_among(&self, runs: &[&(UpstreamRun, Entry)]) -> Option<Blocker> {
+        let newest =
+            runs.iter().rev().max_by_key(|(_, it)| (it.ending().is_none(), it.requested))?;
+        let end = newest.1.ending()?.at;
+        let later =
+            runs.iter().filter(|(_, it)| it.ending().is_some_and(|it| it.had_plan && it.at > end));
+        later.chain([newest]).find_map(|(upstream, entry)| {
             let ending = entry.ending().filter(|ending| self.is_blocked_by(upstream, ending))?;
-            let (estate, run) = (estate.clone(), entry.run.clone());
+            let (estate, run) = (upstream.estate.clone(), entry.run.clone());
             Some(Blocker::new(estate, run, Some(ending.status), ending.code.clone()))
-        });
-        blockers.collect()
+        })
     }
 
     /// Whether an upstream run's unsuccessful end blocks this run. It does not if the upstream run ended before this run was requested,

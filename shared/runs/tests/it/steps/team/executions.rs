@@ -288,8 +288,9 @@ impl Team {
             (Stage::Render(_), Answer::Success { .. }) => Stage::Validate,
             (Stage::Validate, Answer::Success { .. }) => Stage::Apply,
             (Stage::Apply, Answer::Success { .. }) => {
-                // The oracle knows only runs that make their own plans.
-                if self.is_deployed(run) && run.mode == Mode::Deploy {
+                if run.mode == Mode::Apply {
+                    self.oracle.applied_saved_plan(&self.describe(run));
+                } else if self.is_deployed(run) && run.mode == Mode::Deploy {
                     self.check_applied(run);
                 }
                 Stage::Report(Outcome::Applied, None)

@@ -607,6 +607,11 @@ impl Oracle {
         }
     }
 
+    /// Lets the commit turn green. Only scenarios apply another run's plan, and they judge it.
+    pub(super) fn applied_saved_plan(&mut self, run: &Run) {
+        self.estates[run.estate].settled.extend(run.is_full.then_some(run.commit));
+    }
+
     /// Records a plan without changes. If it covers the whole estate, its commit counts as applied.
     pub(super) fn unchanged(&mut self, run: &Run) {
         self.check_related(run);

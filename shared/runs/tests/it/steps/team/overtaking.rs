@@ -2,8 +2,10 @@
 
 use super::git::{GUARDED, OPEN, sha};
 use super::holds::scenario;
-use super::{APPROVER, PLANNER, Team};
-use run_model::reference::RunReference;
+use super::machine::Stage;
+use super::{APPROVER, PLANNER, Team, process};
+use records::Key;
+use run_model::reference::{Outcome, RunReference};
 use serde_json::{Value, json};
 
 /// Changes `open` and one resource of `guarded`, and then rolls back the other resource of
@@ -46,15 +48,26 @@ fn the_hold_and_the_downstream_estate_wait_for_a_new_plan() {
     });
 }
 
+/// Starts another run that applies a run's plan.
+fn apply_saved(team: &Team, run: &RunReference) -> String {
+    let plan = run.plan.as_ref().unwrap();
+    let body = json!({"estate": run.estate, "run": run.run, "plan_digest": plan.plan_digest});
+    let started = team.post(APPROVER, &format!("/plans/{}/apply", plan.id), &body);
+    started.unwrap().unwrap()["run"].as_str().unwrap().to_owned()
+}
+
+fn final_status(team: &mut Team, run: &str) -> Value {
+    team.work();
+    team.get(&format!("/runs/{run}"), GUARDED)["status"].clone()
+}
+
 #[test]
 fn a_plan_stays_overtaken_if_another_run_applies_it() {
     scenario(|team| {
         let old = overtake(team);
-        let plan = old.plan.as_ref().unwrap();
-        let body = json!({"estate": old.estate, "run": old.run, "plan_digest": plan.plan_digest});
-        let started = team.post(APPROVER, &format!("/plans/{}/apply", plan.id), &body);
+        let run = apply_saved(team, &old);
         team.work();
-        assert_overtaken(team, started.unwrap().unwrap()["run"].as_str().unwrap());
+        assert_overtaken(team, &run);
     });
 }
 
@@ -67,8 +80,7 @@ fn replace(team: &mut Team, commit: usize, name: &str) -> RunReference {
 
 fn status_after_approval(team: &mut Team, run: &RunReference) -> Value {
     assert!(team.approve(run, APPROVER));
-    team.work();
-    team.get(&format!("/runs/{}", run.run), GUARDED)["status"].clone()
+    final_status(team, run.run.as_str())
 }
 
 #[test]
@@ -89,5 +101,111 @@ fn a_run_of_the_applied_commit_overtakes_the_plan_of_a_later_change() {
         let head = team.only_waiting();
         let runs = [replace(team, applied, "note"), head];
         assert_eq!(runs.map(|it| status_after_approval(team, &it)), ["applied", "failed"]);
+    });
+}
+
+#[test]
+fn after_a_late_stop_of_an_overtaken_run_its_downstream_estate_needs_a_person() {
+    scenario(|team| {
+        let old = overtake(team);
+        assert!(team.approve(&old, APPROVER));
+        while !team.machine.at(&Stage::Report(Outcome::Applied, None)).contains(&old) {
+            assert!(team.step());
+        }
+        team.stop(&old, PLANNER);
+        team.work();
+        assert_overtaken(team, old.run.as_str());
+        team.submit(PLANNER, GUARDED, json!({"ref": "main"}));
+        team.work();
+        team.approve_only();
+        assert_eq!([GUARDED, OPEN].map(|it| team.inputs(it)), [[3, 4], [2, 2]]);
+        assert!(team.text(&team.only_waiting()).contains("was stopped"));
+    });
+}
+
+#[test]
+fn the_saved_plan_of_the_head_does_not_overtake_one_from_before_an_unrelated_push() {
+    scenario(|team| {
+        let first = replace(team, team.head(), "note");
+        team.push_own("ada", team.with(OPEN, 1, 4));
+        for run in [replace(team, team.head(), "b"), first] {
+            assert_eq!(final_status(team, &apply_saved(team, &run)), "applied");
+        }
+    });
+}
+
+/// Rewrites the ledger in format 2, with an unapplied change of the kind `source` for each run.
+fn downgrade(team: &Team, source: &str, unapplied: &[&RunReference]) {
+    let unapplied = Vec::from_iter(unapplied.iter().map(|run| {
+        json!({"run": run.run, "source": {source: sha(team.describe(run).commit)}, "authors": []})
+    }));
+    let (head, key) = (sha(team.head()), Key::new("~ledger/estates/guarded.json").unwrap());
+    process::run(async {
+        let store = team.scene.runs_store().await;
+        let record = store.get(&key).await.unwrap().unwrap();
+        let ledger = &serde_json::from_slice::<Value>(&record.body).unwrap()["ledger"];
+        let released = json!({
+            "format": 2, "head": head, "planned": head, "unapplied": unapplied,
+            "applied": ledger["applied"], "runs": ledger["runs"],
+        });
+        store.put_if_version(&key, released.to_string().into(), &record.version).await.unwrap();
+    });
+}
+
+/// The runs of two pushes whose plans change different resources. The second one waits.
+fn two_pushes(team: &mut Team) -> [RunReference; 2] {
+    [0, 1].map(|resource| team.with(GUARDED, resource, 4)).map(|tree| {
+        team.push_own("ada", tree);
+        team.clock.advance(60);
+        team.only_waiting()
+    })
+}
+
+#[test]
+fn an_upgrade_overtakes_no_plan() {
+    for index in 0..2 {
+        scenario(|team| {
+            let runs = two_pushes(team);
+            downgrade(team, "commit", &runs.each_ref());
+            assert_eq!(final_status(team, &apply_saved(team, &runs[index])), "applied");
+        });
+    }
+}
+
+#[test]
+fn a_plan_stays_overtaken_across_an_upgrade() {
+    scenario(|team| {
+        let [older, head] = two_pushes(team);
+        assert_eq!(final_status(team, &apply_saved(team, &older)), "applied");
+        downgrade(team, "commit", &[&head]);
+        assert_eq!(status_after_approval(team, &head), "failed");
+        team.approve_only();
+        assert_eq!(team.inputs(GUARDED), team.tree()[GUARDED]);
+    });
+}
+
+#[test]
+fn a_commit_that_a_release_has_not_examined_is_no_unrelated_push() {
+    scenario(|team| {
+        let [older, head] = two_pushes(team);
+        downgrade(team, "planned", &[&older, &head]);
+        assert_eq!(final_status(team, &apply_saved(team, &head)), "applied");
+        let run = apply_saved(team, &older);
+        team.work();
+        assert_eq!(team.get(&format!("/runs/{run}"), GUARDED)["code"], "overtaken");
+    });
+}
+
+#[test]
+fn a_rejection_upstream_blocks_although_a_rollback_has_succeeded_before_it() {
+    scenario(|team| {
+        let old = overtake(team);
+        assert!(team.reject(&old, APPROVER));
+        team.work();
+        assert_eq!(team.inputs(OPEN), [2, 2]);
+        team.submit(PLANNER, GUARDED, json!({"ref": "main"}));
+        team.work();
+        team.approve_only();
+        assert_eq!([GUARDED, OPEN].map(|it| team.inputs(it)), [[3, 4], [2, 4]]);
     });
 }
