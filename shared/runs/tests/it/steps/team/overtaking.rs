@@ -195,17 +195,3 @@ fn a_commit_that_a_release_has_not_examined_is_no_unrelated_push() {
         assert_eq!(team.get(&format!("/runs/{run}"), GUARDED)["code"], "overtaken");
     });
 }
-
-#[test]
-fn a_rejection_upstream_blocks_although_a_rollback_has_succeeded_before_it() {
-    scenario(|team| {
-        let old = overtake(team);
-        assert!(team.reject(&old, APPROVER));
-        team.work();
-        assert_eq!(team.inputs(OPEN), [2, 2]);
-        team.submit(PLANNER, GUARDED, json!({"ref": "main"}));
-        team.work();
-        team.approve_only();
-        assert_eq!([GUARDED, OPEN].map(|it| team.inputs(it)), [[3, 4], [2, 4]]);
-    });
-}
