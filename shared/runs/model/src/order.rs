@@ -191,6 +191,9 @@ impl Blocker {
     pub fn explanation(&self, stage: Option<&str>) -> String {
         let ending = match (self.status, &self.code) {
             (None, _) => "did not end within a week".to_owned(),
+            (Some(status), None) if status.is_success() => {
+                "has left that estate at an older commit".to_owned()
+            }
             (Some(status), code) => {
                 format!("ended as \"{}\"", PlainStatus::with_code(status, code.as_deref()))
             }

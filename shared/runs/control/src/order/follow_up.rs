@@ -100,7 +100,7 @@ impl Coordinator<'_> {
                 .unwrap_or_default(),
             false => None,
         };
-        let mut started = self.plan_downstream(&ended, &ledger, &graph).await?;
+        let mut started = self.plan_downstream(&ended, &graph).await?;
         started.extend(self.plan_again(&ended, &ledger).await?);
         let successor = self.successor(&ended.state, &ledger, caught_up).await?;
         started.extend(self.settle(&ended, &ledger, successor).await?);
@@ -156,7 +156,6 @@ impl Coordinator<'_> {
     async fn plan_downstream(
         &self,
         ended: &Ended,
-        ledger: &Ledger,
         graph: &Graph,
     ) -> Result<Vec<StoredRun>, StepError> {
         if !ended.is_complete() && ended.state.progress.changed_outputs.is_empty() {
@@ -166,10 +165,8 @@ impl Coordinator<'_> {
         if self.deployment.stages.has_later(&ended.state.estate) {
             downstream.extend(HeldEstate::all_of(&self.states, &ended.state.estate).await?);
         }
-        let plans: Vec<_> = downstream
-            .iter()
-            .map(|estate| self.plan_if_affected(ended, ledger, graph, estate))
-            .collect();
+        let plans: Vec<_> =
+            downstream.iter().map(|estate| self.plan_if_affected(ended, graph, estate)).collect();
         let started: Vec<Option<StoredRun>> =
             iter(plans).buffered(PARALLELISM).try_collect().await?;
         Ok(started.into_iter().flatten().collect())
@@ -178,7 +175,6 @@ impl Coordinator<'_> {
     async fn plan_if_affected(
         &self,
         ended: &Ended,
-        upstream_ledger: &Ledger,
         graph: &Graph,
         estate: &EstateReference,
     ) -> Result<Option<StoredRun>, StepError> {
@@ -212,12 +208,8 @@ impl Coordinator<'_> {
         if !cause.chain.insert(estate.clone()) || self.branch_of(estate).is_none() {
             return Ok(None);
         }
-        let ledger = self.states.stored_ledger(estate).await?.unwrap_or_default();
-        // A run of the head would apply the blocked commit, which the upstream estate still lacks.
-        let stays_blocked = ledger.blocked_by() == Some(upstream)
-            && ledger.history().any(|commit| ledger.is_unapplied(commit))
-            && is_of_older_commit(&ended.state.request, upstream_ledger);
-        if stays_blocked || ledger.hold() == Some(&HoldReason::Destroyed) {
+        let ledger = self.states.stored_ledger(estate).await?;
+        if ledger.is_some_and(|ledger| ledger.hold() == Some(&HoldReason::Destroyed)) {
             return Ok(None);
         }
         let run = follow_up_id(estate, &cause);
@@ -357,8 +349,6 @@ impl Coordinator<'_> {
             (Status::Rejected, _) if is_stale => self.newer_run(state, ledger).await?,
             _ => return Ok(None),
         };
-        let newer =
-            newer.filter(|it| !(is_stale && is_of_older_commit(it.unverified_request(), ledger)));
         Ok(newer.map(|it| it.unverified_request().rollout()).or(of_head))
     }
 
@@ -402,8 +392,9 @@ impl Coordinator<'_> {
             let event = Event::of(state, EventKind::StoppedLate);
             self.states.add_event(&TallyId::rollout(rollout), &event, "").await?;
         }
-        let (at, had_plan) = (state.progress.updated, state.progress.changes.is_some());
-        let ending = Ending { status, code, at, successor, had_plan };
+        let is_behind = (origin.is_requested() || origin.rollback.is_some())
+            && ledger.later_commit(&state.facts()).is_some();
+        let ending = Ending { status, code, at: state.progress.updated, successor, is_behind };
         let is_interrupted = ending.code.as_deref() == Some(UNAVAILABLE) && !state.is_stopped();
         let pays = status.is_success() || status == Status::Superseded || is_interrupted;
         // A run can apply the saved plan of an earlier run that timed out or was declined. If it succeeds, it overwrites the
@@ -454,12 +445,6 @@ impl Coordinator<'_> {
 
 pub(super) fn follow_up_id(estate: &EstateReference, cause: &Cause) -> RunId {
     derived_id(&["follow-up", cause.after.run.as_str(), estate.0.as_str()])
-}
-
-/// Whether a person has chosen a commit that lacks a later change of the estate, as for a rollback.
-fn is_of_older_commit(request: &Origin, ledger: &Ledger) -> bool {
-    (request.is_requested() || request.rollback.is_some())
-        && ledger.later_commit(&request.facts()).is_some()
 }
 
 fn is_untouched(state: &Run) -> bool {

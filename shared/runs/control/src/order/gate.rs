@@ -2,13 +2,13 @@
 
 use super::estate_record::{EstateRecord, HeldEstate, Obstacle};
 use super::graph::Graph;
-use super::rollout::{Ending, Entry, MOST_ROLLOUTS, Phase, Waiter, own_rollouts};
+use super::rollout::{Entry, MOST_ROLLOUTS, Phase, Waiter, own_rollouts};
 use super::stage_gate::{StageVerdict, is_requested};
-use super::{Coordinator, OrderAnswer, PARALLELISM};
+use super::upstream::{Candidate, Verdict};
+use super::{Coordinator, OrderAnswer};
 use crate::effects::unless_woken;
 use engine_model::environment::identifiers::RunId;
-use futures::stream::{StreamExt, TryStreamExt, iter};
-use run_model::codes::{BLOCKED, STOPPED, UNAVAILABLE};
+use run_model::codes::{BLOCKED, STOPPED};
 use run_model::kind::RunKind;
 use run_model::ledger::{self, Ledger, OpenRun};
 use run_model::order::{Blocker, Reason, Rollout, UpstreamRun};
@@ -17,13 +17,13 @@ use run_model::reference::EstateReference;
 use run_model::run::lifecycle::Event;
 use run_model::run::{Run, StoredRun};
 use run_model::run_facts::Scope;
+use run_model::source::Commit;
 use run_model::status::Status;
 use run_step::error::StepError;
 use run_step::step::refuse_stopped;
-use run_store::ledger::branch::Branch;
 use run_store::promotion;
 use run_store::states::RunStateError;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// How long a run waits for upstream runs, in seconds. The limit keeps the execution's history
 /// within its quota. The run then ends as blocked, and its estate is planned again in its turn.
@@ -35,30 +35,6 @@ const SILENT_APPLY: i64 = 48 * 60 * 60;
 /// A run that a person submitted may stop waiting for an earlier apply of its estate once that apply has reported nothing for this many
 /// seconds. This lets the person recover from an aborted execution.
 const SILENT_FOR_A_PERSON: i64 = 60 * 60;
-
-enum Verdict {
-    Admit,
-    Wait(UpstreamRun),
-    Block(Blocker),
-}
-
-/// The newest runs of a run's upstream estates, in all the rollouts that the run waits in, as read at one time.
-#[derive(Default, PartialEq)]
-struct Snapshot {
-    entries: Vec<(UpstreamRun, Entry)>,
-    rollouts: BTreeSet<Rollout>,
-}
-
-/// A run that has fetched its configuration, with the facts needed to decide whether it may start planning.
-struct Candidate<'s> {
-    state: &'s Run,
-    predecessors: Vec<EstateReference>,
-    /// The rollouts that the run itself belongs to: that of its commit and, if another run caused it, that run's rollout.
-    own: BTreeSet<Rollout>,
-    /// The rollouts in which the run waits for upstream runs: its own, and those in which an older run of the estate was waiting.
-    rollouts: BTreeSet<Rollout>,
-    takes_over_waiting: bool,
-}
 
 impl Coordinator<'_> {
     pub async fn check(
@@ -261,6 +237,7 @@ impl Coordinator<'_> {
             (BTreeSet::from([rollout.clone()]), graph.predecessors(&state.estate));
         let candidate = Candidate {
             state,
+            ledger: &Ledger::default(),
             predecessors,
             rollouts: own.clone(),
             own,
@@ -275,91 +252,34 @@ impl Coordinator<'_> {
     async fn candidate<'s>(
         &self,
         state: &'s Run,
-        ledger: &Ledger,
+        ledger: &'s Ledger,
         graph: &Graph,
     ) -> Result<Candidate<'s>, RunStateError> {
-        let own = own_rollouts(state);
+        let mut own = own_rollouts(state);
         let mut rollouts = own.clone();
         let takes_over_waiting = takes_over_waiting(state, ledger);
-        if takes_over_waiting
-            && let Some(Obstacle::Waiting(older)) =
-                EstateRecord::read(&self.states, &state.estate).await?.obstacle
-        {
-            rollouts.extend(older.into_iter().take(MOST_ROLLOUTS));
+        if takes_over_waiting {
+            match EstateRecord::read(&self.states, &state.estate).await?.obstacle {
+                Some(Obstacle::Waiting(older)) => {
+                    rollouts.extend(older.into_iter().take(MOST_ROLLOUTS))
+                }
+                // The blocked commits may need other upstream estates than the one that blocked them.
+                Some(Obstacle::BlockedBy(_)) if !is_requested(state) => {
+                    rollouts.extend(unapplied_rollouts(state, ledger));
+                }
+                _ => {}
+            }
+        }
+        // A run without a change of its own only continues the earlier commits.
+        let has_change = state.kind() == RunKind::Push
+            && state.commit().is_some_and(|it| ledger.is_unapplied(&it.sha));
+        if !has_change {
+            own.extend(
+                unapplied_rollouts(state, ledger).into_iter().filter(|it| rollouts.contains(it)),
+            );
         }
         let predecessors = graph.predecessors(&state.estate);
-        Ok(Candidate { state, predecessors, own, rollouts, takes_over_waiting })
-    }
-
-    /// Decides from the runs of the upstream estates whether this run may plan. Those runs are read one by one, and meanwhile one can
-    /// end and start another, so the run may plan only if two consecutive readings are the same.
-    async fn judge(&self, candidate: &Candidate<'_>) -> Result<Verdict, StepError> {
-        let mut previous = None;
-        loop {
-            let snapshot = self.snapshot(candidate).await?;
-            for blocker in candidate.blockers(&snapshot) {
-                if !Box::pin(self.was_unnecessary(&blocker, candidate.state)).await? {
-                    return Ok(Verdict::Block(blocker));
-                }
-            }
-            let open = snapshot.entries.iter().filter(|(_, entry)| entry.ending().is_none());
-            let open: Vec<&UpstreamRun> = open.map(|(upstream, _)| upstream).collect();
-            let is_stable = previous.as_ref() == Some(&snapshot);
-            match open.first() {
-                None if is_stable || snapshot.entries.is_empty() => return Ok(Verdict::Admit),
-                None => {}
-                Some(nearest) if is_stable || !self.recover(&open).await? => {
-                    return Ok(Verdict::Wait((*nearest).clone()));
-                }
-                Some(_) => {}
-            }
-            previous = Some(snapshot);
-        }
-    }
-
-    /// Whether an outage has ended an upstream run before its plan, although its estate has no
-    /// commit or changed output to apply. No check repeats such a run, so it must not block others.
-    async fn was_unnecessary(&self, upstream: &Blocker, run: &Run) -> Result<bool, StepError> {
-        let branch = self.followed_branch(&upstream.estate);
-        let has_same_branch = branch.is_some() && branch == run.commit().map(Branch::of);
-        if upstream.code.as_deref() != Some(UNAVAILABLE) || !has_same_branch {
-            return Ok(false);
-        }
-        let state = self.find(&upstream.estate, &upstream.run).await?;
-        let has_work =
-            |it: &StoredRun| it.progress.plan.is_some() || it.unverified_request().cause.is_some();
-        if state.is_none_or(|it| has_work(&it) || it.is_stopped()) {
-            return Ok(false);
-        }
-        let (ledgers, gaps) = self.read_stages(run, std::slice::from_ref(&upstream.estate)).await?;
-        let will_apply = |it: &Ledger| it.is_due() || it.runs().iter().any(OpenRun::applies_branch);
-        Ok(gaps.is_empty() && !ledgers.values().any(will_apply))
-    }
-
-    async fn snapshot(&self, candidate: &Candidate<'_>) -> Result<Snapshot, RunStateError> {
-        let mut snapshot = Snapshot::default();
-        let mut unread: Vec<Rollout> = candidate.rollouts.iter().cloned().collect();
-        while let Some(rollout) = unread.pop() {
-            if snapshot.rollouts.len() >= 2 * MOST_ROLLOUTS
-                || !snapshot.rollouts.insert(rollout.clone())
-            {
-                continue;
-            }
-            let reads: Vec<_> = candidate
-                .predecessors
-                .iter()
-                .map(|it| Entry::read(&self.states, &rollout, it))
-                .collect();
-            let entries: Vec<Option<Entry>> =
-                iter(reads).buffered(PARALLELISM).try_collect().await?;
-            for (estate, entry) in candidate.predecessors.iter().zip(entries) {
-                let Some(entry) = entry else { continue };
-                unread.extend(entry.ending().and_then(|ending| ending.successor.clone()));
-                let (estate, run, rollout) = (estate.clone(), entry.run.clone(), rollout.clone());
-                snapshot.entries.push((UpstreamRun::new(estate, run, rollout), entry));
-            }
-        }
-        Ok(snapshot)
+        Ok(Candidate { state, ledger, predecessors, own, rollouts, takes_over_waiting })
     }
 
     /// Allows the run to plan. `behind` names an estate of an earlier stage that has not applied the run's commit, so that approving
@@ -416,9 +336,15 @@ impl Coordinator<'_> {
         let state = candidate.state;
         let record = |record: &mut EstateRecord| {
             record.uses.clone_from(&state.progress.uses);
-            if candidate.takes_over_waiting
-                || !matches!(record.obstacle, Some(Obstacle::Waiting(_)))
-            {
+            let remains = match record.obstacle {
+                Some(Obstacle::Waiting(_)) => !candidate.takes_over_waiting,
+                // A run of an older commit leaves the blocked one unapplied.
+                Some(Obstacle::BlockedBy(_)) => {
+                    obstacle.is_none() && candidate.ledger.later_commit(&state.facts()).is_some()
+                }
+                _ => false,
+            };
+            if !remains {
                 record.obstacle.clone_from(&obstacle);
             }
         };
@@ -433,6 +359,13 @@ impl Coordinator<'_> {
     }
 }
 
+/// The rollouts of the newest commits that have changed a run's estate and are not applied.
+fn unapplied_rollouts(run: &Run, ledger: &Ledger) -> Vec<Rollout> {
+    let Some(own) = run.commit() else { return Vec::new() };
+    let commits = ledger.history().rev().filter(|it| ledger.is_unapplied(it)).take(MOST_ROLLOUTS);
+    commits.map(|sha| Rollout::of_commit(&Commit { sha: sha.to_owned(), ..own.clone() })).collect()
+}
+
 /// Whether the run may include the changes of its estate's waiting run, and so waits in its place. Only a submitted rollback to the
 /// applied commit or an ancestor of it is known to leave them out. Other rollbacks, as after a force push, can also bring new commits.
 fn takes_over_waiting(run: &Run, ledger: &Ledger) -> bool {
@@ -443,43 +376,4 @@ fn takes_over_waiting(run: &Run, ledger: &Ledger) -> bool {
 /// Whether the run is for the head of its branch and has no plan options, so that an automatic run of the head would do the same.
 fn is_of_head(run: &Run, ledger: &Ledger) -> bool {
     ledger.is_current(&run.facts()) && run.request.options.is_empty()
-}
-
-impl Candidate<'_> {
-    /// The upstream estates whose last run did not succeed, starting furthest upstream.
-    fn blockers(&self, snapshot: &Snapshot) -> Vec<Blocker> {
-        let mut runs: BTreeMap<&EstateReference, Vec<_>> = BTreeMap::new();
-        for found @ (upstream, entry) in &snapshot.entries {
-            let successor = entry.ending().and_then(|ending| ending.successor.as_ref());
-            if !successor.is_some_and(|it| snapshot.rollouts.contains(it)) {
-                runs.entry(&upstream.estate).or_default().push(found);
-            }
-        }
-        let estates = self.predecessors.iter().rev();
-        estates.filter_map(|estate| self.blocker_among(runs.get(estate)?)).collect()
-    }
-
-    /// Of one estate's runs, the newest decides once all have ended. So does an older one whose plan
-    /// has outlived it, as the plan of the head outlives a rollback.
-    fn blocker_among(&self, runs: &[&(UpstreamRun, Entry)]) -> Option<Blocker> {
-        let newest =
-            runs.iter().rev().max_by_key(|(_, it)| (it.ending().is_none(), it.requested))?;
-        let end = newest.1.ending()?.at;
-        let later =
-            runs.iter().filter(|(_, it)| it.ending().is_some_and(|it| it.had_plan && it.at > end));
-        later.chain([newest]).find_map(|(upstream, entry)| {
-            let ending = entry.ending().filter(|ending| self.is_blocked_by(upstream, ending))?;
-            let (estate, run) = (upstream.estate.clone(), entry.run.clone());
-            Some(Blocker::new(estate, run, Some(ending.status), ending.code.clone()))
-        })
-    }
-
-    /// Whether an upstream run's unsuccessful end blocks this run. It does not if the upstream run ended before this run was requested,
-    /// and either this run is deliberate (a person submitted it, or it repeats a stale plan) or the upstream run is in another rollout.
-    fn is_blocked_by(&self, upstream: &UpstreamRun, ending: &Ending) -> bool {
-        let is_deliberate = is_requested(self.state);
-        let is_known = ending.at <= self.state.request.requested;
-        let is_waived = is_known && (is_deliberate || !self.own.contains(&upstream.rollout));
-        ending.blocks() && !is_waived && self.state.kind() != RunKind::Preview
-    }
 }

@@ -1,7 +1,7 @@
 //! Runs estates in the order of their dependencies, and starts the runs that follow from another run.
 //!
 //! The [`graph`] says which estates depend on which. The runs that one commit causes form a [`rollout`]. The [`gate`] lets a run
-//! plan when its upstream estates have finished in its rollout. When it ends, [`follow_up`] plans the estates that use its changed
+//! plan when its [`upstream`] estates have finished in its rollout. When it ends, [`follow_up`] plans the estates that use its changed
 //! outputs, and only then marks it finished, so that no run further downstream slips through. Before all that, the [`stage_gate`]
 //! holds a run until the earlier stages have applied its commit. The [`previews`] of a pull
 //! request are ordered too.
@@ -20,6 +20,7 @@ mod rollout;
 mod stage_gaps;
 mod stage_gate;
 mod starting;
+mod upstream;
 
 pub use catch_up::{ReconcileInvocation, ReconcileRequest};
 pub(crate) use graph::note_declared;

@@ -59,9 +59,9 @@ pub(super) struct Ending {
     pub(super) at: i64,
     /// If a newer run has taken over this run's changes, that run's rollout. Waiting runs then wait there instead.
     pub(super) successor: Option<Rollout>,
-    /// Whether the run had planned in order to apply.
+    /// Whether a person chose its commit although a later one changes the estate, as in a rollback.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(super) had_plan: bool,
+    pub(super) is_behind: bool,
 }
 
 impl Ending {

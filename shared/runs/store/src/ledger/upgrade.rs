@@ -26,6 +26,11 @@ fn may_have_changed_estate(run: &StoredRun) -> bool {
         && run.progress.plan.is_some()
 }
 
+/// Earlier releases did not store this time. A run that waits was last updated when it had planned.
+fn time_of_plan(run: &StoredRun) -> i64 {
+    if run.status().is_final() { run.unverified_request().requested } else { run.progress.updated }
+}
+
 impl RunStates {
     /// Builds an estate's ledger by replaying its runs since its last applied push. This starts no run.
     pub(super) async fn ledger_from_runs(
@@ -60,9 +65,8 @@ impl RunStates {
         Ok(ledger)
     }
 
-    /// The runs whose plans are not overtaken, oldest first. Those releases stored no time of a plan,
-    /// so a plan counts if its run was requested after the last run that changed the estate, and was
-    /// updated after that one ended.
+    /// The runs whose plans are not overtaken, oldest first. They were requested after the last run
+    /// that changed the estate, and planned after it ended.
     pub(super) async fn current_plans_from_runs(
         &self,
         estate: &EstateReference,
@@ -78,7 +82,7 @@ impl RunStates {
             found => found?,
         };
         let changed = runs.pop_if(|run| overtakes(run)).map(|run| run.progress.updated);
-        runs.retain(|run| changed <= Some(run.progress.updated));
+        runs.retain(|run| changed <= Some(time_of_plan(run)));
         let planners = runs.iter().filter(|it| it.unverified_request().kind().plans_and_applies());
         let plans = Vec::from_iter(planners.filter_map(|run| run.progress.plan.as_ref()));
         let is_current = |request: &&Origin| match &request.plan {

@@ -234,7 +234,7 @@ impl Coordinator<'_> {
     ) -> Result<Option<StoredRun>, RunStateError> {
         let Ended { run, rollout, now, .. } = ended;
         let code = run.progress.code.clone();
-        let ending = Ending { status, code, at: *now, successor: None, had_plan: false };
+        let ending = Ending { status, code, at: *now, successor: None, is_behind: false };
         let may_repeat = status.is_success() && !self.is_replaced(ended).await?;
         let settle = |entry: &mut Option<Entry>| {
             let is_own = |it: &&mut Entry| it.run == run.id && it.ending().is_none();

@@ -147,7 +147,8 @@ impl Git {
             };
             if self.has_upstream(estate) || self.middle == Some(estate) {
                 let upstream = self.middle.filter(|it| *it != estate).unwrap_or(GUARDED);
-                project += &format!("depends_on = ['{}']\n", names.of(upstream));
+                let all = [upstream].into_iter().chain(self.second_upstream).map(|it| names.of(it));
+                project += &format!("depends_on = ['{}']\n", Vec::from_iter(all).join("', '"));
             }
         }
         if sandbox > 0 {

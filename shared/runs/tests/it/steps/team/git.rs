@@ -43,6 +43,8 @@ pub(super) struct Git {
     pub(super) is_chained: bool,
     /// The estate through which it does so, if not directly.
     pub(super) middle: Option<usize>,
+    /// Another estate on which it depends.
+    pub(super) second_upstream: Option<usize>,
     /// Whether its resource `note` holds the output `a` of `guarded`.
     pub(super) reads_upstream: bool,
     /// Whether all estates have one root module, with a variable file for each.
@@ -76,6 +78,7 @@ impl Git {
             downstream: REVIEWED,
             is_chained: false,
             middle: None,
+            second_upstream: None,
             reads_upstream: false,
             has_shared_directory: false,
         }

@@ -21,7 +21,7 @@ mod scenarios;
 mod simulation;
 mod skipped_commits;
 mod stopping;
-mod upstream_rollbacks;
+mod unblocking;
 
 use super::live::LOG_INTERVAL;
 use super::{Scene, scene};

@@ -1,0 +1,160 @@
+//! An upstream estate applies another commit than the one that a downstream estate waits for.
+
+use super::git::{GUARDED, OPEN, REVIEWED, sha};
+use super::holds::scenario;
+use super::{APPROVER, HostKind, PLANNER, STACK, Setup, Stages, Team};
+use serde_json::json;
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Decision {
+    RejectBefore,
+    RejectAfter,
+    ApproveAfter,
+}
+
+fn apply_upstream(team: &mut Team, commit: usize) {
+    let before = team.waiting();
+    team.clock.advance(60);
+    team.submit(PLANNER, GUARDED, json!({"commit": sha(commit)}));
+    team.work();
+    let run = team.waiting().into_iter().find(|it| !before.contains(it)).unwrap();
+    assert!(team.approve(&run, APPROVER));
+    team.work();
+    team.clock.advance(60);
+}
+
+/// Applies a change of the resource `undone`. The head then changes the resource `changed` of both
+/// estates, and `guarded` is rolled back. `open` reads the output of resource 0.
+fn check(undone: usize, changed: usize, decision: Decision) {
+    scenario(|team| {
+        let good = team.head();
+        team.push_own("ada", team.with(GUARDED, undone, 3));
+        team.approve_only();
+        let mut tree = team.with(GUARDED, changed, 4);
+        tree[OPEN][changed] = 4;
+        team.push_own("ada", tree);
+        let head = team.only_waiting();
+        team.push_own("bob", tree);
+        if decision == Decision::RejectBefore {
+            assert!(team.reject(&head, APPROVER));
+            team.work();
+        }
+        apply_upstream(team, good);
+        match decision {
+            Decision::RejectBefore => {}
+            Decision::RejectAfter => assert!(team.reject(&head, APPROVER)),
+            Decision::ApproveAfter => assert!(team.approve(&head, APPROVER)),
+        }
+        team.work();
+        let story = format!("{undone}, {changed}, {decision:?}");
+        assert_eq!(team.inputs(OPEN), [2, 2], "{story}");
+        match team.waiting().is_empty() {
+            true => apply_upstream(team, team.head()),
+            false => team.approve_only(),
+        }
+        assert_eq!(
+            [GUARDED, OPEN].map(|it| team.inputs(it)),
+            [tree[GUARDED], tree[OPEN]],
+            "{story}"
+        );
+    });
+}
+
+#[test]
+fn a_blocked_commit_stays_blocked_until_it_is_applied_upstream() {
+    (0..2).for_each(|undone| check(undone, 1, Decision::RejectBefore));
+}
+
+#[test]
+fn a_rejection_after_the_rollback_blocks_the_commit_downstream() {
+    (0..2).for_each(|undone| check(undone, 1, Decision::RejectAfter));
+}
+
+#[test]
+fn a_plan_that_the_rollback_has_made_stale_blocks_the_commit_downstream() {
+    (0..2).for_each(|resource| check(resource, resource, Decision::ApproveAfter));
+}
+
+/// Pushes a change of these estates, and rejects it upstream.
+fn reject_change(team: &mut Team, estates: &[usize], input: u64) -> usize {
+    let commit = team.change("ada", estates, input);
+    assert!(team.reject(&team.only_waiting(), APPROVER));
+    team.work();
+    commit
+}
+
+#[test]
+fn an_older_commit_releases_the_blocked_commit_that_it_contains() {
+    scenario(|team| {
+        let blocked = reject_change(team, &[GUARDED, OPEN], 3);
+        reject_change(team, &[GUARDED], 4);
+        apply_upstream(team, blocked);
+        assert_eq!(team.inputs(OPEN), [3, 2]);
+    });
+}
+
+#[test]
+fn a_block_outlasts_an_unrelated_push_and_a_run_of_an_older_commit() {
+    scenario(|team| {
+        let (good, mut tree) = (team.head(), team.with(GUARDED, 1, 4));
+        tree[OPEN][1] = 4;
+        team.push_own("ada", tree);
+        assert!(team.reject(&team.only_waiting(), APPROVER));
+        team.work();
+        team.push_own("bob", team.with(REVIEWED, 1, 5));
+        assert_eq!(team.inputs(OPEN), [2, 2]);
+        team.submit(PLANNER, OPEN, json!({"commit": sha(good)}));
+        team.work();
+        apply_upstream(team, team.head());
+        assert_eq!(team.inputs(OPEN), [2, 4]);
+    });
+}
+
+/// `open` depends on both other estates, and one commit changes all three. `order` names each of
+/// those once for an approval, or twice for a rejection and then an approved fix.
+fn check_two_upstream_estates(host: HostKind, order: &[usize]) {
+    let setup = Setup {
+        host,
+        estates: vec![GUARDED, REVIEWED, OPEN],
+        stages: Stages::default(),
+        is_combined: false,
+        has_approvals: true,
+        has_shared_directory: false,
+    };
+    let mut team = Team::with_setup(0, setup);
+    {
+        let git = &mut team.host.lock().git;
+        (git.downstream, git.is_chained, git.second_upstream) = (OPEN, true, Some(REVIEWED));
+    }
+    team.deploy();
+    team.push_own("ada", team.tree().map(|[first, _]| [first, 3]));
+    for (step, &estate) in order.iter().enumerate() {
+        team.clock.advance(60);
+        if order[..step].contains(&estate) {
+            team.push_own("ada", team.with(estate, 1, 4));
+        }
+        assert_eq!(team.inputs(OPEN), [2, 2], "step {step} of {order:?}");
+        let run = team.waiting_of(estate);
+        match order[step + 1..].contains(&estate) {
+            true => assert!(team.reject(&run, APPROVER)),
+            false => assert!(team.approve(&run, APPROVER)),
+        }
+        team.work();
+    }
+    assert_eq!(team.inputs(OPEN), [2, 3], "{order:?}");
+}
+
+#[test]
+fn a_commit_is_applied_as_soon_as_both_upstream_estates_have_it() {
+    // GitLab's webhooks start a run for every estate.
+    for (host, a, b) in
+        [(HostKind::GitLab, GUARDED, REVIEWED), (HostKind::GitHub, REVIEWED, GUARDED)]
+    {
+        let orders: [&[usize]; 6] =
+            [&[a, a, b], &[a, b, a, b], &[a, b, a], &[b, a, a], &[a, a, b, b], &[a, b, b, a]];
+        let count = if std::env::var_os("PLUMB_TEST_SOAK").is_some() { orders.len() } else { 2 };
+        for order in &orders[..count] {
+            stacker::grow(STACK, || check_two_upstream_estates(host, order));
+        }
+    }
+}
