@@ -192,7 +192,7 @@ impl Blocker {
         let ending = match (self.status, &self.code) {
             (None, _) => "did not end within a week".to_owned(),
             (Some(status), None) if status.is_success() => {
-                "has left that estate at an older commit".to_owned()
+                "succeeded, but that estate now lacks a commit that this run would apply".to_owned()
             }
             (Some(status), code) => {
                 format!("ended as \"{}\"", PlainStatus::with_code(status, code.as_deref()))

@@ -221,7 +221,7 @@ impl Coordinator<'_> {
 
     /// The source for an automatic run of the estate: always the head of its branch, because an older commit could revert a newer one.
     /// `None` if the estate is read-only or has no repository.
-    fn branch_of(&self, estate: &EstateReference) -> Option<RunSource> {
+    pub(super) fn branch_of(&self, estate: &EstateReference) -> Option<RunSource> {
         let settings = self.deployment.estate(&estate.0).ok().filter(|it| !it.read_only)?;
         let (repository, branch) = (settings.repository.clone()?, settings.branch.clone());
         let name = RevisionName::Ref(branch.clone());

@@ -255,7 +255,7 @@ impl Coordinator<'_> {
         ledger: &'s Ledger,
         graph: &Graph,
     ) -> Result<Candidate<'s>, RunStateError> {
-        let mut own = own_rollouts(state);
+        let own = own_rollouts(state);
         let mut rollouts = own.clone();
         let takes_over_waiting = takes_over_waiting(state, ledger);
         if takes_over_waiting {
@@ -269,14 +269,6 @@ impl Coordinator<'_> {
                 }
                 _ => {}
             }
-        }
-        // A run without a change of its own only continues the earlier commits.
-        let has_change = state.kind() == RunKind::Push
-            && state.commit().is_some_and(|it| ledger.is_unapplied(&it.sha));
-        if !has_change {
-            own.extend(
-                unapplied_rollouts(state, ledger).into_iter().filter(|it| rollouts.contains(it)),
-            );
         }
         let predecessors = graph.predecessors(&state.estate);
         Ok(Candidate { state, ledger, predecessors, own, rollouts, takes_over_waiting })

@@ -33,9 +33,9 @@ pub(super) struct Candidate<'s> {
     pub(super) state: &'s Run,
     pub(super) ledger: &'s Ledger,
     pub(super) predecessors: Vec<EstateReference>,
-    /// The rollouts that the run itself belongs to: those of its commit, of the run that caused it, and of the commits that it continues.
+    /// The rollouts that the run itself belongs to: that of its commit and, if another run caused it, that run's rollout.
     pub(super) own: BTreeSet<Rollout>,
-    /// The rollouts in which the run waits for upstream runs: its own, and those in which an older run of the estate was waiting.
+    /// The rollouts in which the run waits for upstream runs: its own, and those in which an older run of the estate was waiting or blocked.
     pub(super) rollouts: BTreeSet<Rollout>,
     pub(super) takes_over_waiting: bool,
 }
@@ -88,7 +88,7 @@ impl Coordinator<'_> {
         let ended = snapshot.ended_runs();
         for runs in candidate.predecessors.iter().rev().filter_map(|estate| ended.get(estate)) {
             let Some((newest, older)) = runs.split_first() else { continue };
-            let Ending { is_behind, at, status, .. } = *newest.ending;
+            let Ending { is_behind, at, .. } = *newest.ending;
             // A rollback does not replace the run of the head, which can still fail afterwards.
             let later = older.iter().filter(|it| is_behind && it.ending.at > at);
             for run in later.chain([newest]) {
@@ -98,27 +98,33 @@ impl Coordinator<'_> {
                     return Ok(Some(*run));
                 }
             }
-            if is_behind
-                && status.is_success()
-                && self.is_ahead_of(candidate, newest.upstream).await?
-            {
+            if self.is_ahead_of(candidate, *newest).await? {
                 return Ok(Some(*newest));
             }
         }
         Ok(None)
     }
 
-    /// Whether an automatic run would apply a commit that an upstream estate has yet to apply.
+    /// Whether an automatic run would apply a commit that the estate of `newest` has yet to apply.
     async fn is_ahead_of(
         &self,
         Candidate { state, ledger, .. }: &Candidate<'_>,
-        upstream: &UpstreamRun,
+        newest: EndedRun<'_>,
     ) -> Result<bool, RunStateError> {
-        if is_requested(state) {
+        // A push that changes the estate overrules whatever has happened upstream before it.
+        let has_change = state.kind() == RunKind::Push
+            && state.commit().is_some_and(|it| ledger.is_unapplied(&it.sha));
+        let went_back_since = newest.ending.is_behind && newest.ending.at > state.request.requested;
+        if is_requested(state) || (has_change && !went_back_since) {
             return Ok(false);
         }
-        let other = self.states.stored_ledger(&upstream.estate).await?.unwrap_or_default();
-        Ok(ledger.history().any(|commit| ledger.is_unapplied(commit) && other.is_unapplied(commit)))
+        let commits = Vec::from_iter(ledger.history().filter(|it| ledger.is_unapplied(it)));
+        let estate = &newest.upstream.estate;
+        if commits.is_empty() || self.branch_of(estate).is_none() {
+            return Ok(false);
+        }
+        let upstream = self.states.stored_ledger(estate).await?.unwrap_or_default();
+        Ok(commits.into_iter().any(|commit| upstream.is_unapplied(commit)))
     }
 
     /// The rollout in which a run's estate has applied a commit after that run ended.

@@ -110,9 +110,8 @@ fn a_block_outlasts_an_unrelated_push_and_a_run_of_an_older_commit() {
     });
 }
 
-/// `open` depends on both other estates, and one commit changes all three. `order` names each of
-/// those once for an approval, or twice for a rejection and then an approved fix.
-fn check_two_upstream_estates(host: HostKind, order: &[usize]) {
+/// `open` depends on both other estates, and the head changes all three.
+fn with_two_upstream_estates(host: HostKind) -> Team {
     let setup = Setup {
         host,
         estates: vec![GUARDED, REVIEWED, OPEN],
@@ -128,6 +127,12 @@ fn check_two_upstream_estates(host: HostKind, order: &[usize]) {
     }
     team.deploy();
     team.push_own("ada", team.tree().map(|[first, _]| [first, 3]));
+    team
+}
+
+/// `order` names each upstream estate once for an approval, or twice for a rejection and a fix.
+fn check_two_upstream_estates(host: HostKind, order: &[usize]) {
+    let mut team = with_two_upstream_estates(host);
     for (step, &estate) in order.iter().enumerate() {
         team.clock.advance(60);
         if order[..step].contains(&estate) {
@@ -156,5 +161,29 @@ fn a_commit_is_applied_as_soon_as_both_upstream_estates_have_it() {
         for order in &orders[..count] {
             stacker::grow(STACK, || check_two_upstream_estates(host, order));
         }
+    }
+}
+
+#[test]
+fn the_state_of_an_upstream_estate_counts_and_not_its_last_run_of_the_commit() {
+    for is_rolled_back in [false, true] {
+        stacker::grow(STACK, || {
+            let team = &mut with_two_upstream_estates(HostKind::GitHub);
+            assert!(team.reject(&team.waiting_of(REVIEWED), APPROVER));
+            team.work();
+            team.approve_only();
+            if is_rolled_back {
+                apply_upstream(team, team.head() - 1);
+            } else {
+                team.submit(PLANNER, GUARDED, json!({"replace": ["terraform_data.note"]}));
+                team.work();
+                assert!(team.reject(&team.only_waiting(), APPROVER));
+                team.work();
+            }
+            team.clock.advance(60);
+            team.push_own("ada", team.with(REVIEWED, 1, 4));
+            team.approve_only();
+            assert_eq!(team.inputs(OPEN), [2, if is_rolled_back { 2 } else { 3 }]);
+        });
     }
 }
