@@ -105,6 +105,9 @@ async fn render_signed(
     let masks = Masks::load(artifacts, &reference.artifact.key).await?;
     let deployment = &environment.deployment().await?;
     let mut ledger = step.states.enter_in_ledger(&step.state).await?;
+    if ledger.open_run(&step.run.run).is_some_and(|it| it.superseded_by.is_some()) {
+        step.states.supersede_obsolete(&step.run.estate, &ledger).await?;
+    }
     if ledger.predecessor().is_some() && has_no_objects(plan) {
         let event = ledger::Event::PlannedFromNothing { now: environment.clock.seconds() };
         ledger = step.states.record_in_ledger(&step.state, event).await?;

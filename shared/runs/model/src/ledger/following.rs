@@ -221,6 +221,7 @@ impl Ledger {
         open.files.add(&usage.paths, read);
         self.uses.files.add(&usage.paths, read);
         open.has_plan = true;
+        open.supersede_if_overtaken();
         open.has_complete_plan |= usage.is_complete;
         let (reach, files) = (open.reach, open.files.clone());
         self.judge_again(usage.is_complete.then_some(reach.last));

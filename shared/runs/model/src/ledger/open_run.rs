@@ -15,6 +15,9 @@ pub struct OpenRun {
     pub trigger: Trigger,
     /// The run that makes this one obsolete. This one then ends, unless it is already approved.
     pub superseded_by: Option<RunId>,
+    /// For a rollback, the run that has overtaken the plan that it is making.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) overtaken_by: Option<RunId>,
     pub(super) reach: Reach,
     /// The newer commit whose changes it undoes.
     pub(super) rollback: Option<String>,
@@ -39,6 +42,7 @@ impl OpenRun {
             scope: run.scope,
             trigger: run.trigger,
             superseded_by: None,
+            overtaken_by: None,
             reach,
             rollback: run.rollback.clone(),
             is_behind: false,
@@ -47,6 +51,13 @@ impl OpenRun {
             has_plan: false,
             files: Files::default(),
             has_complete_plan: false,
+        }
+    }
+
+    /// No automatic run would complete an overtaken rollback, so its plan must not be approved.
+    pub(super) fn supersede_if_overtaken(&mut self) {
+        if self.has_plan && self.superseded_by.is_none() {
+            self.superseded_by = self.overtaken_by.take();
         }
     }
 

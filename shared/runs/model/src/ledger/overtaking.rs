@@ -26,6 +26,9 @@ pub(super) struct CurrentPlan {
 impl Ledger {
     /// Notes that a run's plan will see every apply that has ended so far.
     pub(super) fn begin_plan(&mut self, run: &RunFacts) {
+        if let Some(open) = self.runs.iter_mut().find(|it| it.run == run.id) {
+            open.overtaken_by = None;
+        }
         if run.scope.is_full() && run.planned_by.is_none() && !self.has_current_plan(run) {
             self.current_plans
                 .push(CurrentPlan { run: run.id.clone(), commit: run.commit.clone() });
@@ -61,12 +64,12 @@ impl Ledger {
         let mut plans = std::mem::take(&mut self.current_plans);
         plans.retain(|plan| self.applies_same(by, plan.commit.as_deref()));
         self.current_plans = plans;
-        // No automatic run would complete an overtaken rollback, so it must not be approved.
         let mut runs = std::mem::take(&mut self.runs);
-        for other in runs.iter_mut().filter(|it| it.scope.is_full() && it.has_plan) {
+        for other in runs.iter_mut().filter(|it| it.scope.is_full()) {
             let is_rollback = other.rollback.is_some() && self.is_behind(other.reach);
             if is_rollback && !self.applies_same(by, other.commit.as_deref()) {
-                other.superseded_by.get_or_insert_with(|| by.run.clone());
+                other.overtaken_by = Some(by.run.clone());
+                other.supersede_if_overtaken();
             }
         }
         self.runs = runs;

@@ -18,8 +18,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Mutex;
 
 const GATE: Range<u64> = 0..10;
-/// A seed in which a newer commit is applied while the plan of a rollback waits for its approval.
-const OVERTAKEN_ROLLBACK: u64 = 134;
+/// Seeds in which a newer commit is applied while a rollback waits for its approval, or plans.
+const OVERTAKEN_ROLLBACKS: [u64; 2] = [134, 189];
 const SOAK: Range<u64> = 0..200;
 const ACTIONS: usize = 5;
 /// The most scheduled checks after the last action that may still start a run.
@@ -208,7 +208,7 @@ fn seeds() -> Vec<u64> {
             (first.parse::<u64>().unwrap()..end.parse().unwrap()).collect()
         }
         Err(_) if std::env::var_os("PLUMB_TEST_SOAK").is_some() => SOAK.collect(),
-        Err(_) => GATE.chain([OVERTAKEN_ROLLBACK]).collect(),
+        Err(_) => GATE.chain(OVERTAKEN_ROLLBACKS).collect(),
     }
 }
 
