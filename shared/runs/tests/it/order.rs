@@ -182,6 +182,11 @@ impl World {
     /// Ends a run, without starting or waking the runs that depend on it.
     async fn finish(&self, run: &RunState, status: Status, changed_outputs: &[&str]) {
         self.clock.advance(1);
+        let state = self.states.read_run(&run.estate, &run.run).await.unwrap();
+        if state.kind().applies() {
+            let code = state.progress.code.as_deref();
+            self.states.close_in_ledger(&state, status, code, None).await.unwrap();
+        }
         let changed: BTreeSet<String> = changed_outputs.iter().map(|it| (*it).to_owned()).collect();
         self.change(run, |state| {
             (state.status, state.order.changed_outputs) = (status, changed.clone())

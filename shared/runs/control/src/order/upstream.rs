@@ -118,7 +118,7 @@ impl Coordinator<'_> {
         if is_requested(state) || (has_change && !went_back_since) {
             return Ok(false);
         }
-        let commits = Vec::from_iter(ledger.history().filter(|it| ledger.is_unapplied(it)));
+        let commits = ledger.unapplied_pushes();
         let estate = &newest.upstream.estate;
         if commits.is_empty() || self.branch_of(estate).is_none() {
             return Ok(false);

@@ -120,11 +120,20 @@ impl Ledger {
 
     /// Whether a commit or its push has changed the estate, and is not applied.
     pub fn is_unapplied(&self, commit: &str) -> bool {
-        let mut pending =
-            self.changes_if_enabled().filter(|it| it.is_pending() && it.push.is_some());
-        pending.any(|it| {
-            it.impact == Impact::Affected && (it.has(commit) || it.push.as_deref() == Some(commit))
-        })
+        self.unapplied_changes().any(|it| it.has(commit) || it.push.as_deref() == Some(commit))
+    }
+
+    /// The last commit of each [unapplied](Self::is_unapplied) push on the branch, oldest first.
+    pub fn unapplied_pushes(&self) -> Vec<&str> {
+        let kept = self.unapplied_changes().filter(|it| it.removed_by.is_none());
+        let mut pushes = Vec::from_iter(kept.filter_map(|it| it.push.as_deref()));
+        pushes.dedup();
+        pushes
+    }
+
+    fn unapplied_changes(&self) -> impl Iterator<Item = &Change> {
+        let pending = self.changes_if_enabled().filter(|it| it.is_pending() && it.push.is_some());
+        pending.filter(|it| it.impact == Impact::Affected)
     }
 
     /// Whether one of the commits of recent runs was applied, and a rollback has undone it.

@@ -1,6 +1,6 @@
 //! An upstream estate applies another commit than the one that a downstream estate waits for.
 
-use super::git::{GUARDED, OPEN, REVIEWED, sha};
+use super::git::{Commit, GUARDED, OPEN, REVIEWED, sha};
 use super::holds::scenario;
 use super::{APPROVER, HostKind, PLANNER, STACK, Setup, Stages, Team};
 use serde_json::json;
@@ -110,7 +110,7 @@ fn a_block_outlasts_an_unrelated_push_and_a_run_of_an_older_commit() {
     });
 }
 
-/// `open` depends on both other estates, and the head changes all three.
+/// `open` depends on both other estates. The first of two pushed commits changes all three.
 fn with_two_upstream_estates(host: HostKind) -> Team {
     let setup = Setup {
         host,
@@ -126,7 +126,10 @@ fn with_two_upstream_estates(host: HostKind) -> Team {
         (git.downstream, git.is_chained, git.second_upstream) = (OPEN, true, Some(REVIEWED));
     }
     team.deploy();
-    team.push_own("ada", team.tree().map(|[first, _]| [first, 3]));
+    let tree = team.tree().map(|[first, _]| [first, 3]);
+    let first = team.commit(Commit::new(team.head(), tree, "ada"));
+    let push = team.move_branch("ada", team.commit(Commit::new(first, tree, "ada")));
+    team.handle(push);
     team
 }
 
@@ -173,7 +176,7 @@ fn the_state_of_an_upstream_estate_counts_and_not_its_last_run_of_the_commit() {
             team.work();
             team.approve_only();
             if is_rolled_back {
-                apply_upstream(team, team.head() - 1);
+                apply_upstream(team, team.head() - 2);
             } else {
                 team.submit(PLANNER, GUARDED, json!({"replace": ["terraform_data.note"]}));
                 team.work();
