@@ -95,8 +95,14 @@ impl Scene {
                 }
             };
             let verb = if adopts { "adopts" } else { "dismisses" };
-            decided.map_err(|e| e.to_string())?;
-            words.push(format!("{verb} the stray of {}", stray.address));
+            words.push(match decided {
+                Ok(()) => format!("{verb} the stray of {}", stray.address),
+                // Recovery must decide about the other instances, or no apply can end this claim.
+                Err(RunError::Adoption(AdoptionError::Claimed { .. })) if !may_fail => {
+                    format!("cannot decide about the stray of {} yet", stray.address)
+                }
+                Err(error) => return Err(error.to_string()),
+            });
         }
         // Read again, because adopting strays has changed the records.
         let reading = estate.read().await.map_err(|e| e.to_string())?;

@@ -36,6 +36,11 @@ fn the_source_of_a_move_that_was_left_half_done_may_be_created_anew() {
     assert_eq!(failure(20_055_515, None), None);
 }
 
+#[test]
+fn a_doubt_can_be_decided_while_a_dead_transaction_claims_another_instance() {
+    assert_eq!(failure(2_423_120_032, None), None);
+}
+
 /// Checks these seeds, until `is_enough` says that the situations reached so far suffice. Returns those situations.
 fn check(
     seeds: impl Iterator<Item = u64> + Send,
