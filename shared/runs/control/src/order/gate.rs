@@ -351,10 +351,10 @@ impl Coordinator<'_> {
     }
 }
 
-/// The rollouts of the newest pushes that have changed a run's estate and are not applied.
+/// The rollouts of the pushes that may have changed a run's estate and are not applied.
 fn unapplied_rollouts(run: &Run, ledger: &Ledger) -> Vec<Rollout> {
     let Some(own) = run.commit() else { return Vec::new() };
-    let commits = ledger.unapplied_pushes().into_iter().rev().take(MOST_ROLLOUTS);
+    let commits = ledger.unapplied_pushes().into_iter().take(MOST_ROLLOUTS);
     commits.map(|sha| Rollout::of_commit(&Commit { sha: sha.to_owned(), ..own.clone() })).collect()
 }
 

@@ -111,9 +111,9 @@ impl Coordinator<'_> {
         Candidate { state, ledger, .. }: &Candidate<'_>,
         newest: EndedRun<'_>,
     ) -> Result<bool, RunStateError> {
-        // A push that changes the estate overrules whatever has happened upstream before it.
+        // A push to the estate's own files overrules whatever has happened upstream before it.
         let has_change = state.kind() == RunKind::Push
-            && state.commit().is_some_and(|it| ledger.is_unapplied(&it.sha));
+            && state.commit().is_some_and(|it| ledger.has_unapplied_files(&it.sha));
         let went_back_since = newest.ending.is_behind && newest.ending.at > state.request.requested;
         if is_requested(state) || (has_change && !went_back_since) {
             return Ok(false);

@@ -120,20 +120,34 @@ impl Ledger {
 
     /// Whether a commit or its push has changed the estate, and is not applied.
     pub fn is_unapplied(&self, commit: &str) -> bool {
-        self.unapplied_changes().any(|it| it.has(commit) || it.push.as_deref() == Some(commit))
+        self.unapplied_changes_of(commit).any(|it| it.impact == Impact::Affected)
     }
 
-    /// The last commit of each [unapplied](Self::is_unapplied) push on the branch, oldest first.
+    /// Whether it [is unapplied](Self::is_unapplied), and has changed a file that the estate is
+    /// known to use. Without `paths`, other files affect the estate too.
+    pub fn has_unapplied_files(&self, commit: &str) -> bool {
+        self.unapplied_changes_of(commit).any(|it| !it.files.is_empty())
+    }
+
+    /// The last commit of each unapplied push on the branch that may have changed the estate. Those
+    /// that have changed its known files come first, and then the newer ones.
     pub fn unapplied_pushes(&self) -> Vec<&str> {
-        let kept = self.unapplied_changes().filter(|it| it.removed_by.is_none());
-        let mut pushes = Vec::from_iter(kept.filter_map(|it| it.push.as_deref()));
+        let mut kept =
+            Vec::from_iter(self.unapplied_changes().filter(|it| it.removed_by.is_none()));
+        kept.sort_by_key(|it| (it.files.is_empty(), std::cmp::Reverse(it.number)));
+        let mut pushes = Vec::from_iter(kept.into_iter().filter_map(|it| it.push.as_deref()));
         pushes.dedup();
         pushes
     }
 
+    fn unapplied_changes_of(&self, commit: &str) -> impl Iterator<Item = &Change> {
+        self.unapplied_changes()
+            .filter(move |it| it.has(commit) || it.push.as_deref() == Some(commit))
+    }
+
     fn unapplied_changes(&self) -> impl Iterator<Item = &Change> {
         let pending = self.changes_if_enabled().filter(|it| it.is_pending() && it.push.is_some());
-        pending.filter(|it| it.impact == Impact::Affected)
+        pending.filter(|it| it.impact != Impact::Unaffected)
     }
 
     /// Whether one of the commits of recent runs was applied, and a rollback has undone it.

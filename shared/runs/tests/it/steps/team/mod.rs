@@ -247,7 +247,10 @@ impl Team {
     }
 
     fn upload_settings(&self) {
-        let settings = self.oracle.setup.settings(self.names);
+        self.upload(&self.oracle.setup.settings(self.names));
+    }
+
+    fn upload(&self, settings: &str) {
         std::fs::write(self.scene.folder.path().join("deployment"), settings).unwrap();
         process::run(self.scene.settle_in());
     }

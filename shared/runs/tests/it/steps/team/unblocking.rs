@@ -1,5 +1,6 @@
 //! An upstream estate applies another commit than the one that a downstream estate waits for.
 
+use super::files::{Layout, Place};
 use super::git::{Commit, GUARDED, OPEN, REVIEWED, sha};
 use super::holds::scenario;
 use super::{APPROVER, HostKind, PLANNER, STACK, Setup, Stages, Team};
@@ -84,11 +85,13 @@ fn reject_change(team: &mut Team, estates: &[usize], input: u64) -> usize {
 }
 
 #[test]
-fn an_older_commit_releases_the_blocked_commit_that_it_contains() {
+fn an_estate_without_a_plan_also_waits_for_later_pushes_to_its_upstream_estate() {
     scenario(|team| {
         let blocked = reject_change(team, &[GUARDED, OPEN], 3);
         reject_change(team, &[GUARDED], 4);
         apply_upstream(team, blocked);
+        assert_eq!(team.inputs(OPEN), [2, 2]);
+        team.change("ada", &[GUARDED], 3);
         assert_eq!(team.inputs(OPEN), [3, 2]);
     });
 }
@@ -110,8 +113,8 @@ fn a_block_outlasts_an_unrelated_push_and_a_run_of_an_older_commit() {
     });
 }
 
-/// `open` depends on both other estates. The first of two pushed commits changes all three.
-fn with_two_upstream_estates(host: HostKind) -> Team {
+/// A deployed team in which `open` depends on both other estates.
+fn deploy_two_upstream_estates(host: HostKind) -> Team {
     let setup = Setup {
         host,
         estates: vec![GUARDED, REVIEWED, OPEN],
@@ -126,6 +129,12 @@ fn with_two_upstream_estates(host: HostKind) -> Team {
         (git.downstream, git.is_chained, git.second_upstream) = (OPEN, true, Some(REVIEWED));
     }
     team.deploy();
+    team
+}
+
+/// The first of two pushed commits changes `open` and both of its upstream estates.
+fn with_two_upstream_estates(host: HostKind) -> Team {
+    let mut team = deploy_two_upstream_estates(host);
     let tree = team.tree().map(|[first, _]| [first, 3]);
     let first = team.commit(Commit::new(team.head(), tree, "ada"));
     let push = team.move_branch("ada", team.commit(Commit::new(first, tree, "ada")));
@@ -187,6 +196,48 @@ fn the_state_of_an_upstream_estate_counts_and_not_its_last_run_of_the_commit() {
             team.push_own("ada", team.with(REVIEWED, 1, 4));
             team.approve_only();
             assert_eq!(team.inputs(OPEN), [2, if is_rolled_back { 2 } else { 3 }]);
+        });
+    }
+}
+
+#[test]
+fn a_change_of_a_file_that_no_plan_has_read_yet_waits_for_its_upstream_estate() {
+    stacker::grow(STACK, || {
+        let team = &mut deploy_two_upstream_estates(HostKind::GitHub);
+        let (mut layout, mut tree) = (Layout::default(), team.with(REVIEWED, 1, 3));
+        layout.places[OPEN] = Place::DataFile(0);
+        let commit = Commit { layout: Some(layout), ..Commit::new(team.head(), tree, "ada") };
+        let push = team.move_branch("ada", team.commit(commit));
+        team.handle(push);
+        team.reject_only();
+        (tree[GUARDED][1], tree[OPEN][1]) = (4, 4);
+        team.push_own("ada", tree);
+        team.reject_only();
+        for estate in [REVIEWED, GUARDED] {
+            assert_eq!(team.inputs(OPEN), [2, 2]);
+            team.push_own("ada", team.with(estate, 1, 5));
+            team.approve_only();
+        }
+        assert_eq!(team.inputs(OPEN), [2, 4]);
+    });
+}
+
+#[test]
+fn without_paths_only_a_push_to_its_own_files_overrules_the_block_of_an_estate() {
+    for released_by in [GUARDED, OPEN] {
+        scenario(|team| {
+            let settings = team.oracle.setup.settings(team.names);
+            team.upload(&settings.replace("paths = ['open']", ""));
+            team.change("ada", &[OPEN], 3);
+            reject_change(team, &[GUARDED, OPEN], 4);
+            team.push_own("bob", team.with(REVIEWED, 1, 5));
+            assert_eq!(team.inputs(OPEN), [3, 2]);
+            team.push_own("ada", team.with(released_by, 1, 6));
+            if released_by == GUARDED {
+                assert!(team.approve(&team.waiting_of(GUARDED), APPROVER));
+                team.work();
+            }
+            assert_eq!(team.inputs(OPEN), team.tree()[OPEN]);
         });
     }
 }
