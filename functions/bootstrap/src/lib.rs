@@ -80,7 +80,8 @@ async fn invoke_step<I: AsRef<RunReference>, A: Borrow<StepAnswer>>(
     event: LambdaEvent<I>,
     step: &impl AsyncFn(&FunctionEnvironment, I, &Runner) -> Result<A, StepError>,
 ) -> Result<A, Failure> {
-    let (environment, run) = (&function.environment, event.payload.as_ref().clone());
+    let environment = &function.environment;
+    let run = event.payload.as_ref().clone();
     let clock = &*environment.clock;
     let mut runner = Runner::new(Compute::Lambda, clock.now(), deadline(&event.context, clock));
     if let Some(time) = long_runner::step_time(environment) {

@@ -24,7 +24,8 @@ impl EarlyProviders {
         let locked = handlers::locked_providers(&locks);
         let mut starting = JoinSet::new();
         for address in locked.keys() {
-            let (providers, address) = (providers.clone(), address.clone());
+            let providers = providers.clone();
+            let address = address.clone();
             starting.spawn(async move { providers.start_early(&address).await });
         }
         Some(EarlyProviders { providers, locked, starting })

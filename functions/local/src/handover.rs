@@ -97,7 +97,8 @@ pub(crate) async fn leave_pointer(
     held: Held,
     estate: &Estate,
 ) -> Result<Result<Option<Written>, HandoverError>, Failure> {
-    let (project, resolution) = (session.project()?, session.locate(&session.workspace).await?);
+    let project = session.project()?;
+    let resolution = session.locate(&session.workspace).await?;
     let store = resolution.store_in_pointer(estate);
     let mirror = project.estate.settings.and_then(|it| it.mirror);
     let mirrored = mirror.is_some_and(|mirror| {

@@ -27,7 +27,8 @@ pub(crate) fn start(environment: &ProcessEnvironment) {
     let core = environment.get("TF_LOG").or(environment.get("TF_LOG_CORE"));
     let provider = environment.get("TF_LOG_PROVIDER").or(environment.get("TF_LOG"));
     let is_json = core.is_some_and(|setting| setting.eq_ignore_ascii_case("JSON"));
-    let (core, provider) = (level(core), level(provider));
+    let core = level(core);
+    let provider = level(provider);
     let most_detailed = core.max(provider);
     if most_detailed == LevelFilter::OFF {
         return;

@@ -109,7 +109,8 @@ pub(crate) async fn install(
     if !options.directories.is_empty() {
         config.installation = Some(from_directories(session, &options.directories));
     }
-    let (directory, platform) = (session.directory.package_directory(), Platform::current());
+    let directory = session.directory.package_directory();
+    let platform = Platform::current();
     let network = Some(session.network()?);
     let installer = session.directory.installer(config, directory, platform, network);
     let mode = match options.upgrade {

@@ -234,8 +234,8 @@ impl Reporter {
     fn write_diagnostics(&self, channel: Channel, diagnostics: &Diagnostics, sources: &Sources) {
         let is_redirected = channel == Channel::Stderr && !io::stderr().is_terminal();
         let colour = if is_redirected { Colour::Plain } else { self.text.colour };
-        let (options, mut text) =
-            (DiagnosticOptions { colour, width: self.text.width }, Vec::new());
+        let options = DiagnosticOptions { colour, width: self.text.width };
+        let mut text = Vec::new();
         if write_text(diagnostics, sources, options, &mut text).is_ok() {
             self.write_to(channel, &text);
         }

@@ -14,7 +14,8 @@ pub(crate) fn check(
     configuration: &Configuration,
     packages: &ProviderPackages,
 ) -> Result<(), Failure> {
-    let (mut unlocked, mut absent) = (String::new(), String::new());
+    let mut unlocked = String::new();
+    let mut absent = String::new();
     for (provider, wanted) in configuration.provider_requirements() {
         if provider.is_builtin() || packages.is_under_development(&provider) {
             continue;

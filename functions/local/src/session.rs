@@ -413,8 +413,8 @@ impl Session {
         let providers = self.providers(&locks)?;
         let environment = self.engine(providers, self.reporter.hooks(), parallelism);
         let located = self.project()?;
-        let (terms, estate) =
-            (located.project.terms(), estate.taking_turns(located.table().take_turns));
+        let terms = located.project.terms();
+        let estate = estate.taking_turns(located.table().take_turns);
         Ok(OperationContext {
             estate: estate.with_commit(crate::git::checked_out_commit(&self.directory.path)),
             contract,

@@ -18,7 +18,8 @@ impl Spill for SpillFolder {
         // different keys never share a file.
         let name = if spelled.len() <= MAX_SEGMENT { spelled } else { encode(key.as_str()) };
         // An earlier file may be the only trace of another object.
-        let (mut path, mut number) = (self.0.join(format!("{UNRECORDED}{name}.json")), 1);
+        let mut path = self.0.join(format!("{UNRECORDED}{name}.json"));
+        let mut number = 1;
         while path.exists() {
             number += 1;
             path = self.0.join(format!("{UNRECORDED}{name}.{number}.json"));
@@ -39,11 +40,13 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let spill = SpillFolder(folder.path().to_owned());
         let keep = |last: &str| {
-            let (estate, address) = ("e".repeat(200), "a".repeat(199));
+            let estate = "e".repeat(200);
+            let address = "a".repeat(199);
             let key = Key::new(format!("{estate}/r/i/{address}{last}")).unwrap();
             spill.keep(&key, last.as_bytes()).unwrap()
         };
-        let (one, other) = (keep("1"), keep("2"));
+        let one = keep("1");
+        let other = keep("2");
         assert_ne!(keep("1"), one);
         assert_eq!(std::fs::read(one).unwrap(), b"1");
         assert_eq!(std::fs::read(other).unwrap(), b"2");

@@ -70,7 +70,8 @@ impl RememberedProfiles {
 #[async_trait]
 impl StoreEnvironment for RememberedProfiles {
     async fn aws(&self, profile: Option<&str>) -> SdkConfig {
-        let (mut loaded, key) = (self.loaded.lock().await, profile.map(str::to_owned));
+        let mut loaded = self.loaded.lock().await;
+        let key = profile.map(str::to_owned);
         if let Some(known) = loaded.get(&key) {
             return known.clone();
         }

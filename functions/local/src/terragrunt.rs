@@ -53,11 +53,13 @@ impl WorkingCopy {
             );
             return Err(Failure::error("Unknown Terragrunt unit", detail));
         };
-        let (cached, kept) = (directory.join(STORE), unit.join(STORE));
+        let cached = directory.join(STORE);
+        let kept = unit.join(STORE);
         if cached == kept || !cached.join("layout").is_file() {
             return Ok(());
         }
-        let (from, to) = (cached.display(), kept.display());
+        let from = cached.display();
+        let to = kept.display();
         std::fs::rename(&cached, &kept).map_err(|error| {
         let detail = format!(
             "{from} would be lost with the cache, and could not be moved to {to}: {error}. Move it there yourself, or delete it if {to} has the current records."

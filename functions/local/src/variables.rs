@@ -133,7 +133,8 @@ async fn ask(
         let variable = module.variables.get(&name);
         let description = variable.and_then(|variable| variable.description.clone());
         let description = description.as_deref().unwrap_or_default().to_owned();
-        let (stop, title) = (&session.stop, format!("var.{name}"));
+        let stop = &session.stop;
+        let title = format!("var.{name}");
         let answer = match variable.is_some_and(|it| it.sensitive || it.ephemeral)
             && io::stdin().is_terminal()
         {

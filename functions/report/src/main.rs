@@ -48,7 +48,8 @@ async fn handle(
 }
 
 async fn dispatch(function: &Function, request: Request) -> Result<Response, StepError> {
-    let (environment, sdk) = (&function.environment, &function.aws().await);
+    let environment = &function.environment;
+    let sdk = &function.aws().await;
     let hosts = &repository_hosts(environment, sdk).await?;
     let executions = &StepFunctions::of(sdk, request.machine().unwrap_or_default());
     let api = function.api();

@@ -156,7 +156,8 @@ fn snippet(diagnostic: &Diagnostic, subject: Span, sources: &Sources) -> Option<
         return None;
     }
     let offset = |at: u32| (at as usize).saturating_sub(first).min(code.len());
-    let (start, end) = (offset(highlight.start), offset(highlight.end));
+    let start = offset(highlight.start);
+    let end = offset(highlight.end);
     let expression = diagnostic.expression.clone().unwrap_or_default();
     Some(SnippetView {
         context: context_header(highlight, sources),
@@ -181,7 +182,8 @@ fn lines_touching<'t>(
     shown: Span,
     sources: &Sources,
 ) -> (usize, Vec<&'t [u8]>) {
-    let (from, to) = (shown.start as usize, shown.end as usize);
+    let from = shown.start as usize;
+    let to = shown.end as usize;
     let mut at = sources.line_start(shown.file, start_line) as usize;
     let mut first = None;
     let mut lines = Vec::new();

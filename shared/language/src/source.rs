@@ -192,7 +192,8 @@ impl Sources {
     /// Registers a text. The same name with the same text gives the same id again; a changed text
     /// gets a new id and leaves older spans as they were.
     pub fn add(&self, name: impl Into<Arc<str>>, text: impl Into<Arc<[u8]>>) -> FileId {
-        let (name, text) = (name.into(), text.into());
+        let name = name.into();
+        let text = text.into();
         let mut registry = self.registry.write().unwrap_or_else(PoisonError::into_inner);
         if let Some(id) = registry.by_name.get(&name)
             && registry.files.get(id.0 as usize).is_some_and(|file| file.text == text)

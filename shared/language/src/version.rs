@@ -144,7 +144,8 @@ pub fn compare_prereleases(left: &str, right: &str) -> Ordering {
         (false, true) => return Ordering::Less,
         (false, false) => {}
     }
-    let (mut left, mut right) = (left.split('.'), right.split('.'));
+    let mut left = left.split('.');
+    let mut right = right.split('.');
     loop {
         let order = match (left.next(), right.next()) {
             (None, None) => return Ordering::Equal,

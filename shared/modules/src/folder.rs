@@ -120,7 +120,8 @@ fn copy_without(
         fs::create_dir_all(&target).map_err(failed(&target))?;
     }
     for (path, kind) in &listed {
-        let (source, target) = (from.join(path), to.join(path));
+        let source = from.join(path);
+        let target = to.join(path);
         let copied = match kind {
             kind if kind.is_symlink() => fs::read_link(&source).and_then(|to| symlink(to, &target)),
             kind if kind.is_file() => fs::copy(&source, &target).map(drop),
@@ -209,7 +210,8 @@ pub(super) fn subdirectory(package: &Path, pattern: &str) -> Result<PathBuf, Pac
 
 /// Whether a name matches a glob pattern with `*`, `?` and character sets in brackets.
 fn matches_pattern(pattern: &[char], name: &[char]) -> bool {
-    let (mut at, mut from) = (0, 0);
+    let mut at = 0;
+    let mut from = 0;
     // The position to backtrack to if the last `*` must match another character.
     let mut star: Option<(usize, usize)> = None;
     while from < name.len() || at < pattern.len() {

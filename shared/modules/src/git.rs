@@ -67,7 +67,8 @@ impl GitProgram {
     /// not sent on after a redirect. Unlike those in a URL, they are not written to disk.
     fn configure_credentials(&self, command: &mut Command) {
         for (at, login) in self.logins.iter().enumerate() {
-            let (username, password) = (&login.username, login.password.expose().trim());
+            let username = &login.username;
+            let password = login.password.expose().trim();
             let variable = format!("PLUMB_GIT_LOGIN_{at}");
             command.env(&variable, format!("username={username}\npassword={password}\n"));
             let key = format!("credential.https://{}.helper", login.host);

@@ -166,7 +166,8 @@ impl ModuleObjects for S3ModuleObjects {
             if answer.content_length().is_some_and(|length| length.unsigned_abs() > limit) {
                 return Ok(None);
             }
-            let (mut body, mut content) = (answer.body, Vec::new());
+            let mut body = answer.body;
+            let mut content = Vec::new();
             while let Some(part) = body.next().await {
                 content.extend_from_slice(&part.map_err(|error| SdkFailure::interrupted(&error))?);
                 if content.len() as u64 > limit {

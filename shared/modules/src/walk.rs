@@ -298,7 +298,9 @@ impl<'a> Walk<'a> {
         module: &RegistryModule,
     ) -> Installation {
         let error = |summary: &str, detail: String| Refusal::of(call, summary, detail);
-        let (name, place, host) = (&call.name, self.place(call), &module.host);
+        let name = &call.name;
+        let place = self.place(call);
+        let host = &module.host;
         let package = module.package();
         let asked = self.cache.versions(self.installer.packages, module).await;
         let offered = asked.map_err(|problem| match &*problem {
@@ -377,7 +379,8 @@ impl<'a> Walk<'a> {
         // Check for a cycle before fetching anything.
         let identity = Identity::Package(remote.clone());
         check_for_cycle(caller, call, &identity)?;
-        let (key, shown) = (module_key(path), masked(&remote.package));
+        let key = module_key(path);
+        let shown = masked(&remote.package);
         if version.is_none() {
             self.observer.downloading(&key, &shown, None);
         }
@@ -450,7 +453,8 @@ impl<'a> Walk<'a> {
 
     /// The `FILE:LINE` of a call, for messages.
     fn place(&self, call: &ModuleCall) -> String {
-        let (file, at) = (call.span.file, call.span.start);
+        let file = call.span.file;
+        let at = call.span.start;
         format!("{}:{}", self.sources.name(file), self.sources.position(file, at).line)
     }
 }

@@ -20,7 +20,8 @@ use std::time::Duration;
 /// Reads a monotonic clock that keeps counting while the machine sleeps, unlike `Instant`.
 pub fn time_since_boot() -> Duration {
     let now = rustix::time::clock_gettime(native::CLOCK_THAT_COUNTS_SLEEP);
-    let (seconds, nanoseconds) = (now.tv_sec.unsigned_abs(), now.tv_nsec.unsigned_abs());
+    let seconds = now.tv_sec.unsigned_abs();
+    let nanoseconds = now.tv_nsec.unsigned_abs();
     Duration::from_secs(seconds) + Duration::from_nanos(nanoseconds)
 }
 
@@ -117,7 +118,8 @@ mod tests {
 
     #[test]
     fn this_process_is_listed_with_its_parent() {
-        let (own, parent) = (std::process::id(), std::os::unix::process::parent_id());
+        let own = std::process::id();
+        let parent = std::os::unix::process::parent_id();
         assert!(process_parents().contains(&(own.cast_signed(), parent.cast_signed())));
     }
 

@@ -115,7 +115,8 @@ fn status_field(process: &Path, label: &str) -> Option<String> {
 }
 
 pub(crate) fn user_name(id: u32) -> Option<String> {
-    let (accounts, id) = (fs::read_to_string("/etc/passwd").ok()?, id.to_string());
+    let accounts = fs::read_to_string("/etc/passwd").ok()?;
+    let id = id.to_string();
     let line = accounts.lines().find(|line| line.split(':').nth(2) == Some(id.as_str()))?;
     line.split(':').next().map(str::to_owned)
 }

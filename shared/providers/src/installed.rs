@@ -95,7 +95,8 @@ impl InstalledProviders {
             }
             _ => None,
         };
-        let (packages, address) = (self.packages.clone(), address.clone());
+        let packages = self.packages.clone();
+        let address = address.clone();
         let verified = tokio::task::spawn_blocking(move || packages.verified_with(&address, hash));
         verified.await.map_err(std::io::Error::from)?
     }

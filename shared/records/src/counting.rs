@@ -134,7 +134,8 @@ impl<S> CountingStore<S> {
     }
 
     fn count(&self, method: Method, target: &str, origin: &Origin) -> &S {
-        let (accessor, target) = (Arc::clone(&origin.accessor), Arc::from(target));
+        let accessor = Arc::clone(&origin.accessor);
+        let target = Arc::from(target);
         let site =
             origin.site.map_or_else(String::new, |it| format!("{}:{}", it.file(), it.line()));
         self.locked().push(Call { method, target, accessor, site: site.into() });

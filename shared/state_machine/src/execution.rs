@@ -152,7 +152,8 @@ impl Execution {
 
     /// Enters a state, and follows transitions until a state takes time or ends the execution.
     fn enter(&mut self, step: &Step<'_>, name: &str, data: Value) {
-        let (mut name, mut data) = (name.to_owned(), data);
+        let mut name = name.to_owned();
+        let mut data = data;
         for _ in 0..MAX_TRANSITIONS {
             (step.entered)(&name);
             self.state.clone_from(&name);
@@ -241,7 +242,8 @@ impl Execution {
                 let context = json!({"Task": {"Token": token}, "StateMachine": {"Id": ""}});
                 // `begin` has already checked that the template can be filled.
                 let parameters = task.parameters.fill(&self.data, &context).unwrap_or_default();
-                let (resource, seconds) = (task.resource, task.timeout(&self.data));
+                let resource = task.resource;
+                let seconds = task.timeout(&self.data);
                 match resource {
                     Resource::Run => started(parameters),
                     _ => Need::Task { resource, parameters, seconds },

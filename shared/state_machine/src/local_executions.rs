@@ -214,7 +214,8 @@ impl Inner {
 
     /// Runs an execution until it ends or the process stops.
     async fn drive(self: Arc<Inner>, guard: DriverGuard) {
-        let (name, wake) = (&*guard.name, &*guard.wake);
+        let name = &*guard.name;
+        let wake = &*guard.wake;
         loop {
             match self.round(name, wake).await {
                 Ok(Round::Over) => break,
@@ -231,7 +232,8 @@ impl Inner {
 
     async fn round(self: &Arc<Inner>, name: &str, wake: &Notify) -> Result<Round, StoreError> {
         let Some((execution, _)) = self.read(name).await? else { return Ok(Round::Over) };
-        let (step, stopping) = (self.step(&|_| {}), *self.stopping.borrow());
+        let step = self.step(&|_| {});
+        let stopping = *self.stopping.borrow();
         match execution.need(&step) {
             Need::Nothing => return Ok(Round::Over),
             Need::Task { .. } if stopping => {
@@ -265,7 +267,9 @@ impl Inner {
                 });
                 let children: Vec<_> = children.collect();
                 let mut ends = iter(children).buffer_unordered(at_once);
-                let (mut failed, mut result, mut left) = (0_u64, Ok(()), Ok(Round::Further));
+                let mut failed = 0_u64;
+                let mut result = Ok(());
+                let mut left = Ok(Round::Further);
                 while let Some(end) = ends.next().await {
                     match end {
                         Ok(ChildEnd::Well) => {}
@@ -376,7 +380,8 @@ impl Inner {
     }
 
     fn step<'a>(&'a self, entered: &'a (dyn Fn(&str) + Sync)) -> Step<'a> {
-        let (definition, now) = (&self.definition, self.clock.seconds());
+        let definition = &self.definition;
+        let now = self.clock.seconds();
         Step { definition, now, random: &*self.random, entered }
     }
 

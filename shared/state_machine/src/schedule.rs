@@ -187,7 +187,8 @@ impl Cron {
 
     /// The first scheduled time of day at or after `earliest`.
     fn time(&self, earliest: Time) -> Option<Time> {
-        let (hour, minute) = (i64::from(earliest.hour()), i64::from(earliest.minute()));
+        let hour = i64::from(earliest.hour());
+        let minute = i64::from(earliest.minute());
         let mut times = self.hours.iter().flat_map(|h| self.minutes.iter().map(move |m| (*h, *m)));
         let (h, m) = times.find(|time| *time >= (hour, minute))?;
         let seconds = SignedDuration::from_secs(h * 60 * 60 + m * 60);

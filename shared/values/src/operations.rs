@@ -248,7 +248,8 @@ fn equal(a: &Value, b: &Value) -> Answer {
         _ => {}
     }
     deep(|| {
-        let (ty, other) = (a.ty(), b.ty());
+        let ty = a.ty();
+        let other = b.ty();
         if !type_is_known(a) || !type_is_known(b) {
             return match conforms(&ty, &other) || conforms(&other, &ty) {
                 true => Answer::Open,

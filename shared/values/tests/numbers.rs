@@ -16,7 +16,8 @@ fn operand(text: &str) -> Number {
 fn check(facts: &str) {
     for line in facts.lines() {
         let fields: Vec<&str> = line.split(' ').collect();
-        let (a, b) = (operand(fields[1]), operand(fields[2]));
+        let a = operand(fields[1]);
+        let b = operand(fields[2]);
         let result = match fields[0] {
             "+" => a.add(&b),
             "-" => a.sub(&b),
@@ -133,7 +134,8 @@ proptest! {
 
     #[test]
     fn integers_are_exact(a in any::<i64>(), b in any::<i64>()) {
-        let (x, y) = (Number::from(a), Number::from(b));
+        let x = Number::from(a);
+        let y = Number::from(b);
         prop_assert_eq!(x.cmp(&y), a.cmp(&b));
         let product = i128::from(a) * i128::from(b);
         prop_assert_eq!(x.mul(&y), Number::parse(&product.to_string()));
@@ -144,7 +146,8 @@ proptest! {
 
     #[test]
     fn addition_commutes_and_negation_inverts(a in literal(), b in literal()) {
-        let (a, b) = (Number::parse(&a).unwrap(), Number::parse(&b).unwrap());
+        let a = Number::parse(&a).unwrap();
+        let b = Number::parse(&b).unwrap();
         prop_assert_eq!(a.add(&b), b.add(&a));
         prop_assert_eq!(a.mul(&b), b.mul(&a));
         prop_assert_eq!(a.sub(&b).unwrap(), b.sub(&a).unwrap().neg());

@@ -11,7 +11,8 @@ fn unknown_between(min: i64, max: i64) -> Value {
 
 #[test]
 fn arithmetic() {
-    let (one, zero) = (Value::number(1i64), Value::number(0i64));
+    let one = Value::number(1i64);
+    let zero = Value::number(0i64);
     assert_eq!(one.add(&one).unwrap(), Value::number(2i64));
     assert_eq!(zero.div(&zero), Err(OperationError::UndefinedQuotient));
     assert_eq!(one.add(&Value::null(Type::Number)), Err(OperationError::Null));

@@ -55,7 +55,8 @@ pub(crate) fn triggered_rows(view: &PlanView<'_>, address: &ResourceInstance) ->
     {
         for invocation in view.plan.changes.actions.at(address, before) {
             let note = DiffRow::note(when);
-            let (name, value) = (invocation.address.to_string(), RowValue::Open("{".to_owned()));
+            let name = invocation.address.to_string();
+            let value = RowValue::Open("{".to_owned());
             rows.push(DiffRow { name, block: true, value, ..note.clone() });
             let close = DiffRow { value: RowValue::Close("}".to_owned()), ..note.clone() };
             let inside = [note].into_iter().chain(argument_rows(view, invocation));

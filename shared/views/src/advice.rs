@@ -58,7 +58,8 @@ pub fn with_global_options(text: &str, options: &str) -> String {
     let mut completed = String::with_capacity(text.len());
     let mut copied = 0;
     for (at, _) in text.match_indices(&program) {
-        let (before, command) = (&text[..at], &text[at + program.len()..]);
+        let before = &text[..at];
+        let command = &text[at + program.len()..];
         let starts_word =
             before.chars().next_back().is_none_or(|c| c.is_whitespace() || "`\"".contains(c));
         let word = command.split(|c: char| !c.is_alphanumeric() && c != '-').next();

@@ -70,7 +70,8 @@ pub fn push_body(report: &RunReport, room: usize, out: &mut String) {
 /// Everything below a comment's heading, with no change, value or warning shortened.
 #[doc(hidden)]
 pub fn whole_body(report: &RunReport) -> String {
-    let (all, mut out) = (usize::MAX, String::new());
+    let all = usize::MAX;
+    let mut out = String::new();
     let limits = Limits { room: all, verdicts: all, sentence: all, lines: all, value: all };
     push_within(report, limits, &mut out);
     out
@@ -360,8 +361,8 @@ fn push_rows(rows: &[DiffRow], limits: Limits, out: &mut String) {
             | RowValue::Close(text)
             | RowValue::Line(text) => out.push_str(&short_line(text, limits.value)),
             RowValue::Change(before, after) => {
-                let (before, after) =
-                    (short_line(before, limits.value), short_line(after, limits.value));
+                let before = short_line(before, limits.value);
+                let after = short_line(after, limits.value);
                 out.push_str(&format!("{before} -> {after}"));
             }
             RowValue::Hidden(count, part) => out.push_str(&format!("# {}", part.unchanged(*count))),

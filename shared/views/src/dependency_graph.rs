@@ -68,7 +68,8 @@ pub fn write_operation_graph(
     let id = |step: &Step| quoted(&format!("[root] {}", step.name));
     let awaited: BTreeSet<usize> =
         graph.steps.iter().flat_map(|step| &step.after).copied().collect();
-    let (mut nodes, mut arrows) = (BTreeSet::new(), BTreeSet::new());
+    let mut nodes = BTreeSet::new();
+    let mut arrows = BTreeSet::new();
     for (position, step) in graph.steps.iter().enumerate() {
         let drawn = match &step.subject {
             StepSubject::Resource(address) => Some((address, "box")),
@@ -104,7 +105,8 @@ fn boxes(
     out: &mut dyn Write,
 ) -> io::Result<()> {
     for (name, resource) in resources {
-        let (address, name) = (quoted(&resource.to_string()), quoted(name));
+        let address = quoted(&resource.to_string());
+        let name = quoted(name);
         writeln!(out, "{indent}{address} [label={name}];")?;
     }
     Ok(())

@@ -182,8 +182,10 @@ impl DriftReport {
                 continue;
             }
             for object in &estate.drifted {
-                let (name, since) = (named(&object.change.name()), moment(object.since));
-                let (seen, looks) = (object.seen, object.looks);
+                let name = named(&object.change.name());
+                let since = moment(object.since);
+                let seen = object.seen;
+                let looks = object.looks;
                 writeln!(out, "  {name}: since {since}, in {seen} of {looks} checks")?;
             }
             if let Some(note) = estate.unlisted_note() {
@@ -195,7 +197,8 @@ impl DriftReport {
 
     /// The counts in one sentence, without a full stop.
     pub(crate) fn summary_line(&self) -> String {
-        let ((drifted, failed), all) = (self.counts(), self.estates.len());
+        let (drifted, failed) = self.counts();
+        let all = self.estates.len();
         let line =
             format!("{drifted} of {all} estates have drifted, {failed} could not be checked");
         match self.estates.iter().filter(|estate| estate.is_unknown()).count() {

@@ -146,7 +146,8 @@ impl Progress {
             _ => return,
         };
         let suffix = Label::suffix(after.and_then(Label::id).as_ref());
-        let (name, elapsed) = (name(object), self.elapsed(&operation));
+        let name = name(object);
+        let elapsed = self.elapsed(&operation);
         match error {
             None => self
                 .line("[reset][bold]{}: {} complete after {}{}", &[&name, noun, &elapsed, &suffix]),

@@ -38,9 +38,11 @@ impl<'a> Refusal<'a> {
                 None => others.push(verdict),
             }
         }
-        let (mut causes, mut positions) = (Vec::new(), HashMap::new());
+        let mut causes = Vec::new();
+        let mut positions = HashMap::new();
         for &verdict in &others {
-            let (stage, message) = (verdict.stage, verdict.message.as_str());
+            let stage = verdict.stage;
+            let message = verdict.message.as_str();
             let position = *positions.entry(message).or_insert_with(|| {
                 causes.push(Cause { stage, message, subjects: Vec::new() });
                 causes.len() - 1

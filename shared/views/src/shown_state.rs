@@ -95,7 +95,8 @@ impl ShownState {
             .iter()
             .filter_map(|(address, instance)| recorded(address, instance, plan));
         let outputs = state.outputs.iter().map(|(name, o)| (name.clone(), o.value.clone()));
-        let (instances, outputs) = (instances.collect(), outputs.collect());
+        let instances = instances.collect();
+        let outputs = outputs.collect();
         ShownState { instances, outputs, checks: state.checks.results.clone() }
     }
 

@@ -48,7 +48,8 @@ fn hunk(
     let new_lines = place(first.new_range().start, last.new_range().end);
     writeln!(out, "@@ -{old_lines} +{new_lines} @@")?;
     for operation in group {
-        let (before, after) = (&old[operation.old_range()], &new[operation.new_range()]);
+        let before = &old[operation.old_range()];
+        let after = &new[operation.new_range()];
         if operation.tag() == DiffTag::Equal {
             lines(b' ', before, out)?;
         } else {

@@ -34,7 +34,8 @@ async fn adopt(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         _ => return Err(UsageError::other("Wrong number of arguments", usage()).into()),
     };
     let address = address(text)?;
-    let (from, run) = (flags.value("from"), flags.value("run").map(RunId::from_stored));
+    let from = flags.value("from");
+    let run = flags.value("run").map(RunId::from_stored);
     if [id.is_some(), from.is_some(), run.is_some()].iter().filter(|given| **given).count() > 1 {
         let detail = "Give only one of an object ID, -from and -run.";
         return Err(UsageError::other("Conflicting arguments", detail).into());

@@ -303,7 +303,8 @@ async fn execute(
         spill: Some(Arc::new(SpillFolder(session.directory.origin().to_owned()))),
         timing: Some(timing),
     };
-    let (resolution, terraform) = (session.resolve().await?, &session.terraform_state()?);
+    let resolution = session.resolve().await?;
+    let terraform = &session.terraform_state()?;
     let facts = CommandFacts::new(session, &resolution);
     let registration =
         Registration { lookup: facts.lookup(), terraform, new_estate: operation.new_estate };

@@ -21,7 +21,8 @@ async fn dismiss(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let address = address(text)?;
     let run = flags.value("run").map(RunId::from_stored);
     let estate = estate(session).await?;
-    let (principal, terms) = (session.principal(), session.project()?.project.terms());
+    let principal = session.principal();
+    let terms = session.project()?.project.terms();
     let dismissed = handlers::state_edits::dismiss::dismiss(
         &estate,
         &address,

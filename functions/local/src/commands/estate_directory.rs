@@ -67,7 +67,8 @@ pub(super) fn find(
     flags: &Flags,
     environment: &ProcessEnvironment,
 ) -> Option<PathBuf> {
-    let (name, command) = (invocation.estate.as_ref()?, invocation.command.first()?.as_str());
+    let name = invocation.estate.as_ref()?;
+    let command = invocation.command.first()?.as_str();
     let here = invocation.directory.as_deref().unwrap_or(Path::new(".")).canonicalize().ok()?;
     // An invalid plumb.toml, an unknown name and a missing directory are reported by the command.
     let (root, project) = project::locate(&here, environment).ok()?;

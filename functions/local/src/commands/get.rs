@@ -24,7 +24,8 @@ async fn get(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         return Err(Failure::Diagnostics(diagnostics, sources));
     }
     session.reporter.diagnostics(&diagnostics, &sources);
-    let (update, may_ask) = (flags.switch("update", false), session.environment.input());
+    let update = flags.switch("update", false);
+    let may_ask = session.environment.input();
     let noticed =
         modules::install(session, Arc::new(root), &tests, &sources, update, may_ask).await?;
     session.reporter.diagnostics(&noticed.installing, &sources);

@@ -86,7 +86,8 @@ fn overview() -> String {
         format!("{label:<OVERVIEW_COLUMN$}{text}\n")
     };
     let [main, sections @ ..] = command_table::sections();
-    let (mut groups, mut others) = (BTreeMap::<&str, Vec<&str>>::new(), String::new());
+    let mut groups = BTreeMap::<&str, Vec<&str>>::new();
+    let mut others = String::new();
     for section in sections {
         let mut names = Vec::new();
         for command in section.commands {

@@ -104,7 +104,8 @@ fn check_declared(
         true => "the root module".to_owned(),
         false => address.module.to_string(),
     };
-    let (ty, name) = (&address.resource.ty, &address.resource.name);
+    let ty = &address.resource.ty;
+    let name = &address.resource.name;
     let detail = format!(
         "Before importing this resource, please create its configuration in {place}. For example:\n\nresource {ty:?} {name:?} {{\n  # (resource arguments)\n}}"
     );

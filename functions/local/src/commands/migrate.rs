@@ -31,7 +31,8 @@ const DEFAULT: &str = "terraform.tfstate";
 pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {
     let work = async |session: &Session, flags: &Flags| {
         flags.at_most(0, "To migrate a specific state file, use -state=FILE.")?;
-        let (is_back, has_file) = (flags.switch("back", false), flags.value("state").is_some());
+        let is_back = flags.switch("back", false);
+        let has_file = flags.value("state").is_some();
         let detail = match (is_back, has_file, flags.switch("transfer", false)) {
             (true, false, false) => return Box::pin(super::migrate_back::run(session)).await,
             (false, _, false) | (false, false, _) => return Box::pin(migrate(session, flags, Mode::Alone)).await.map(|_| 0),
@@ -143,7 +144,8 @@ async fn transfer(session: &Session, mode: Mode<'_>) -> Result<Outcome, Failure>
             _ => (estate, None),
         };
         CommandFacts::new(session, &resolution).lookup().transfer(&estate).await?;
-        let (store, name) = (estate.location(), estate.name());
+        let store = estate.location();
+        let name = estate.name();
         session.reporter.say(&format!(
             "The records in {store} (estate {name}) now belong to this repository.\n"
         ));
@@ -310,7 +312,8 @@ async fn require_chosen_store(
     session: &Session,
     settings: &BackendSettings,
 ) -> Result<(), Failure> {
-    let (resolution, workspace) = (session.resolve().await?, session.workspace.as_str());
+    let resolution = session.resolve().await?;
+    let workspace = session.workspace.as_str();
     if resolution.is_private() && session.backends().cannot_reach(settings, workspace).await {
         return Ok(());
     }

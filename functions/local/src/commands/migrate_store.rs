@@ -33,7 +33,8 @@ async fn migrate(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     };
     let module = session.root_module()?;
     let name = stored_name(session, &module, from, flags.value("from-estate")).await?;
-    let (source, destination) = (source(&module, from, name.as_deref())?, module.configured()?);
+    let source = source(&module, from, name.as_deref())?;
+    let destination = module.configured()?;
     if source.is_same_as(&destination) {
         let detail = "The source and destination are the same store. Set the new store in plumb.toml, and give the old one with -from.";
         return Err(Failure::error("Nothing to migrate", detail));
@@ -69,8 +70,8 @@ async fn migrate(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     to.replace_owner(&module.owner()?).await.map_err(RunError::from)?;
     // Records in a checkout belong to its repository, even if they came along from another.
     let moved = Resolution { module, location: destination };
-    let (facts, origin) =
-        (CommandFacts::new(session, &moved), to.origin().await.map_err(RunError::from)?);
+    let facts = CommandFacts::new(session, &moved);
+    let origin = to.origin().await.map_err(RunError::from)?;
     let is_foreign = |origin| facts.lookup().ownership(&origin, Claim::Named).is_err();
     if source.is_in_checkout() && migrated.records.is_some() && origin.is_some_and(is_foreign) {
         facts.lookup().transfer(&to).await?;
@@ -149,7 +150,8 @@ fn source(module: &RootModule, from: &str, name: Option<&str>) -> Result<Locatio
     let name = name.map_err(|error| Failure::error("Invalid estate name", format!("{error}.")))?;
     let path = module.checkout.join(from);
     let location = if Path::new(from).extension().is_some_and(|extension| extension == "toml") {
-        let (project, name) = (project::of_file(&path)?, name.map_or_else(|| module.name(), Ok)?);
+        let project = project::of_file(&path)?;
+        let name = name.map_or_else(|| module.name(), Ok)?;
         Location::in_project(Arc::new(project), module.root.clone(), module.default_store(), name)
     } else {
         let name = name.map_or_else(|| name_in(module, &path), Ok)?;
@@ -161,8 +163,8 @@ fn source(module: &RootModule, from: &str, name: Option<&str>) -> Result<Locatio
 /// The estate's name in a directory store. It is the default name of an estate that has a store to
 /// itself, unless the directory has records only under the configured name.
 fn name_in(module: &RootModule, directory: &Path) -> Result<EstateName, OpenError> {
-    let (own, unnamed) =
-        (module.name()?, module.workspace.estate(&unnamed_estate()?, &Project::default())?);
+    let own = module.name()?;
+    let unnamed = module.workspace.estate(&unnamed_estate()?, &Project::default())?;
     let estates = estates_in(directory);
     let has = |name: &EstateName| estates.contains(&encode(name.as_str()));
     Ok(if has(&own) && !has(&unnamed) { own } else { unnamed })

@@ -45,7 +45,8 @@ pub(super) async fn install(
     upgrade: bool,
     may_ask: bool,
 ) -> Result<Noticed, Failure> {
-    let (packages, directory) = (packages(session, may_ask), session.directory.modules());
+    let packages = packages(session, may_ask);
+    let directory = session.directory.modules();
     let installer = ModuleInstaller { tests, upgrade, ..installer(session, &directory, &packages) };
     let unwritable = |error| {
         Failure::error(
@@ -61,7 +62,8 @@ pub(super) async fn install(
         .install_with(root, sources, &inputs, before, &mut InstallProgress { session })
         .await;
     session.directory.write_manifest(&installed.manifest).map_err(unwritable)?;
-    let (mut installing, in_files) = (installed.diagnostics, installed.in_files);
+    let mut installing = installed.diagnostics;
+    let in_files = installed.in_files;
     if installing.has_errors() || in_files.has_errors() {
         installing.extend(in_files);
         return Err(Failure::Diagnostics(installing, sources.clone()));
@@ -80,9 +82,10 @@ pub(super) async fn copy(session: &Session, address: &str, may_ask: bool) -> Res
             "The working directory contains files that the module could overwrite. Use -from-module in an empty directory, or omit it to initialize the existing configuration.",
         ));
     }
-    let (packages, directory) = (packages(session, may_ask), session.directory.modules());
-    let (installer, sources) =
-        (installer(session, &directory, &packages), Arc::new(Sources::new()));
+    let packages = packages(session, may_ask);
+    let directory = session.directory.modules();
+    let installer = installer(session, &directory, &packages);
+    let sources = Arc::new(Sources::new());
     let diagnostics =
         installer.copy_to_root(address, &sources, &mut InstallProgress { session }).await;
     if diagnostics.has_errors() {
@@ -97,7 +100,8 @@ fn installer<'a>(
     directory: &'a Path,
     packages: &'a PackageSources<'a>,
 ) -> ModuleInstaller<'a> {
-    let (files, root) = (&*session.directory.files, &session.directory.path);
+    let files = &*session.directory.files;
+    let root = &session.directory.path;
     ModuleInstaller { files, root, directory, tests: &[], packages, upgrade: false }
 }
 

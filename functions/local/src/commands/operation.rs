@@ -240,8 +240,8 @@ pub(super) async fn plan(
 
 /// The instances that CloudTrail events have marked, if a stack or `plumb serve` uses the project's store.
 async fn marked_by_events(session: &Session, located: &LocatedProject, now: i64) -> SuspectedDrift {
-    let (root, store_environment) =
-        (local_server::folder(&located.root), session.store_environment());
+    let root = local_server::folder(&located.root);
+    let store_environment = session.store_environment();
     let stores = match local_server::is_chosen(&located.root, &located.project) {
         true => DeploymentStores::of_server(&located.project, &root, &*store_environment),
         false => DeploymentStores {

@@ -18,7 +18,8 @@ pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment
 }
 
 async fn output(session: &Session, flags: &Flags) -> Result<u8, Failure> {
-    let (json, raw) = (flags.switch("json", false), flags.switch("raw", false));
+    let json = flags.switch("json", false);
+    let raw = flags.switch("raw", false);
     let detail = "The output command expects exactly one argument with the name of an output variable or no arguments to show all outputs.";
     if flags.positional.len() > 1 {
         return Err(UsageError::other("Unexpected argument", detail).into());

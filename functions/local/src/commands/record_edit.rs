@@ -99,8 +99,8 @@ pub(super) async fn approved(session: &Session, flags: &Flags) -> Result<bool, F
     if flags.switch("auto-approve", false) {
         return Ok(true);
     }
-    let (title, description) =
-        ("\nDo you want to make these changes?", "Only 'yes' will be accepted to continue.");
+    let title = "\nDo you want to make these changes?";
+    let description = "Only 'yes' will be accepted to continue.";
     let answer =
         prompt::ask(&session.stop, session.reporter.messages, title.into(), description.into())
             .await;

@@ -305,12 +305,14 @@ fn environments(
     api: &str,
 ) -> impl Fn(&str) -> FunctionEnvironment + Send + Sync + use<> {
     let schemas = Arc::new(SchemaCache::default());
-    let (environment, mut local) = (session.environment.clone(), local.clone());
+    let environment = session.environment.clone();
+    let mut local = local.clone();
     // As in Lambda, a step takes the estates from its commit. It copies this project whenever it opens a store.
     local.project.estates.clear();
     local.project.matched_paths.clear();
-    let (store_environment, clock, random) =
-        (session.store_environment(), session.clock.clone(), session.random.clone());
+    let store_environment = session.store_environment();
+    let clock = session.clock.clone();
+    let random = session.random.clone();
     let variables = environment.variables().chain([(API_VARIABLE, api)]);
     let variables: BTreeMap<String, String> =
         variables.map(|(k, v)| (k.to_owned(), v.to_owned())).collect();

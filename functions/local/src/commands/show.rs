@@ -129,7 +129,8 @@ fn report(session: &Session, flags: &Flags, path: &str) -> Result<u8, Failure> {
     let saved = plan.contents_for_showing();
     let view = shown_plan::view(&saved.plan, &saved.bundle);
     let mut told = PlanReport::new(&view);
-    (told.id, told.expires) = (Some(saved.id.to_string()), Some(saved.expires));
+    told.id = Some(saved.id.to_string());
+    told.expires = Some(saved.expires);
     let mut out = Vec::new();
     let written = match flags.switch("html", false) {
         false => write_summary(&told, session.reporter.text.colour, &mut out),

@@ -21,11 +21,13 @@ async fn relocate_objects(session: &Session, flags: &Flags) -> Result<u8, Failur
         );
         return Err(UsageError::other("Exactly two arguments expected.", detail).into());
     };
-    let (source, target) = (record_edit::target(source)?, record_edit::target(target)?);
+    let source = record_edit::target(source)?;
+    let target = record_edit::target(target)?;
     let editable = Editable::open(session).await?;
     let print_moves = |relocations: &[Relocation], word: &str| {
         for Relocation { from, to } in relocations {
-            let (from, to) = (from.to_string(), to.to_string());
+            let from = from.to_string();
+            let to = to.to_string();
             session.reporter.print(&format!("{word} {from:?} to {to:?}\n"));
         }
     };

@@ -22,7 +22,8 @@ async fn replace(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         );
         return Err(UsageError::other("Exactly two arguments expected.", detail).into());
     };
-    let (from, to) = (provider(session, "from", from)?, provider(session, "to", to)?);
+    let from = provider(session, "from", from)?;
+    let to = provider(session, "to", to)?;
     let editable = Editable::open(session).await?;
     let reading = editable.estate.read().await.map_err(RunError::from)?;
     let (resources, _) = replace_provider(&reading.state, &from, &to);

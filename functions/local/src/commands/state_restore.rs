@@ -63,7 +63,8 @@ async fn restore(session: &Session, flags: &Flags) -> Result<u8, Failure> {
 }
 
 fn write_preview(restore: &Restore, out: &mut dyn Write) -> io::Result<()> {
-    let (name, time) = (&restore.past.name, moment(restore.past.time));
+    let name = &restore.past.name;
+    let time = moment(restore.past.time);
     writeln!(out, "Plumbline will restore these records to {name} ({time}):\n")?;
     state_history::write_changes(&restore.changes, out)?;
     for record in &restore.damaged {

@@ -80,8 +80,8 @@ async fn check(session: &Session, flags: &Flags) -> Result<(Diagnostics, Arc<Sou
         let (tested, found) = TestedModules::new(session, &source.configuration)?.of_files(&files);
         diagnostics.extend(found);
         // Skip downloaded modules, which the user cannot fix.
-        let (installed, root) =
-            (session.directory.modules(), &source.configuration.root.module.directory);
+        let installed = session.directory.modules();
+        let root = &source.configuration.root.module.directory;
         modules.extend(tested.into_iter().filter(|tested| {
             let directory = &tested.root.module.directory;
             directory != root && !directory.starts_with(&installed)

@@ -281,7 +281,8 @@ async fn created(session: &Session, workspace: &WorkspaceName) -> Result<OpenedE
 /// The workspaces that have a Terraform state in a shared backend. Prints a warning if they cannot
 /// be listed.
 async fn in_backend(session: &Session) -> Result<BTreeSet<String>, Failure> {
-    let (backend, reader) = (session.estate_backend()?, session.backends());
+    let backend = session.estate_backend()?;
+    let reader = session.backends();
     let listed = reader.workspaces(&backend);
     Ok(Box::pin(listed).await.unwrap_or_else(|error| {
         to_stderr(&format!("Warning: Terraform's workspaces could not be listed: {error}.\n"));

@@ -82,7 +82,8 @@ async fn delete_locked(
     estate: Option<&Estate>,
 ) -> Result<(), Failure> {
     let Some(held) = state.read().await.map_err(failed)? else { return Ok(()) };
-    let (place, file) = (state.place(), held.content.clone());
+    let place = state.place();
+    let file = held.content.clone();
     if file.is_empty() || lookup.is_dangling(&file).await {
         return state.delete(held).await.map_err(failed);
     }

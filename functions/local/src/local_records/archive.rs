@@ -55,10 +55,12 @@ impl Archive<'_> {
         }
         let skips_links = self.arguments.attribute("exclude_symlink_directories");
         let skips_links = skips_links.and_then(|it| it.as_bool()) == Some(true);
-        let (mut pending, mut followed) = (vec![PathBuf::new()], BTreeSet::new());
+        let mut pending = vec![PathBuf::new()];
+        let mut followed = BTreeSet::new();
         while let Some(folder) = pending.pop() {
             for entry in std::fs::read_dir(source.join(&folder)).into_iter().flatten().flatten() {
-                let (path, on_disk) = (folder.join(entry.file_name()), entry.path());
+                let path = folder.join(entry.file_name());
+                let on_disk = entry.path();
                 // Each link is followed once, because links can form a cycle.
                 let is_skipped =
                     on_disk.is_symlink() && (skips_links || !followed.insert(real_path(&on_disk)));

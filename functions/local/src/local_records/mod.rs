@@ -18,7 +18,8 @@ const ARCHIVE: &str = "archive_file";
 
 /// The warnings to show before a plan is applied.
 pub(crate) async fn warnings(session: &Session, plan: &Plan) -> Vec<Diagnostic> {
-    let (store, root) = (store_directory(session).await, &session.directory.path);
+    let store = store_directory(session).await;
+    let root = &session.directory.path;
     let pending = pending_archives(plan);
     let mut warnings = Vec::from_iter(store.as_deref().and_then(file_system_warning));
     for (address, instance) in &plan.refreshed {

@@ -121,7 +121,8 @@ impl Backend {
             );
             return Err(Failure::error("Variables not allowed in the backend block", detail));
         }
-        let (written, merged) = (self.block.location(), self.merged());
+        let written = self.block.location();
+        let merged = self.merged();
         if matches!(self.noted, Some((BackendNote::Terraform, _)))
             && !written.may_be(&merged.location())
         {

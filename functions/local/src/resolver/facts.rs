@@ -67,8 +67,8 @@ impl Caller for CommandFacts<'_> {
     /// A workspace is confirmed by `workspace new`. As in Terraform, a `local` backend creates named
     /// workspaces on demand, and an `s3` backend alone selects the records next to its state.
     async fn workspace_choice(&self) -> Result<WorkspaceChoice, RunError> {
-        let (Resolution { module, location }, resolver) =
-            (self.resolution, self.session.resolver());
+        let Resolution { module, location } = self.resolution;
+        let resolver = self.session.resolver();
         let is_local = module.backend.kind == BackendSettings::LOCAL;
         if module.table().is_some_and(|it| it.environment.is_some() || it.workspace.is_some()) {
             return Ok(WorkspaceChoice::Derived);

@@ -21,10 +21,8 @@ impl Session {
                 resolution.module.backend.kind
             )
         };
-        let (shared, own) = (
-            "Set a shared store in plumb.toml, such as [store.s3] or [store.kubernetes]",
-            "To keep the records in this checkout, add an empty [store.dir] table.",
-        );
+        let shared = "Set a shared store in plumb.toml, such as [store.s3] or [store.kubernetes]";
+        let own = "To keep the records in this checkout, add an empty [store.dir] table.";
         // A damaged estate has records, and must stay repairable.
         let origin = self.resolver().origin(&resolution.location).await;
         if origin.is_ok_and(|origin| origin.is_none_or(|origin| !origin.has_history)) {

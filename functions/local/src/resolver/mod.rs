@@ -202,7 +202,8 @@ impl Session {
     /// # Errors
     /// If `plumb.toml` or the backend's settings cannot be used.
     pub(crate) fn terraform_state(&self) -> Result<TerraformState, Failure> {
-        let (module, files) = (self.unchecked_root_module()?, self.directory.files.clone());
+        let module = self.unchecked_root_module()?;
+        let files = self.directory.files.clone();
         Ok(self.resolver().terraform_state(&module, self.backends(), files)?)
     }
 }

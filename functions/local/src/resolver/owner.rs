@@ -54,7 +54,8 @@ impl Session {
         let Some((estate, _)) = self.open(&resolution.location, Opening::Existing).await? else {
             return Ok(None);
         };
-        let (facts, files) = (CommandFacts::new(self, &resolution), self.directory.files.clone());
+        let facts = CommandFacts::new(self, &resolution);
+        let files = self.directory.files.clone();
         let terraform =
             &self.resolver().terraform_state(&resolution.module, self.backends(), files)?;
         let registration =

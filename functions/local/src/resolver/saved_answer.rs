@@ -60,7 +60,8 @@ impl Entry {
         if let Some(location) = module.next_to_object_at(store)? {
             return Ok(Some(location));
         }
-        let (path, name) = (module.checkout.join(store), EstateName::new(stored_as).ok());
+        let path = module.checkout.join(store);
+        let name = EstateName::new(stored_as).ok();
         // Earlier versions did not save whether it is a directory.
         let is_directory = self.directory || path.is_dir();
         Ok(name.filter(|_| is_directory).map(|name| Location::in_directory(path, name)))
@@ -129,7 +130,8 @@ async fn have_records_moved(
     }
     // An equal lineage does not prove that the estate has moved. `migrate-store` and moving the checkout keep the
     // lineage, but so does copying a state, which leaves the original in use.
-    let (now, then) = (module.backend.location(), saved.answer.backend.as_ref());
+    let now = module.backend.location();
+    let then = saved.answer.backend.as_ref();
     if then == Some(&now) {
         return Ok(true);
     }
@@ -236,7 +238,8 @@ pub(crate) async fn save(session: &Session, command: &str) {
 /// Only `init` saves an answer for an estate without records. Other commands keep one up to date.
 async fn update(session: &Session, is_init: bool) -> Result<(), Failure> {
     let resolution = session.locate(&session.workspace).await?;
-    let (answer, mut entries) = (Answer::of(&resolution)?, read(session)?);
+    let answer = Answer::of(&resolution)?;
+    let mut entries = read(session)?;
     let old = entries.iter().rfind(|entry| entry.is_of_workspace(session, &resolution)).cloned();
     if old.as_ref().is_some_and(|old| old.has_records() && old.answer == answer) {
         return Ok(());

@@ -149,7 +149,8 @@ impl LocalFunctions {
         function: String,
         payload: Value,
     ) -> Result<Result<Option<Value>, StepError>, TaskError> {
-        let (steps, runtime) = (self.steps.clone(), Handle::current());
+        let steps = self.steps.clone();
+        let runtime = Handle::current();
         let (done, answer) = oneshot::channel();
         let (_waiting, nobody_waits) = oneshot::channel::<()>();
         let work = move || {
@@ -249,7 +250,8 @@ impl Steps {
         let request = understood(payload)?;
         let waits = matches!(&request, Request::Report(report) if report.invocation.outcome == Outcome::Waiting);
         let hosts = &self.hosts(environment).await?;
-        let (repositories, sdk) = (&clones(environment, hosts), &self.sdk(hosts).await);
+        let repositories = &clones(environment, hosts);
+        let sdk = &self.sdk(hosts).await;
         let api = Some(&*self.api);
         let dispatcher = Dispatcher { environment, hosts, repositories, executions, sdk, api };
         let (response, failures) = dispatcher.handle(request).await?;

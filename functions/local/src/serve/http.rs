@@ -74,7 +74,8 @@ impl HttpServer {
             while connections.try_join_next().is_some() {}
             match accepted {
                 Ok((stream, _)) => {
-                    let (responder, stopped) = (self.responder.clone(), stopped.clone());
+                    let responder = self.responder.clone();
+                    let stopped = stopped.clone();
                     connections.spawn(async move {
                         connection(stream, responder, stopped).await;
                         drop(place);
@@ -123,7 +124,8 @@ async fn respond(
         let answer = responder.answer(&mut request, &head, body).await;
         answer.unwrap_or_else(|error| {
             if error.status() == 503 {
-                let (method, path) = (&request.method, &request.path);
+                let method = &request.method;
+                let path = &request.path;
                 responder.log.line(&format!("{method} {path}: {error}"));
             }
             error.response(&request)
@@ -158,7 +160,8 @@ impl Responder {
         let header = head.headers.get(AUTHORIZATION).and_then(|value| value.to_str().ok());
         let proved = header.and_then(|header| authorization::principal(&self.tokens, header));
         if let Some((principal, authentication)) = proved {
-            (request.principal, request.authentication) = (Some(principal), authentication);
+            request.principal = Some(principal);
+            request.authentication = authentication;
         }
         let mut api = Api::open(&self.environment, &*self.executions, &*self.secrets).await?;
         if let Some(response) = api.authenticate(request, &*self.https).await? {
@@ -196,7 +199,8 @@ fn headers(head: &Parts) -> BTreeMap<String, String> {
 }
 
 fn encoded(answer: ApiResponse) -> Response<Full<Bytes>> {
-    let (status, said) = (StatusCode::from_u16(answer.status), answer.headers());
+    let status = StatusCode::from_u16(answer.status);
+    let said = answer.headers();
     let mut response = Response::new(Full::new(Bytes::from(answer.body)));
     *response.status_mut() = status.unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     let headers = response.headers_mut();

@@ -21,7 +21,8 @@ fn issued() -> Page {
 
 /// Follows a run. Returns the tokens that the deployment saw, and the number of requests to GitHub.
 fn follow(given: &str, github_responds: Page) -> (Ran, Vec<String>, usize) {
-    let (api, github) = (Site::start_plain(), Site::start_plain());
+    let api = Site::start_plain();
+    let github = Site::start_plain();
     let run = json!({
         "run": "r1", "estate": "app", "mode": "deploy", "kind": "push", "status": "applied",
         "has_changes": true, "requested": 0, "author": "ada", "text": "Applied.\n",

@@ -49,7 +49,8 @@ fn an_interrupt_is_an_answer() {
     let mut child = scene.command(&["apply"]).spawn().unwrap();
     // Keep standard input open, so that the prompt waits.
     let _stdin = child.stdin.take();
-    let (mut stdout, mut seen) = (child.stdout.take().unwrap(), Vec::new());
+    let mut stdout = child.stdout.take().unwrap();
+    let mut seen = Vec::new();
     while !seen.ends_with(b"Enter a value: ") {
         let mut byte = [0];
         assert_eq!(stdout.read(&mut byte).unwrap(), 1, "{}", String::from_utf8_lossy(&seen));

@@ -109,8 +109,10 @@ fn profiles_from_aws_login_and_sso_read_states_and_sign_api_requests() {
     let (scene, aws) = reading("");
     let far = "2099-01-01T00:00:00Z";
     let keys = |id: &str| json!({"accessKeyId": id, "secretAccessKey": "s", "sessionToken": "t"});
-    let (mut login, mut sso) = (keys("login"), keys("sso"));
-    (login["accountId"], login["expiresAt"]) = (json!("111122223333"), json!(far));
+    let mut login = keys("login");
+    let mut sso = keys("sso");
+    login["accountId"] = json!("111122223333");
+    login["expiresAt"] = json!(far);
     sso["expiration"] = json!(4_000_000_000_000_u64);
     let login = json!({"accessToken": login, "tokenType": "aws_sigv4", "clientId": "c", "refreshToken": "r", "idToken": "i", "dpopKey": "k"});
     scene.write(".aws/config", PROFILES.as_bytes());

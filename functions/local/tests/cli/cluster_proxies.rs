@@ -8,9 +8,11 @@ const MAIN: &str = "resource \"terraform_data\" \"a\" {}\n";
 
 #[test]
 fn a_cluster_in_no_proxy_is_reached_directly() {
-    let (server, proxy) = (ClusterServer::start(), ProxyServer::start());
+    let server = ClusterServer::start();
+    let proxy = ProxyServer::start();
     let scene = Scene::new(&[("main.tf", MAIN), ("plumb.toml", &cluster(&server))]);
-    let (url, listed) = (proxy.url(""), server.address.to_string());
+    let url = proxy.url("");
+    let listed = server.address.to_string();
     // `NO_PROXY=$NO_PROXY,HOST` leaves an empty entry.
     for no_proxy in [listed.clone(), format!(",{listed}")] {
         let environment = [("HTTPS_PROXY", &*url), ("HTTP_PROXY", &*url), ("NO_PROXY", &*no_proxy)];
@@ -23,9 +25,11 @@ fn a_cluster_in_no_proxy_is_reached_directly() {
 
 #[test]
 fn another_cluster_is_reached_through_the_proxy_with_its_password() {
-    let (server, proxy) = (ClusterServer::start(), ProxyServer::start());
+    let server = ClusterServer::start();
+    let proxy = ProxyServer::start();
     let scene = Scene::new(&[("main.tf", MAIN), ("plumb.toml", &cluster(&server))]);
-    let (path, address) = (server.kubeconfig(), server.address.to_string());
+    let path = server.kubeconfig();
+    let address = server.address.to_string();
     let text = std::fs::read_to_string(&path).unwrap().replace(&address, "cluster.example:6443");
     std::fs::write(path, text).unwrap();
     proxy.lead_to("cluster.example:6443", &address);

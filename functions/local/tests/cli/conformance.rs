@@ -60,12 +60,14 @@ fn files_are_valid_or_refused_as_terraform_does() {
 
 /// Summarizes a JSON stream: the status of each run, then its diagnostics in sorted order.
 fn told(messages: &[Value]) -> Vec<String> {
-    let (mut lines, mut said) = (Vec::new(), Vec::new());
+    let mut lines = Vec::new();
+    let mut said = Vec::new();
     for message in messages {
         let kind = message["type"].as_str().unwrap();
         let place = [&message["@testfile"], &message["@testrun"]];
         let place: Vec<&str> = place.iter().filter_map(|part| part.as_str()).collect();
-        let (place, text) = (place.join(" "), message["@message"].as_str().unwrap());
+        let place = place.join(" ");
+        let text = message["@message"].as_str().unwrap();
         if kind == "diagnostic" {
             said.push(format!("{place}: {text}"));
             continue;

@@ -168,7 +168,8 @@ fn a_provider_must_be_in_the_mirror_or_in_an_allowed_source() {
 
 #[test]
 fn a_stack_is_checked_through_its_bucket() {
-    let (server, aws) = (BucketServer::start(), Site::start_plain());
+    let server = BucketServer::start();
+    let aws = Site::start_plain();
     let project = bucket(&server, "");
     let scene = repository(&[
         ("plumb.toml", &project),

@@ -49,7 +49,8 @@ pub(crate) fn served(estates: &[Estate<'_>], more: &str) -> Scene {
 
 /// A GitHub that serves the scene's commit.
 pub(crate) fn github(scene: &Scene) -> Site {
-    let (site, folder) = (Site::start_plain(), tempfile::tempdir().unwrap());
+    let site = Site::start_plain();
+    let folder = tempfile::tempdir().unwrap();
     let archive = folder.path().join("source.tar.gz");
     git(scene, &["archive", "--prefix=infra/", "-o", archive.to_str().unwrap(), "HEAD"]);
     site.put("/repos/acme/infra/tarball/", Page::file(std::fs::read(archive).unwrap()));
@@ -81,7 +82,8 @@ pub(crate) struct Report(Vec<Value>);
 /// Runs doctor, and asserts that it changes no file and leaves none behind.
 #[track_caller]
 pub(crate) fn doctor(scene: &Scene, environment: &[(&str, &str)]) -> Report {
-    let (before, temporary) = (files_in(scene.path()), tempfile::tempdir().unwrap());
+    let before = files_in(scene.path());
+    let temporary = tempfile::tempdir().unwrap();
     let own = [("TMPDIR", temporary.path().to_str().unwrap())];
     let ran = scene.run_with(&["doctor", "-json"], &[&ada()[..], &own, environment].concat(), "");
     assert!(!ran.stdout.contains("canary"), "{}", ran.stdout);
@@ -268,7 +270,8 @@ fn a_mute_rule_must_match_something() {
 
 #[test]
 fn no_program_of_the_repository_runs() {
-    let (marks, cluster) = (tempfile::tempdir().unwrap(), Site::start_plain());
+    let marks = tempfile::tempdir().unwrap();
+    let cluster = Site::start_plain();
     let mark = marks.path().join("ran");
     let backend = "terraform {\n  backend \"kubernetes\" {\n    secret_suffix = \"a\"\n    config_path = \"kubeconfig\"\n  }\n}\n";
     let scene = served(
@@ -303,7 +306,9 @@ fn no_program_of_the_repository_runs() {
 
 #[test]
 fn what_a_stack_may_read_and_the_user_may_not_is_not_checked() {
-    let (server, aws, states) = (BucketServer::start(), Site::start_plain(), Site::start_plain());
+    let server = BucketServer::start();
+    let aws = Site::start_plain();
+    let states = Site::start_plain();
     states.put("/state", Page::status(403));
     let denied = json!({"__type": "AccessDeniedException", "Message": "denied"});
     aws.put("/", Page { status: 400, ..Page::json(denied.to_string()) });
@@ -329,7 +334,8 @@ fn what_a_stack_may_read_and_the_user_may_not_is_not_checked() {
         let is_denied = request.key.starts_with("records/records/");
         is_denied.then(|| Answer::s3_error(403, "AccessDenied", "Access Denied"))
     });
-    let (before, endpoint) = (server.keys(), aws.url(""));
+    let before = server.keys();
+    let endpoint = aws.url("");
     let environment =
         [("AWS_REGION", "us-east-1"), ("AWS_ENDPOINT_URL", &*endpoint), ("TF_VAR_region", "mine")];
 

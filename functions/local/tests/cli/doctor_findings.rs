@@ -12,10 +12,12 @@ const NEEDS_TWO: &str = "variable \"region\" {}\nvariable \"size\" {}\n";
 
 #[test]
 fn estates_are_tried_without_a_store() {
-    let (server, states) = (BucketServer::start(), Site::start_plain());
+    let server = BucketServer::start();
+    let states = Site::start_plain();
     server.intercept(|_| Some(Answer::s3_error(404, "NoSuchBucket", "No such bucket")));
     states.put("/denied", Page::status(403));
-    let (in_bucket, denied) = (bucket(&server, ""), http_backend(&states, "/denied"));
+    let in_bucket = bucket(&server, "");
+    let denied = http_backend(&states, "/denied");
     let estates: [Estate<'_>; _] =
         [("sound", THING, ""), ("variables", NEEDS_TWO, ""), ("denied", &denied, "")];
     for (store, says) in [("", "no store"), (in_bucket.split("[estates").next().unwrap(), "bucket")]
@@ -100,7 +102,8 @@ fn progress_and_skipped_checks_are_shown() {
 
 #[test]
 fn a_module_is_downloaded_once_and_its_failure_hides_nothing() {
-    let (site, folder) = (Site::start(), tempfile::tempdir().unwrap());
+    let site = Site::start();
+    let folder = tempfile::tempdir().unwrap();
     std::fs::create_dir(folder.path().join("inner")).unwrap();
     std::fs::write(folder.path().join("main.tf"), "module \"i\" { source = \"./inner\" }\n")
         .unwrap();
@@ -114,7 +117,8 @@ fn a_module_is_downloaded_once_and_its_failure_hides_nothing() {
     let calling = |name: &str| {
         format!("module \"m\" {{ source = \"https://{}/{name}.tar.gz\" }}\n", Site::NAME)
     };
-    let (sound, gone) = (calling("sound"), calling("gone") + NEEDS_TWO);
+    let sound = calling("sound");
+    let gone = calling("gone") + NEEDS_TWO;
     let estates: [Estate<'_>; _] =
         [("a", &sound, ""), ("b", &sound, ""), ("c", &gone, ""), ("d", &gone, "")];
     let proxy = ProxyServer::start();
@@ -131,7 +135,8 @@ fn a_module_is_downloaded_once_and_its_failure_hides_nothing() {
 #[test]
 fn an_aws_profile_must_exist_where_the_run_is() {
     let provider = |profile: &str| format!("provider \"aws\" {{\n  profile = {profile}\n}}\n");
-    let (known, absent) = (provider("\"known\""), provider("\"absent\""));
+    let known = provider("\"known\"");
+    let absent = provider("\"absent\"");
     let variable = provider("\"team-${var.name}\"") + "variable \"name\" {}\n";
     let unset = provider("var.name") + "variable \"name\" { default = null }\n";
     let late = provider("terraform_data.a.id") + THING;

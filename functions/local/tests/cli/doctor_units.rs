@@ -43,7 +43,8 @@ fn hook(kind: &str, lines: &str) -> String {
 
 #[test]
 fn refused_settings_are_found_in_units_and_their_includes() {
-    let (scene, thing) = (modules(), "../../modules//thing");
+    let scene = modules();
+    let thing = "../../modules//thing";
     let after = |lines: &str| hook("after_hook", &format!("commands = [\"apply\"]\n{lines}"));
     let root = format!(
         "locals {{\n  source = \"${{get_repo_root()}}/modules//thing\"\n}}\nterraform {{\n{}\n}}\n",

@@ -18,7 +18,8 @@ fn denied() -> Answer {
 #[test]
 fn a_checkout_without_the_records_stops_and_never_advises_a_second_migration() {
     let team = Team::s3("default", "");
-    let (first, second) = (team.checkout(OWN_STORE), team.checkout(OWN_STORE));
+    let first = team.checkout(OWN_STORE);
+    let second = team.checkout(OWN_STORE);
     let before = team.state();
     let said = first.succeed(&["migrate"]).stdout;
     assert!(said.contains("default/backups/"), "{said}");
@@ -146,7 +147,8 @@ fn an_apply_that_was_planned_before_going_back_does_not_start_new_records() {
     let scene = team.checkout(NEXT_TO_STATE);
     scene.succeed(&["migrate"]);
     let mut child = scene.command(&["apply", "-var=v=late"]).spawn().unwrap();
-    let (mut stdout, mut seen) = (child.stdout.take().unwrap(), Vec::new());
+    let mut stdout = child.stdout.take().unwrap();
+    let mut seen = Vec::new();
     while !seen.ends_with(b"Enter a value: ") {
         let mut byte = [0];
         assert_eq!(stdout.read(&mut byte).unwrap(), 1, "{}", String::from_utf8_lossy(&seen));
@@ -274,7 +276,8 @@ fn a_workspace_of_the_backend_is_listed_and_stays_deleted() {
 fn records_follow_a_backend_that_is_added() {
     let team = Team::s3("other", "");
     let scene = team.checkout(NEXT_TO_STATE);
-    let (with_backend, colleague) = (scene.read("main.tf"), team.checkout(NEXT_TO_STATE));
+    let with_backend = scene.read("main.tf");
+    let colleague = team.checkout(NEXT_TO_STATE);
     scene.write("main.tf", b"variable \"v\" {}\noutput \"o\" { value = var.v }\n");
     for workspace in ["dev", "default"] {
         scene.succeed(&["workspace", "select", "-or-create", workspace]);
@@ -347,7 +350,8 @@ fn a_state_that_terraform_has_moved_is_known_by_its_pointer() {
     scene.succeed(&["migrate"]);
     apply(&scene, "new");
     let mut moved = team.state();
-    (moved["lineage"], moved["serial"]) = ("another".into(), 1.into());
+    moved["lineage"] = "another".into();
+    moved["serial"] = 1.into();
     team.put(&moved);
     assert!(flat(&scene.succeed(&["plan"]).stdout).contains("run `plumb migrate`"));
     scene.succeed(&["migrate"]);

@@ -81,7 +81,8 @@ fn a_plan_is_applied_with_the_configuration_that_it_was_made_from() {
 
 #[test]
 fn a_plan_of_another_estate_is_refused() {
-    let (ours, theirs) = (Scene::new(&[("main.tf", CHAIN)]), Scene::new(&[("main.tf", CHAIN)]));
+    let ours = Scene::new(&[("main.tf", CHAIN)]);
+    let theirs = Scene::new(&[("main.tf", CHAIN)]);
     theirs.succeed(&["plan", "-out=plan.bin"]);
     ours.succeed(&["apply", "-auto-approve"]);
     ours.write("plan.bin", &theirs.read("plan.bin"));

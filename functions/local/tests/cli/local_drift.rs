@@ -80,7 +80,8 @@ fn a_root_module_needs_no_project_file() {
 
 #[test]
 fn a_deployment_is_asked_unless_the_check_is_local() {
-    let (scene, api) = (applied(), Site::start_plain());
+    let scene = applied();
+    let api = Site::start_plain();
     let looks = json!([{"run": "r1", "at": 1, "outcome": "drifted"}]);
     let estate = json!({"estate": "far", "looks": looks, "drifted": [], "recovered": []});
     let report = json!({"format_version": "1.0", "estates": [estate], "trend": []});
@@ -95,7 +96,8 @@ fn a_deployment_is_asked_unless_the_check_is_local() {
 
 #[test]
 fn the_exit_code_is_for_the_selected_estate_and_needs_a_first_check() {
-    let (scene, api) = (Scene::new(&[]), Site::start_plain());
+    let scene = Scene::new(&[]);
+    let api = Site::start_plain();
     let checked = |outcome: &str| json!([{"run": "r1", "at": 1, "outcome": outcome}]);
     let estates = [("far", checked("drifted")), ("near", checked("clean")), ("new", json!([]))]
         .map(

@@ -106,7 +106,8 @@ fn an_interrupt_instead_of_a_token_gives_the_terminal_back() {
     // Keep standard input open, so that the prompt for the token waits.
     let mut stdin = child.stdin.take().unwrap();
     stdin.write_all(b"yes\n").unwrap();
-    let (mut stdout, mut seen) = (child.stdout.take().unwrap(), Vec::new());
+    let mut stdout = child.stdout.take().unwrap();
+    let mut seen = Vec::new();
     let asked = |seen: &[u8]| {
         let seen = String::from_utf8_lossy(seen);
         seen.split_once("Token for").is_some_and(|(_, rest)| rest.ends_with("Enter a value: "))

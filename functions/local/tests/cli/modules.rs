@@ -201,7 +201,8 @@ fn a_module_is_copied_into_an_empty_directory_alone() {
     scene.write("local/.hidden/key", b"");
     for (folder, source) in [("a", "registry.example.com/acme/net/aws"), ("b", "../local")] {
         std::fs::create_dir(scene.path().join(folder)).unwrap();
-        let (there, from) = (format!("-chdir={folder}"), format!("-from-module={source}"));
+        let there = format!("-chdir={folder}");
+        let from = format!("-from-module={source}");
         let absent = format!("-from-module={}", server.url("/absent.zip?token=canary"));
         let refused = scene.run(&[&there, "init", &absent]);
         refused.assert_refused("Failed to download module");
@@ -227,7 +228,8 @@ fn an_archive_is_asked_for_with_the_password_that_netrc_has() {
 
 /// Serves a module whose only file is a comment with `content`, and returns a call of it.
 fn served(site: &Site, name: &str, content: &str) -> String {
-    let (path, text) = (format!("/{content}.tar.gz"), format!("# {content}"));
+    let path = format!("/{content}.tar.gz");
+    let text = format!("# {content}");
     let files: BundleFiles = [("main.tf".to_owned(), text)].into_iter().collect();
     site.put(&path, Page::file(files.to_archive().unwrap()));
     format!("module {name:?} {{ source = {:?} }}\n", site.url(&path))

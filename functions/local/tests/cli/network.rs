@@ -45,8 +45,10 @@ fn assert_read(ran: &Ran) {
 
 #[test]
 fn the_s3_backend_takes_its_endpoint_from_the_first_variable_that_is_set() {
-    let (server, other) = (bucket(), BucketServer::start());
-    let (right, wrong) = (server.endpoint(), other.endpoint());
+    let server = bucket();
+    let other = BucketServer::start();
+    let right = server.endpoint();
+    let wrong = other.endpoint();
     let scene = reader("");
     assert_read(&plan(&scene, &[("AWS_S3_ENDPOINT", &right), ("AWS_ENDPOINT_URL", &wrong)]));
     assert_read(&plan(&scene, &[("AWS_ENDPOINT_URL_S3", &right), ("AWS_S3_ENDPOINT", &wrong)]));
@@ -74,7 +76,8 @@ fn the_s3_backend_refuses_a_variable_by_name_if_terraform_would_use_it() {
 #[test]
 fn the_s3_backend_follows_the_proxy_rules_and_trusts_aws_ca_bundle() {
     // As everywhere else, this machine is reached directly.
-    let (proxy, endpoint) = (ProxyServer::start(), bucket().endpoint());
+    let proxy = ProxyServer::start();
+    let endpoint = bucket().endpoint();
     let scene = reader("");
     assert_read(&plan(
         &scene,
@@ -97,7 +100,8 @@ fn the_s3_backend_follows_the_proxy_rules_and_trusts_aws_ca_bundle() {
 #[test]
 fn the_s3_backend_outlasts_throttling_and_names_a_server_that_does_not_recover() {
     let server = bucket();
-    let (scene, endpoint) = (reader(""), server.endpoint());
+    let scene = reader("");
+    let endpoint = server.endpoint();
     let is_throttling = AtomicBool::new(true);
     server.intercept(move |request| {
         (request.key == "app" && is_throttling.swap(false, Ordering::SeqCst))
@@ -172,7 +176,8 @@ fn a_throttled_store_next_to_the_state_is_named_and_is_no_reason_to_declare_a_ne
 
 #[test]
 fn a_slow_credential_process_runs_once_for_all_stores() {
-    let (server, scene) = (bucket(), reader(""));
+    let server = bucket();
+    let scene = reader("");
     let main = String::from_utf8(scene.read("main.tf")).unwrap();
     let second = main.replace("\"app\" {", "\"second\" {").replace("\"name\"", "\"second\"");
     scene.write("second.tf", second.as_bytes());

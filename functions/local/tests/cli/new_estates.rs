@@ -56,8 +56,9 @@ fn assert_named_before_the_flag(said: &str, workspace: &str) {
 
 #[test]
 fn a_backend_that_proves_that_it_has_no_state_needs_no_flag() {
-    let (site, cluster, team) =
-        (Site::start_plain(), ClusterServer::start(), Team::s3("default", ""));
+    let site = Site::start_plain();
+    let cluster = ClusterServer::start();
+    let team = Team::s3("default", "");
     site.put("/gitlab", not_found("404 Not found"));
     site.put("/locked-once", Page::status(204));
     for main in [
@@ -77,8 +78,9 @@ fn a_backend_that_proves_that_it_has_no_state_needs_no_flag() {
 
 #[test]
 fn a_response_that_may_hide_a_state_needs_the_flag() {
-    let (site, cluster, closed) =
-        (Site::start_plain(), ClusterServer::start(), ClusterServer::start());
+    let site = Site::start_plain();
+    let cluster = ClusterServer::start();
+    let closed = ClusterServer::start();
     site.put("/gitlab", not_found("404 Project Not Found"));
     closed.world.deny("get", "namespaces");
     let no_bucket = gcs(&site, "listed", "app", json!({})).replace("listed", "mistyped");
@@ -155,7 +157,8 @@ fn a_mistyped_workspace_is_not_new_next_to_one_that_never_had_a_state() {
 
 #[test]
 fn a_renamed_estate_that_never_had_a_state_is_not_new() {
-    let (server, store) = (HttpBackend::start(), tempfile::tempdir().unwrap());
+    let server = HttpBackend::start();
+    let store = tempfile::tempdir().unwrap();
     let job = |name: &str, main: &str| {
         let path = store.path();
         checkout(
@@ -215,7 +218,8 @@ fn a_failed_request_does_not_let_a_migration_into_the_checkout() {
 #[test]
 fn records_move_to_a_store_in_which_another_job_has_only_planned() {
     let server = BucketServer::start();
-    let (scene, job) = (checkout(THING, ""), checkout(THING, &bucket(&server, "")));
+    let scene = checkout(THING, "");
+    let job = checkout(THING, &bucket(&server, ""));
     scene.succeed(&APPLY);
     job.succeed(&["init"]);
     job.succeed(&["plan", "-out=plan"]);

@@ -22,7 +22,8 @@ fn run() -> Value {
 
 #[test]
 fn unknown_fields_and_values_are_no_error() {
-    let (scene, api) = (Scene::new(&[]), Site::start_plain());
+    let scene = Scene::new(&[]);
+    let api = Site::start_plain();
     let entry =
         json!({"at": 0, "principal": "ada", "actions": ["destroy"], "options": run()["options"]});
     let resource = json!({"address": "a.b", "type": "a", "provider": "", "status": "on_hold"});

@@ -113,7 +113,8 @@ fn a_pipe_gets_the_output_and_stays_a_pipe() {
 fn a_file_that_is_named_by_its_descriptor_is_written_in_place() {
     let scene = applied();
     let path = scene.path().join("redirected");
-    let (writer, reader) = (File::create(&path).unwrap(), File::open(&path).unwrap());
+    let writer = File::create(&path).unwrap();
+    let reader = File::open(&path).unwrap();
     symlink("/dev/fd/1", scene.path().join("out")).unwrap();
     let status = scene.command(&["show", "-summary", "-out=out", "plan"]).stdout(writer).status();
     assert!(status.unwrap().success());

@@ -101,7 +101,8 @@ fn a_copied_directory_is_refused_and_a_moved_one_works_without_plumb_toml() {
 
 #[test]
 fn a_copy_with_its_own_plumb_toml_is_not_a_rename() {
-    let (main, table) = (local(""), |name| project(&[(name, ".", "../state")]));
+    let main = local("");
+    let table = |name| project(&[(name, ".", "../state")]);
     let scene = Scene::new(&[
         (".git/HEAD", ""),
         ("prod/main.tf", &main),
@@ -195,10 +196,9 @@ fn estates_that_share_a_directory_ignore_what_terraform_init_saved() {
 
 #[test]
 fn a_run_refuses_a_new_estate_with_the_backend_of_another() {
-    let (server, state) = (
-        Server::with_store("[store.dir]\npath = \".plumb\"\n", &[("prod", "", ""), ("qa", "", "")]),
-        HttpBackend::start(),
-    );
+    let server =
+        Server::with_store("[store.dir]\npath = \".plumb\"\n", &[("prod", "", ""), ("qa", "", "")]);
+    let state = HttpBackend::start();
     let main = format!(
         "terraform {{\nbackend \"http\" {{ address = {:?} }}\n}}\n{OUTPUT}",
         state.address()
@@ -263,8 +263,8 @@ fn an_unlisted_directory_inherits_nothing_and_still_reaches_its_records() {
     let scene =
         Scene::new(&[("app/main.tf", &main), ("other/main.tf", &main), ("new/main.tf", &main)]);
     // The records that `other` got by inheriting the settings below.
-    let (init, select) =
-        ("-backend-config=path=state", ["-chdir=other", "workspace", "select", "blue"]);
+    let init = "-backend-config=path=state";
+    let select = ["-chdir=other", "workspace", "select", "blue"];
     scene.succeed(&["-chdir=other", "init", init]);
     scene.succeed(&["-chdir=other", "workspace", "new", "blue"]);
     apply_in(&scene, "-chdir=other");

@@ -26,7 +26,8 @@ fn deny_writes(server: &BucketServer) {
 
 #[test]
 fn any_job_with_access_to_a_shared_store_applies_a_plan() {
-    let (bucket_server, cluster_server) = (BucketServer::start(), ClusterServer::start());
+    let bucket_server = BucketServer::start();
+    let cluster_server = ClusterServer::start();
     for project in [bucket(&bucket_server, ""), cluster(&cluster_server)] {
         let planner = job(&project);
         planner.succeed(&["plan", "-out=saved"]);
@@ -107,8 +108,10 @@ fn a_plan_from_another_checkout_without_a_shared_store_says_what_to_set() {
 
 #[test]
 fn the_key_moves_with_the_records() {
-    let (bucket_server, cluster_server) = (BucketServer::start(), ClusterServer::start());
-    let (old, new) = (bucket(&bucket_server, ""), cluster(&cluster_server));
+    let bucket_server = BucketServer::start();
+    let cluster_server = ClusterServer::start();
+    let old = bucket(&bucket_server, "");
+    let new = cluster(&cluster_server);
     let planner = job(&old);
     planner.succeed(&["plan", "-out=saved"]);
     let applier = job_after(&planner, &new);

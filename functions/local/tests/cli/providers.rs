@@ -160,7 +160,8 @@ fn tokens_come_from_a_credentials_helper() {
 #[test]
 fn a_proxy_of_the_environment_leads_to_registries() {
     let estate = Estate::new("1.0.0");
-    let (site, proxy) = (&estate.registry.site, ProxyServer::start());
+    let site = &estate.registry.site;
+    let proxy = ProxyServer::start();
     proxy.lead_to(&format!("{}:443", Site::NAME), &site.host());
     let main = String::from_utf8(estate.scene.read("main.tf")).unwrap();
     estate.scene.write("main.tf", main.replace(&site.host(), Site::NAME).as_bytes());
@@ -240,7 +241,8 @@ fn a_mirror_is_filled_and_installed_from() {
 
 #[test]
 fn a_mirror_in_a_bucket_is_filled_as_functions_read_it() {
-    let (estate, bucket) = (Estate::new("~> 1.0"), BucketServer::start());
+    let estate = Estate::new("~> 1.0");
+    let bucket = BucketServer::start();
     let endpoint = bucket.endpoint();
     let aws = [
         ("AWS_ENDPOINT_URL", endpoint.as_str()),
@@ -302,7 +304,8 @@ fn schemas_are_for_programs() {
 fn the_lock_file_stays_where_only_constraints_change_or_a_state_may_need_it() {
     let estate = Estate::new("~> 1.0");
     estate.succeed(&["init", "-backend=false", "-var-file=ignored"]);
-    let (locks, main) = (estate.locks(), String::from_utf8(estate.scene.read("main.tf")).unwrap());
+    let locks = estate.locks();
+    let main = String::from_utf8(estate.scene.read("main.tf")).unwrap();
     estate.scene.write("main.tf", main.replace("~> 1.0", "~> 1.1").as_bytes());
     estate.succeed(&["init", "-backend=false"]);
     assert_eq!(estate.locks(), locks);

@@ -60,7 +60,8 @@ fn a_store_that_a_colleague_has_filled_since_init_is_not_left_by_mistake() {
         ("main.tf", "resource \"terraform_data\" \"a\" {}\n"),
         ("plumb.toml", &*project(store.path())),
     ];
-    let (mine, theirs) = (Scene::new(&files), Scene::new(&files));
+    let mine = Scene::new(&files);
+    let theirs = Scene::new(&files);
     mine.succeed(&["init"]);
     theirs.succeed(&["apply", "-auto-approve"]);
     mine.write("plumb.toml", project(&store.path().join("mistyped")).as_bytes());
@@ -140,7 +141,8 @@ fn setup_keeps_the_records_of_shared_states_out_of_the_clone() {
 fn a_copy_of_a_state_is_not_mistaken_for_the_original() {
     let team = Team::s3("default", "");
     team.bucket().put("copy", team.state().to_string());
-    let (original, copy) = (team.checkout(NEXT_TO_STATE), team.checkout(NEXT_TO_STATE));
+    let original = team.checkout(NEXT_TO_STATE);
+    let copy = team.checkout(NEXT_TO_STATE);
     set_key(&copy, &team, "copy");
     for scene in [&original, &copy] {
         scene.succeed(&["migrate"]);

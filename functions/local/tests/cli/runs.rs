@@ -30,7 +30,8 @@ fn a_run_is_found_by_its_beginning_or_its_plan() {
     let scene = Scene::new(&[("main.tf", ONE)]);
     scene.succeed(&["apply", "-auto-approve"]);
     let run = scene.succeed(&["runs", "list", "-json"]).json()["runs"][0].clone();
-    let (name, plan) = (run["run"].as_str().unwrap(), run["plan"].as_str().unwrap());
+    let name = run["run"].as_str().unwrap();
+    let plan = run["plan"].as_str().unwrap();
     assert_eq!(scene.succeed(&["runs", "show", "-json", &name[..12]]).json()["run"], *name);
     let shown = scene.succeed(&["runs", "show", &plan[..12]]).stdout;
     assert!(shown.contains("create") && shown.contains("terraform_data.one: recorded"), "{shown}");
@@ -39,7 +40,8 @@ fn a_run_is_found_by_its_beginning_or_its_plan() {
 
 #[test]
 fn plumb_remote_is_used_only_if_the_records_have_no_answer() {
-    let (scene, api) = (Scene::new(&[("main.tf", ONE)]), Site::start_plain());
+    let scene = Scene::new(&[("main.tf", ONE)]);
+    let api = Site::start_plain();
     api.put("/runs", Page::json(r#"{"runs": [{"run": "far"}]}"#));
     api.put("/runs/far", Page::json(r#"{"run": "far"}"#));
     let environment = [("PLUMB_REMOTE", &*api.url("")), ("PLUMB_TOKEN", "token")];

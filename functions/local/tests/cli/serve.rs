@@ -326,7 +326,8 @@ fn the_files_of_new_tokens_are_named_and_what_is_in_them_is_not_printed() {
 fn a_push_is_planned_approved_and_applied_and_github_is_told() {
     let laptop = Laptop::new(CONFIGURATION);
     let serving = laptop.serve();
-    let (grace, ada) = (laptop.token("grace"), laptop.token("ada"));
+    let grace = laptop.token("grace");
+    let ada = laptop.token("ada");
     let run = serving.pushed(&sha("b"));
     assert_eq!(serving.pushed(&sha("b")), run, "a repeated delivery is the same run");
     serving.says("waiting for approval");
@@ -393,7 +394,8 @@ module "m" { source = "./${var.folder}" }
     let laptop = Laptop::new("");
     laptop.github.put("/repos/acme/infra/tarball/", Page::file(tar.unwrap().stdout));
     let serving = laptop.serve();
-    let (run, grace) = (serving.pushed(&sha("b")), laptop.token("grace"));
+    let run = serving.pushed(&sha("b"));
+    let grace = laptop.token("grace");
     let waiting = serving.reaches(&run, &grace, "waiting_for_approval");
     serving.approve(&run, &grace, &waiting);
     serving.reaches(&run, &grace, "applied");
@@ -436,7 +438,8 @@ fn the_limits_in_the_commit_hold_for_its_apply() {
     let commit = archive_with(&project, crate::call_limits::EXCLUSIVE);
     laptop.github.put("/repos/acme/infra/tarball/", Page::file(commit));
     let serving = laptop.serve();
-    let (run, grace) = (serving.pushed(&sha("b")), laptop.token("grace"));
+    let run = serving.pushed(&sha("b"));
+    let grace = laptop.token("grace");
     serving.approve(&run, &grace, &serving.reaches(&run, &grace, "waiting_for_approval"));
     serving.reaches(&run, &grace, "applied");
 }

@@ -141,7 +141,9 @@ fn root_modules_and_their_dependencies_are_found() {
 
 #[test]
 fn backends_are_matched_and_what_cannot_be_is_reported() {
-    let (a, b, c) = (s3("a", "b"), s3("b", "a"), s3("c", "elsewhere"));
+    let a = s3("a", "b");
+    let b = s3("b", "a");
+    let c = s3("c", "elsewhere");
     let scene =
         repository(&[("envs/a/main.tf", &a), ("envs/b/main.tf", &b), ("envs-a/main.tf", &c)]);
     let printed = as_ada(&scene, &["setup"]).stdout;

@@ -173,7 +173,8 @@ fn the_history_names_attributes_and_shows_no_values() {
 fn a_restore_asks_first_follows_a_move_and_can_be_undone() {
     for addresses in [&[][..], &["terraform_data.db"], &["terraform_data.orders"]] {
         let scene = applied();
-        let (good, run) = (pull(&scene), last_run(&scene));
+        let good = pull(&scene);
+        let run = last_run(&scene);
         scene.write("main.tf", RENAMED.as_bytes());
         scene.succeed(APPLY);
         let bad = pull(&scene);
@@ -182,7 +183,8 @@ fn a_restore_asks_first_follows_a_move_and_can_be_undone() {
         assert_eq!((refused.code, pull(&scene)), (1, bad.clone()));
 
         let said = restore(&scene, &run[..8], addresses);
-        let (now, good) = (content(&pull(&scene)), content(&good));
+        let now = content(&pull(&scene));
+        let good = content(&good);
         match addresses.is_empty() {
             true => assert_eq!(now, good),
             false => assert_eq!(now["resources"], json!([good["resources"][0]])),
@@ -266,7 +268,8 @@ fn no_command_accepts_a_vanished_record_in_passing() {
 fn a_restore_follows_a_move_to_a_record_that_is_lost() {
     for (selected, damaged) in [("terraform_data.db", false), ("terraform_data.orders", true)] {
         let scene = applied();
-        let (good, run) = (pull(&scene), last_run(&scene));
+        let good = pull(&scene);
+        let run = last_run(&scene);
         scene.succeed(&["state", "mv", "terraform_data.db", "terraform_data.orders"]);
         let record = stored(&scene, "r/i/terraform_5fdata.orders");
         match damaged {
@@ -377,7 +380,8 @@ fn entries_of_format_1_are_read() {
         std::fs::copy(fixtures.join(format!("entry-{number}.json")), entry).unwrap();
     }
     let expected = std::fs::read_to_string(fixtures.join("state.json")).unwrap();
-    let (found, expected) = (content(&pull_at(&scene, "latest")), content(&expected));
+    let found = content(&pull_at(&scene, "latest"));
+    let expected = content(&expected);
     for part in ["resources", "outputs", "check_results"] {
         assert_eq!(found[part], expected[part]);
     }

@@ -180,7 +180,8 @@ fn what_a_store_is_named_wrongly_by_is_refused_before_anything_is_asked() {
 
 #[test]
 fn an_estate_moves_from_a_directory_to_a_bucket_and_to_a_cluster() {
-    let (bucket_server, cluster_server) = (BucketServer::start(), ClusterServer::start());
+    let bucket_server = BucketServer::start();
+    let cluster_server = ClusterServer::start();
     let scene = Scene::new(&[("main.tf", MAIN)]);
     scene.succeed(&["apply", "-auto-approve"]);
 

@@ -24,7 +24,8 @@ fn states<const N: usize>(values: [&str; N]) -> [String; N] {
 }
 
 fn settings(server: &BucketServer, more: &str) -> String {
-    let (bucket, endpoint) = (BucketServer::BUCKET, server.endpoint());
+    let bucket = BucketServer::BUCKET;
+    let endpoint = server.endpoint();
     format!(
         "bucket = {bucket:?}\nregion = \"us-east-1\"\nuse_path_style = true\nendpoints = {{ s3 = {endpoint:?} }}\n{more}\n"
     )
@@ -55,7 +56,8 @@ fn output(scene: &Scene) -> String {
 
 #[test]
 fn an_unmigrated_state_is_read_and_nothing_is_written() {
-    let (server, [state]) = (BucketServer::start(), states(["old"]));
+    let server = BucketServer::start();
+    let [state] = states(["old"]);
     server.put("net", state);
     let scene = checkout(&server, "key = \"net\"");
     scene.succeed(&["init"]);
@@ -110,7 +112,8 @@ fn a_state_that_cannot_be_read_is_never_shown_as_empty() {
 
 #[test]
 fn credentials_for_only_the_states_key_are_enough_to_read_it() {
-    let (server, [state]) = (BucketServer::start(), states(["old"]));
+    let server = BucketServer::start();
+    let [state] = states(["old"]);
     server.put("net", state);
     server.intercept(|it| (it.key != "net").then(|| Answer::s3_error(403, "AccessDenied", "No")));
     let plan = checkout(&server, "key = \"net\"").succeed(&["plan", "-detailed-exitcode"]);
@@ -120,7 +123,8 @@ fn credentials_for_only_the_states_key_are_enough_to_read_it() {
 
 #[test]
 fn a_state_that_terraform_writes_after_init_is_not_created_again() {
-    let (scene, [state]) = (Scene::new(&[("main.tf", RESOURCES)]), states(["old"]));
+    let scene = Scene::new(&[("main.tf", RESOURCES)]);
+    let [state] = states(["old"]);
     scene.succeed(&["init"]);
     scene.write("terraform.tfstate", state.as_bytes());
     scene.succeed(&["plan", "-detailed-exitcode"]);
@@ -129,7 +133,8 @@ fn a_state_that_terraform_writes_after_init_is_not_created_again() {
 
 #[test]
 fn records_go_next_to_the_state_if_the_bucket_meets_the_contract() {
-    let (server, [state]) = (BucketServer::start(), states(["old"]));
+    let server = BucketServer::start();
+    let [state] = states(["old"]);
     server.put("team/net", state);
     let strict =
         Scene::new(&[("main.tf", &with_backend("s3", &settings(&server, "key = \"team/net\"")))]);
@@ -177,7 +182,8 @@ fn backend_settings_select_the_records_as_they_select_a_state() {
 
 #[test]
 fn a_store_that_is_added_later_does_not_revive_the_old_state() {
-    let (server, [state]) = (BucketServer::start(), states(["old"]));
+    let server = BucketServer::start();
+    let [state] = states(["old"]);
     server.put("net", state);
     let first = checkout(&server, "key = \"net\"");
     first.succeed(&["migrate"]);
@@ -194,7 +200,8 @@ fn a_store_that_is_added_later_does_not_revive_the_old_state() {
 
 #[test]
 fn an_existing_default_store_stays_in_use_until_it_is_moved() {
-    let (server, [state]) = (BucketServer::start(), states(["old"]));
+    let server = BucketServer::start();
+    let [state] = states(["old"]);
     server.put("net", state);
     let scene = checkout(&server, "key = \"net\"");
     scene.write("plumb.toml", b"[store.dir]\n");
@@ -300,7 +307,8 @@ fn a_mirror_that_the_estate_has_no_note_of_is_recognized_by_its_content() {
 
 #[test]
 fn readers_follow_a_workspace_to_the_records_next_to_its_state() {
-    let (server, [state]) = (BucketServer::start(), states(["old"]));
+    let server = BucketServer::start();
+    let [state] = states(["old"]);
     server.put("prod/net", state);
     let backend = "key = \"net\"\nworkspace_key_prefix = \"\"";
     let scene = checkout(&server, backend);
@@ -322,7 +330,8 @@ fn readers_follow_a_workspace_to_the_records_next_to_its_state() {
 
 #[test]
 fn readers_follow_a_state_to_its_estate_and_not_to_a_copy() {
-    let (server, [state]) = (BucketServer::start(), states(["old"]));
+    let server = BucketServer::start();
+    let [state] = states(["old"]);
     server.put("net", state.clone());
     server.put("copy", state);
     let project = "[store.dir]\npath = \"all\"\n[estates.net]\ndirectory = \"net\"\n[estates.app]\ndirectory = \"app\"\n";
@@ -360,7 +369,8 @@ fn readers_follow_a_state_file_to_its_records() {
 
 #[test]
 fn the_http_backend_takes_its_address_and_login_from_the_environment() {
-    let (site, [state]) = (Site::start_plain(), states(["old"]));
+    let site = Site::start_plain();
+    let [state] = states(["old"]);
     site.put("/state", Page::file(state));
     let scene =
         Scene::new(&[("main.tf", &with_backend("http", "")), ("plumb.toml", "[store.dir]\n")]);
@@ -378,7 +388,8 @@ fn the_http_backend_takes_its_address_and_login_from_the_environment() {
 
 #[test]
 fn the_backend_is_used_only_in_an_allowed_account() {
-    let (aws, [state]) = (Site::start_plain(), states(["old"]));
+    let aws = Site::start_plain();
+    let [state] = states(["old"]);
     let identity = "<GetCallerIdentityResponse><GetCallerIdentityResult><Account>111122223333</Account></GetCallerIdentityResult></GetCallerIdentityResponse>";
     aws.put("/sts/", Page::file(identity));
     aws.put("/states/net", Page::file(state));

@@ -248,7 +248,8 @@ fn plans_of_others_expired_used_or_damaged() {
     scene.succeed(&["plan", "-var=left=2", "-out=left.bin"]);
     let fresh = scene.validate("left.bin", &[]);
     assert_verdict(&fresh, "authenticity", "pass", "are all valid");
-    let (key, aside) = (scene.path().join(".plumb/key"), scene.path().join("key"));
+    let key = scene.path().join(".plumb/key");
+    let aside = scene.path().join("key");
     std::fs::rename(&key, &aside).unwrap();
     let foreign = scene.validate("left.bin", &[]);
     assert_eq!((foreign.code, &foreign.json()["code"]), (5, &json!("unauthentic")));

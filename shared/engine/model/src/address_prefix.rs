@@ -63,7 +63,8 @@ impl AddressPrefix {
 
     /// Every prefix that contains an address, so that sets of prefixes need no scan.
     pub fn all_of(address: &ResourceInstance) -> Vec<AddressPrefix> {
-        let (mut all, mut module) = (vec![AddressPrefix::default()], ModuleInstance::root());
+        let mut all = vec![AddressPrefix::default()];
+        let mut module = ModuleInstance::root();
         for step in address.module.0.iter() {
             all.push(Self::call(&module, &step.name));
             module = module.child(step.name.clone(), step.key.clone());

@@ -64,7 +64,8 @@ impl Comparison<'_> {
         mut context: Context,
     ) {
         context.sensitive |= planned.marks().is_secret() || actual.marks().is_secret();
-        let (planned, actual) = (planned.unmark(), actual.unmark());
+        let planned = planned.unmark();
+        let actual = actual.unmark();
         if planned.kind() == actual.kind() || self.ignored.iter().any(|i| path.starts_with(i)) {
             return;
         }
@@ -162,7 +163,8 @@ impl Comparison<'_> {
             items.dedup();
             items
         };
-        let (a, b) = (strip(planned), strip(actual));
+        let a = strip(planned);
+        let b = strip(actual);
         if a == b {
             return;
         }

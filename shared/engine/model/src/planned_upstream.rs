@@ -23,8 +23,8 @@ impl StateSelector {
     }
 
     pub fn of_tfe_outputs(config: &Value) -> StateSelector {
-        let (workspace, organization) =
-            (argument(config, "workspace"), argument(config, "organization"));
+        let workspace = argument(config, "workspace");
+        let organization = argument(config, "organization");
         StateSelector([Value::dynamic_null(), workspace, organization])
     }
 

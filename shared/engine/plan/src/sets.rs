@@ -35,8 +35,8 @@ pub fn read_set(
     reading: &EstateReading,
     write_set: &BTreeMap<ResourceInstance, SetMember>,
 ) -> BTreeMap<ResourceInstance, SetMember> {
-    let (origins, nothing) =
-        (unsettled_origins(configuration, reading, write_set), LookedAt::Paths(Vec::new()));
+    let origins = unsettled_origins(configuration, reading, write_set);
+    let nothing = LookedAt::Paths(Vec::new());
     let looked_at = origins.iter().map(|origin| (origin, &nothing)).chain(&plan.reads.instances);
     looked_at
         .filter(|(address, _)| !write_set.contains_key(*address))

@@ -161,7 +161,8 @@ fn result_type(then: &Value, otherwise: &Value) -> Option<Type> {
         matches!(value.kind(), Kind::Null(Type::Dynamic))
             && value.marks().without(values::Marks::CONCEALED).is_empty()
     };
-    let (then_type, otherwise_type) = (then.ty(), otherwise.ty());
+    let then_type = then.ty();
+    let otherwise_type = otherwise.ty();
     if untyped_null(then) || then_type == otherwise_type {
         Some(otherwise_type)
     } else if untyped_null(otherwise) {
@@ -179,7 +180,8 @@ fn either(then: &Value, otherwise: &Value, ty: Type) -> Value {
         return Value::null(ty);
     }
     let not_null = then.is_definitely_not_null() && otherwise.is_definitely_not_null();
-    let (a, b) = (Range::of(then), Range::of(otherwise));
+    let a = Range::of(then);
+    let b = Range::of(otherwise);
     let mut refinement = Refinement { not_null, ..Refinement::default() };
     if then.ty() == Type::Number && otherwise.ty() == Type::Number {
         refinement.number_min = both(a.min, b.min, |a, b| match a.value.cmp(&b.value) {
@@ -321,7 +323,8 @@ fn describe_mismatch(then: &Type, otherwise: &Type) -> String {
         }
         _ => {}
     }
-    let (then, otherwise) = (then.friendly_name(), otherwise.friendly_name());
+    let then = then.friendly_name();
+    let otherwise = otherwise.friendly_name();
     if then == otherwise {
         return "At least one deeply-nested attribute or element is not compatible across both the 'true' and the 'false' value".into();
     }

@@ -200,7 +200,8 @@ fn inputs(
             _ => scope.value(&reference).ok().map(|value| (reference, value)),
         }
     };
-    let (mut inputs, mut is_decided) = (Vec::new(), true);
+    let mut inputs = Vec::new();
+    let mut is_decided = true;
     visit_traversals(expression, None, &mut |visit| match visit {
         Visit::Traversal(traversal) => match input(traversal) {
             Some(input) => inputs.push(input),

@@ -63,7 +63,8 @@ impl FileSystem for ConfinedDisk {
     }
     fn read_directory(&self, path: &Path) -> io::Result<Vec<DirectoryEntry>> {
         self.check(path)?;
-        let (mut entries, directory) = (self.disk.read_directory(path)?, self.disk.resolve(path));
+        let mut entries = self.disk.read_directory(path)?;
+        let directory = self.disk.resolve(path);
         for entry in entries.iter_mut().filter(|entry| entry.kind == FileKind::Other) {
             entry.kind = marked_kind(&directory.join(&entry.name)).unwrap_or(entry.kind);
         }

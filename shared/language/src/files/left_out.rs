@@ -22,7 +22,8 @@ pub fn marker_target(name: &OsStr, kind: FileKind) -> OsString {
 pub fn marked_kind(path: &Path) -> Option<FileKind> {
     // With a trailing slash, the system would follow the link.
     let path = path.components().as_path();
-    let (name, target) = (path.file_name()?, std::fs::read_link(path).ok()?);
+    let name = path.file_name()?;
+    let target = std::fs::read_link(path).ok()?;
     let kinds = [FileKind::File, FileKind::Directory];
     kinds.into_iter().find(|kind| target.as_os_str() == marker_target(name, *kind))
 }

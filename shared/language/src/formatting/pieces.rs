@@ -41,7 +41,8 @@ impl<'t> Piece<'t> {
 pub(super) fn of<'t>(text: &'t [u8], tokens: &[Token]) -> Vec<Piece<'t>> {
     let mut before = 0;
     let piece = |token: &Token| {
-        let (start, end) = (token.start as usize, token.end as usize);
+        let start = token.start as usize;
+        let end = token.end as usize;
         let spaces = start.saturating_sub(before);
         before = end;
         let text = Cow::Borrowed(text.get(start..end).unwrap_or_default());

@@ -78,7 +78,8 @@ fn same_type(a: &[Value]) -> Result<Type, Failure> {
 }
 
 fn refusal(got: &Type, want: &Type) -> Failure {
-    let (got, want) = (got.friendly_name(), want.friendly_constraint_name());
+    let got = got.friendly_name();
+    let want = want.friendly_constraint_name();
     Failure::argument(0, format!("cannot convert {got} to {want}"))
 }
 
@@ -102,7 +103,8 @@ fn to(a: &[Value], want: &Type) -> Result<Value, Failure> {
             _ => None,
         };
         if let Some(hidden) = hidden {
-            let (got, want) = (got.friendly_name(), want.friendly_constraint_name());
+            let got = got.friendly_name();
+            let want = want.friendly_constraint_name();
             let message = format!("cannot convert this {hidden} {got} to {want}");
             return Failure::argument(0, message);
         }

@@ -82,10 +82,12 @@ impl Time {
     }
     fn civil(self) -> Civil {
         let seconds = (self.instant.div_euclid(NANOSECONDS)) as i64 + self.offset;
-        let (days, second) = (seconds.div_euclid(86_400), seconds.rem_euclid(86_400));
+        let days = seconds.div_euclid(86_400);
+        let second = seconds.rem_euclid(86_400);
         // The calculation uses eras of 400 years that start on 1 March.
         let shifted = days + 719_468;
-        let (era, of_era) = (shifted.div_euclid(146_097), shifted.rem_euclid(146_097));
+        let era = shifted.div_euclid(146_097);
+        let of_era = shifted.rem_euclid(146_097);
         let year_of_era = (of_era - of_era / 1460 + of_era / 36_524 - of_era / 146_096) / 365;
         let of_year = of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
         let from_march = (5 * of_year + 2) / 153;
@@ -116,14 +118,16 @@ impl fmt::Display for Time {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Civil { year, month, day, hour, minute, second, .. } = self.civil();
         let zone = self.offset_or_z();
-        let (sign, year) = (if year < 0 { "-" } else { "" }, year.abs());
+        let sign = if year < 0 { "-" } else { "" };
+        let year = year.abs();
         write!(f, "{sign}{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}{zone}")
     }
 }
 
 fn days_before(year: i64, month: i64, day: i64) -> i64 {
     let year = if month <= 2 { year - 1 } else { year };
-    let (era, of_era) = (year.div_euclid(400), year.rem_euclid(400));
+    let era = year.div_euclid(400);
+    let of_era = year.rem_euclid(400);
     let from_march = (month + 9) % 12;
     let of_year = (153 * from_march + 2) / 5 + day - 1;
     era * 146_097 + of_era * 365 + of_era / 4 - of_era / 100 + of_year - 719_468
@@ -323,7 +327,8 @@ fn parse_duration(text: &str) -> Result<i128, Failure> {
             "m" => 60 * NANOSECONDS,
             "h" => 3600 * NANOSECONDS,
             unknown => {
-                let (unknown, text) = (quoted(unknown), quoted(text));
+                let unknown = quoted(unknown);
+                let text = quoted(text);
                 let message = format!("time: unknown unit {unknown} in duration {text}");
                 return Err(Failure::other(message));
             }

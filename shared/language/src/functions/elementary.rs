@@ -23,7 +23,8 @@ pub(super) fn logarithm(number: f64) -> f64 {
         mantissa *= 2.0;
         scale -= 1;
     }
-    let (rest, scale) = (mantissa - 1.0, scale as f64);
+    let rest = mantissa - 1.0;
+    let scale = scale as f64;
     let quotient = rest / (2.0 + rest);
     let square = quotient * quotient;
     let fourth = square * square;
@@ -52,7 +53,8 @@ pub(super) fn power(base: f64, exponent: f64) -> f64 {
         let root = base.sqrt();
         return if exponent > 0.0 { root } else { 1.0 / root };
     }
-    let (mut whole, mut rest) = (exponent.abs().trunc(), exponent.abs().fract());
+    let mut whole = exponent.abs().trunc();
+    let mut rest = exponent.abs().fract();
     let mut mantissa = 1.0;
     if rest != 0.0 {
         if rest > 0.5 {

@@ -33,7 +33,8 @@ pub(super) static FUNCTIONS: &[Function] = &[
 ];
 
 fn format_one(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
-    let (format, values) = (text(a, 0), a.get(1..).unwrap_or_default());
+    let format = text(a, 0);
+    let values = a.get(1..).unwrap_or_default();
     if values.iter().all(Value::is_wholly_known) {
         return render(format, values).map(Value::string);
     }
@@ -54,7 +55,8 @@ fn format_one(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, 
 }
 
 fn format_list(context: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
-    let (format, values) = (text(a, 0), a.get(1..).unwrap_or_default());
+    let format = text(a, 0);
+    let values = a.get(1..).unwrap_or_default();
     if values.is_empty() {
         let one = format_one(context, a, &Type::String)?;
         return Ok(Value::list(Type::String, vec![one]));
@@ -375,7 +377,8 @@ fn write_integer(verb: &Verb<'_>, integer: &IBig, out: &mut String) {
     let mut zeros = verb.precision.unwrap_or(0).saturating_sub(digits.len());
     let length = sign.len() + prefix.len() + zeros + digits.len();
     let missing = verb.width.unwrap_or(0).saturating_sub(length);
-    let (mut left, mut right) = (0, 0);
+    let mut left = 0;
+    let mut right = 0;
     match (verb.minus, verb.zero && verb.precision.is_none()) {
         (true, _) => right = missing,
         (false, true) => zeros = missing,

@@ -94,7 +94,8 @@ fn relative(path: &Path, base: &Path) -> PathBuf {
         let kept = p.components().filter(|c| !matches!(c, Component::CurDir));
         kept.map(|c| PathBuf::from(c.as_os_str())).collect()
     };
-    let (path, base) = (normal(path), normal(base));
+    let path = normal(path);
+    let base = normal(base);
     let common = path.iter().zip(&base).take_while(|(a, b)| a == b).count();
     let up = base.len() - common;
     let mut out: PathBuf = std::iter::repeat_n("..", up).collect();

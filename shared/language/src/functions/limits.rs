@@ -53,7 +53,8 @@ pub(crate) fn conversion_failure(value: &Value, ty: &Type, invalid: Failure) -> 
     }
     let mut open = vec![(value, ty)];
     while let Some((value, ty)) = open.pop() {
-        let (items, members) = (value.as_slice().unwrap_or_default(), value.as_map());
+        let items = value.as_slice().unwrap_or_default();
+        let members = value.as_map();
         let members = members.into_iter().flatten();
         match ty {
             Type::Number if value.as_str().is_some_and(Number::is_too_long) => {

@@ -193,7 +193,8 @@ fn zipmap_type(a: &[Value]) -> Result<Type, Failure> {
 
 fn zipmap(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let [keys, values] = a else { return Ok(Value::unknown(ty.clone())) };
-    let (names, items) = (elements(a, 0), elements(a, 1));
+    let names = elements(a, 0);
+    let items = elements(a, 1);
     let mut marks = keys.marks() | values.marks();
     if !keys.is_wholly_known() {
         return Ok(Value::unknown(ty.clone()).with_marks(marks));

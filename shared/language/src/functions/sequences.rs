@@ -281,9 +281,10 @@ fn matchkeys(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, F
     }
     let common = unify(&[keys.ty(), wanted.ty()]).unwrap_or(Type::Dynamic);
     let to_common = |value: &Value| convert(value, &common).map_err(Failure::from);
-    let (keys, wanted) = (to_common(keys)?, to_common(wanted)?);
-    let (keys, wanted) =
-        (keys.as_slice().unwrap_or_default(), wanted.as_slice().unwrap_or_default());
+    let keys = to_common(keys)?;
+    let wanted = to_common(wanted)?;
+    let keys = keys.as_slice().unwrap_or_default();
+    let wanted = wanted.as_slice().unwrap_or_default();
     if wanted.is_empty() {
         return Ok(sequence(ty, Vec::new()));
     }
@@ -314,7 +315,8 @@ fn range(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failur
     let (start, end, step) = match a.len() {
         1 => (zero.clone(), number(a, 0)?.clone(), one(*number(a, 0)? < zero)),
         2 => {
-            let (start, end) = (number(a, 0)?, number(a, 1)?);
+            let start = number(a, 0)?;
+            let end = number(a, 1)?;
             (start.clone(), end.clone(), one(end < start))
         }
         3 => (number(a, 0)?.clone(), number(a, 1)?.clone(), number(a, 2)?.clone()),
@@ -382,7 +384,8 @@ fn bounds(a: &[Value]) -> Result<(Option<usize>, Option<usize>), Failure> {
             _ => Ok(Some(i)),
         }
     };
-    let (start, end) = (bound(1, "start index")?, bound(2, "end index")?);
+    let start = bound(1, "start index")?;
+    let end = bound(2, "end index")?;
     match (start, end) {
         (Some(start), Some(end)) if start > end => {
             Err(Failure::argument(1, "start index must not be greater than end index"))

@@ -201,7 +201,9 @@ fn join(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failur
 }
 
 fn replace(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
-    let (s, pattern, by) = (text(a, 0), text(a, 1), text(a, 2));
+    let s = text(a, 0);
+    let pattern = text(a, 1);
+    let by = text(a, 2);
     let expression = pattern.strip_prefix('/').and_then(|p| p.strip_suffix('/'));
     if let Some(expression) = expression {
         return expressions::replace_all(expression, s, by).map(Value::string);
@@ -215,7 +217,8 @@ fn replace(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Fail
 }
 
 fn split(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
-    let (separator, s) = (text(a, 0), text(a, 1));
+    let separator = text(a, 0);
+    let s = text(a, 1);
     check_count(s.matches(separator).count())?;
     let parts = match separator.is_empty() {
         true => s.chars().map(|c| Value::string(c.encode_utf8(&mut [0; 4]))).collect(),
@@ -239,7 +242,8 @@ fn startswith(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, 
 
 fn substr(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     let s = text(a, 0);
-    let (mut offset, length) = (integer(a, 1)?, integer(a, 2)?);
+    let mut offset = integer(a, 1)?;
+    let length = integer(a, 2)?;
     // As in Terraform, a length of zero with a negative offset means the rest of the string.
     let rest = length < 0 || (length == 0 && offset < 0);
     if offset < 0 {

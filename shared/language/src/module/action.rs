@@ -157,7 +157,8 @@ impl Decoder<'_> {
     pub(super) fn action_block(&mut self, block: Block) -> Option<ActionBlock> {
         let span = block.header_span();
         let [ty, name] = block.labels.as_slice() else { return None };
-        let (ty, name) = (ty.clone(), name.clone());
+        let ty = ty.clone();
+        let name = name.clone();
         self.check_identifier(&ty.text, "Invalid action type", ty.span);
         self.check_identifier(&name.text, "Invalid action name", name.span);
         let mut config = block.body.with_content(Vec::new(), Vec::new());

@@ -56,7 +56,8 @@ pub(super) fn parse_target(traversal: &Traversal, of: AddressOf) -> Result<Parse
         }))
         .collect();
     let mut rest = steps.as_slice();
-    let (mut module, mut module_keys) = (Vec::new(), Vec::new());
+    let mut module = Vec::new();
+    let mut module_keys = Vec::new();
     while let [(Step::Name(word), span), after @ ..] = rest
         && &**word == "module"
     {

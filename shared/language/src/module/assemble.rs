@@ -260,7 +260,8 @@ impl Assembly<'_> {
                     module.provider_configs.insert(address, config);
                 }
                 None => {
-                    let (name, alias) = (&config.local_name, config.alias.as_deref().unwrap_or(""));
+                    let name = &config.local_name;
+                    let alias = config.alias.as_deref().unwrap_or("");
                     decoder.error(
                         "Missing base provider configuration for override",
                         format!(
@@ -448,7 +449,8 @@ fn append_storage(
         cloud = Some(next);
     }
     if let (Some(backend), Some(cloud)) = (&backend, &cloud) {
-        let (cloud, at) = (decoder.place(cloud.span), decoder.place(backend.span));
+        let cloud = decoder.place(cloud.span);
+        let at = decoder.place(backend.span);
         decoder.error(
             "Conflicting 'cloud' and 'backend' configuration blocks are present",
             format!("A module may declare either one 'cloud' block OR one 'backend' block configuring a state backend. The 'cloud' block is configured at {cloud}; a backend is configured at {at}. Remove the backend block to configure HCP Terraform or Terraform Enteprise."),

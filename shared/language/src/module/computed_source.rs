@@ -25,7 +25,9 @@ impl EarlyScope<'_> {
         // Other calls of the same directory may pass other values, so each gets its own copy.
         let mut module = Module::clone(&self.module);
         for call in module.module_calls.values_mut().filter(|call| call.expressions.computed) {
-            (call.source, call.written_source, call.version) = (None, None, None);
+            call.source = None;
+            call.written_source = None;
+            call.version = None;
             if constants_are_valid && let Err(errors) = self.resolve_call(call) {
                 diagnostics.extend(errors);
             }

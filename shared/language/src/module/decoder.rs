@@ -218,7 +218,8 @@ impl<'s> Decoder<'s> {
 
     fn has_labels(&mut self, block: &Block, expected: &BlockType) -> bool {
         let name = expected.name;
-        let (given, wanted) = (block.labels.len(), expected.labels.len());
+        let given = block.labels.len();
+        let wanted = expected.labels.len();
         let diagnostic = if let Some(extra) = block.labels.get(wanted) {
             let detail = match wanted {
                 0 => format!("No labels are expected for {name} blocks."),

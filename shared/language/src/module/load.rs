@@ -175,7 +175,8 @@ fn read_files(
     let decode = |texts: &ModuleTexts| {
         let mut decoded = Vec::new();
         for (name, text) in &texts.files {
-            let (path, text) = (directory.join(name), text.as_deref());
+            let path = directory.join(name);
+            let text = text.as_deref();
             decoded.extend(decode_file(dialect, text, &path, name, sources, &mut diagnostics));
         }
         let (module, more) = assemble(directory.to_owned(), decoded, sources, dialect);

@@ -181,7 +181,8 @@ impl Check<'_, '_> {
         let mut first_names: BTreeMap<&ProviderAddress, &str> = BTreeMap::new();
         let module = &self.node.module;
         for required in module.settings.required_providers.values() {
-            let (provider, name) = (&required.provider, &*required.local_name);
+            let provider = &required.provider;
+            let name = &*required.local_name;
             let shown = provider.for_display();
             if let Some(first) = first_names.get(provider) {
                 let detail = format!(
@@ -249,10 +250,8 @@ impl Check<'_, '_> {
     /// Checks the configurations that this module passes to its children.
     fn passed_down(&mut self, caller: Option<Caller<'_>>) {
         let node = self.node;
-        let (own, parent) = (
-            module_text(node),
-            caller.map_or("the root module".to_owned(), |c| module_text(c.node)),
-        );
+        let own = module_text(node);
+        let parent = caller.map_or("the root module".to_owned(), |c| module_text(c.node));
         for passed in node.module.module_calls.values().flat_map(|call| &call.providers) {
             let in_parent = &passed.in_parent;
             // Aliased configurations are never inherited. They are checked in the module that receives them.
@@ -351,9 +350,11 @@ impl Check<'_, '_> {
     }
 
     fn passed_in(&mut self, caller: Caller<'_>) {
-        let (own, parent) = (module_text(self.node), module_text(caller.node));
+        let own = module_text(self.node);
+        let parent = module_text(caller.node);
         for passed in &caller.call.providers {
-            let (child, given) = (&passed.in_child, &passed.in_parent);
+            let child = &passed.in_child;
+            let given = &passed.in_parent;
             let name = &child.config;
             let required = self.required(&name.local_name);
             let declared = required.is_some() && name.alias.is_none();
@@ -402,7 +403,8 @@ impl Check<'_, '_> {
                 .values()
                 .find(|required| required.provider == given_provider)
                 .map(|required| required.local_name.clone());
-            let (wanted, got) = (provider.for_display(), given_provider.for_display());
+            let wanted = provider.for_display();
+            let got = given_provider.for_display();
             match other_name {
                 Some(other) => self.error(
                     "Provider type mismatch",

@@ -62,7 +62,8 @@ impl Decoder<'_> {
     fn list_block(&mut self, block: Block) -> Option<ResourceBlock> {
         let span = block.header_span();
         let [ty, name] = block.labels.as_slice() else { return None };
-        let (ty, name) = (ty.clone(), name.clone());
+        let ty = ty.clone();
+        let name = name.clone();
         let mut content = self.content(block.body, &LIST);
         for label in [&ty, &name] {
             self.check_identifier(&label.text, "Invalid list block name", label.span);

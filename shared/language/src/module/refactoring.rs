@@ -156,7 +156,8 @@ impl Decoder<'_> {
         let mut content = self.content(block.body, &MOVED);
         let from = content.take("from").and_then(|a| self.move_endpoint(&a.expression));
         let to = content.take("to").and_then(|a| self.move_endpoint(&a.expression));
-        let (from, to) = (from?, to?);
+        let from = from?;
+        let to = to?;
         let is_module =
             |endpoint: &MoveEndpoint| matches!(endpoint.subject, MoveSubject::Module(_));
         if is_module(&from) != is_module(&to) {

@@ -457,6 +457,7 @@ fn steps_beyond_object(reference: &Reference) -> Option<Span> {
         [TraversalStep::Attribute { .. }, beyond @ ..] if is_call => beyond,
         steps => steps,
     };
-    let (first, last) = (beyond.first()?, beyond.last()?);
+    let first = beyond.first()?;
+    let last = beyond.last()?;
     Some(first.span().to(last.span()))
 }

@@ -209,7 +209,8 @@ impl Decoder<'_> {
     ) -> Option<ResourceBlock> {
         let span = block.header_span();
         let [ty, name] = block.labels.as_slice() else { return None };
-        let (ty, name) = (ty.clone(), name.clone());
+        let ty = ty.clone();
+        let name = name.clone();
         let schema = match mode {
             ResourceMode::Managed => &RESOURCE,
             ResourceMode::Data | ResourceMode::Ephemeral | ResourceMode::List => &DATA,
@@ -306,7 +307,8 @@ impl Decoder<'_> {
 
     /// Decodes `count` or `for_each`. Setting both is an error.
     pub(super) fn repetition(&mut self, content: &mut Content) -> Repetition {
-        let (count, for_each) = (content.take("count"), content.take("for_each"));
+        let count = content.take("count");
+        let for_each = content.take("for_each");
         match (count, for_each) {
             (None, None) => Repetition::Single,
             (Some(count), None) => Repetition::Count(count.expression),

@@ -199,7 +199,8 @@ impl Decoder<'_> {
                 "backend" => {
                     if let Some(label) = inner.labels.first().cloned() {
                         let config = Arc::new(inner.body);
-                        let (kind, kind_span) = (label.text, label.span);
+                        let kind = label.text;
+                        let kind_span = label.span;
                         found.backends.push(Backend { kind, kind_span, config, span });
                     }
                 }
@@ -316,7 +317,8 @@ impl Decoder<'_> {
             _ if is_plain(&attribute.expression) => {
                 let version = self.version_requirement(attribute);
                 let provider = self.implied_provider(name, span)?;
-                let (source, configuration_aliases) = (None, Vec::new());
+                let source = None;
+                let configuration_aliases = Vec::new();
                 let local_name = name.clone();
                 return Some(RequiredProvider {
                     local_name,
@@ -343,7 +345,9 @@ impl Decoder<'_> {
             return None;
         }
         let before = self.diagnostics.len();
-        let (mut source, mut provider, mut version) = (None, None, None);
+        let mut source = None;
+        let mut provider = None;
+        let mut version = None;
         let mut configuration_aliases = Vec::new();
         for item in items.iter() {
             let key_span = item.key.expression.span;

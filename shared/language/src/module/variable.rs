@@ -303,8 +303,8 @@ impl Variable {
         self.constant = overriding.constant.unwrap_or(self.constant);
         self.deprecated = overriding.deprecated.or(self.deprecated.take());
         self.nullable = overriding.nullable.unwrap_or(self.nullable);
-        let (new_type, new_default) =
-            (overriding.constraint.is_some(), overriding.default.is_some());
+        let new_type = overriding.constraint.is_some();
+        let new_default = overriding.default.is_some();
         if let Some((constraint, text_form)) = overriding.constraint {
             self.constraint = constraint;
             self.text_form = text_form;

@@ -43,7 +43,8 @@ pub fn render(diagnostic: &Diagnostic, sources: &Sources, width: usize, layout: 
     if layout == Layout::Plain {
         text.push('\n');
     }
-    let (bold, reset) = (paint.code("1"), paint.code("0"));
+    let bold = paint.code("1");
+    let reset = paint.code("0");
     let shade = paint.code(color);
     text.push_str(&format!("{bold}{shade}{title}{reset}{reset}"));
     let summary = visible(&view.summary);
@@ -101,7 +102,8 @@ fn place(text: &mut String, view: &DiagnosticView, paint: Paint) {
         text.push_str(&format!("  with {address},\n"));
     }
     let Some(range) = &view.range else { return };
-    let (filename, line) = (visible(&range.filename), range.start.line);
+    let filename = visible(&range.filename);
+    let line = range.start.line;
     match &view.snippet {
         None => {
             text.push_str(&format!(
@@ -177,7 +179,9 @@ fn values(text: &mut String, snippet: &SnippetView, paint: Paint) {
     if snippet.values.is_empty() && call.is_none() {
         return;
     }
-    let (bold, grey, reset) = (paint.code("1"), paint.code("90"), paint.code("0"));
+    let bold = paint.code("1");
+    let grey = paint.code("90");
+    let reset = paint.code("0");
     text.push_str(&format!("    {grey}├────────────────{reset}\n{reset}"));
     if let Some((name, signature)) = call {
         let parameters = parameter_names(signature);
@@ -188,7 +192,8 @@ fn values(text: &mut String, snippet: &SnippetView, paint: Paint) {
     let mut values: Vec<_> = snippet.values.iter().collect();
     values.sort_by(|left, right| left.traversal.cmp(&right.traversal));
     for value in values {
-        let (traversal, statement) = (&value.traversal, &value.statement);
+        let traversal = &value.traversal;
+        let statement = &value.statement;
         text.push_str(&format!("    {grey}│{reset} {bold}{traversal}{reset} {statement}\n{reset}"));
     }
 }

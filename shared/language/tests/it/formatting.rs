@@ -42,7 +42,8 @@ fn what_cannot_be_parsed_is_refused() {
 
 #[test]
 fn deep_nesting_is_laid_out() {
-    let (open, close) = ("{a=[".repeat(5_000), "]}".repeat(5_000));
+    let open = "{a=[".repeat(5_000);
+    let close = "]}".repeat(5_000);
     let text = formatted(&format!("x = {open}{close}\n")).unwrap();
     assert!(text.starts_with("x = { a = [{ a = [{ a = ["));
 }

@@ -125,8 +125,10 @@ pub(super) fn read_entries_with(
     };
     let unpacked = Bounded { inner: tar, left: bounds.bytes };
     let mut archive = Archive::new(unpacked);
-    let (mut files, mut links) = (BTreeMap::new(), BTreeMap::new());
-    let (mut markers, mut entries) = (BTreeMap::new(), 0);
+    let mut files = BTreeMap::new();
+    let mut links = BTreeMap::new();
+    let mut markers = BTreeMap::new();
+    let mut entries = 0;
     for entry in archive.entries().map_err(failed)? {
         let mut entry = entry.map_err(failed)?;
         entries += 1;
@@ -207,7 +209,8 @@ impl BundleFiles {
         if archive.len() as u64 > bounds.entries {
             return Err(BundleError::TooLarge { limit: bounds.entries, unit: "entries" });
         }
-        let (mut files, mut links) = (BTreeMap::new(), BTreeMap::new());
+        let mut files = BTreeMap::new();
+        let mut links = BTreeMap::new();
         let mut left = bounds.bytes;
         for at in 0..archive.len() {
             let entry = archive.by_index(at).map_err(damaged)?;

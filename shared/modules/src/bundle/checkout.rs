@@ -54,7 +54,8 @@ impl BundleFiles {
         let mut gaps = self.take_gaps();
         let missing = gaps.iter().map(|gap| &gap.path).chain(self.markers.keys());
         let missing: BTreeSet<&str> = missing.map(String::as_str).collect();
-        let (mut texts, mut targets) = (Texts::new(), BTreeMap::new());
+        let mut texts = Texts::new();
+        let mut targets = BTreeMap::new();
         for (link, text) in &self.link_texts {
             let is_hidden =
                 folders(link).any(|it| missing.contains(it) || self.link_texts.contains_key(it));

@@ -110,7 +110,8 @@ impl CommitFiles {
                 continue;
             };
             if entry.mode == TreeMode::Submodule {
-                let (submodule, commit) = (path.clone(), entry.id);
+                let submodule = path.clone();
+                let commit = entry.id;
                 let mount = Mount { path, submodule, commit, part: String::new() };
                 self.entries.files.insert(mount.path.clone(), mount.placeholder());
             } else {

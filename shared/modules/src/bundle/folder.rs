@@ -121,7 +121,9 @@ fn files_except(
 ) -> Result<Vec<(PathBuf, BundleFile)>, BundleError> {
     let failed =
         |path: &Path, source| BundleError::Files { path: path.display().to_string(), source };
-    let (mut found, mut bytes, mut entries) = (Vec::new(), 0_u64, 0_u64);
+    let mut found = Vec::new();
+    let mut bytes = 0_u64;
+    let mut entries = 0_u64;
     let mut waiting = vec![PathBuf::new()];
     while let Some(folder) = waiting.pop() {
         let here = root.join(&folder);

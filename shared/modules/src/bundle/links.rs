@@ -73,7 +73,8 @@ impl Copier<'_> {
         if let Some(file) = self.files.get(&target) {
             return self.add(to.to_owned(), file);
         }
-        let (folder, chain) = (format!("{target}/"), [outer, &[link]].concat());
+        let folder = format!("{target}/");
+        let chain = [outer, &[link]].concat();
         // A link to an enclosing folder would contain itself.
         if chain.len() > CHAIN || chain.iter().any(|link| link.starts_with(&folder)) {
             return Ok(());

@@ -24,7 +24,9 @@ impl Mount {
         let [_, commit, submodule, part] = *text.split('\0').collect::<Vec<_>>() else {
             return None;
         };
-        let (commit, submodule, part) = (commit.into(), submodule.into(), part.into());
+        let commit = commit.into();
+        let submodule = submodule.into();
+        let part = part.into();
         Some(Mount { path: path.to_owned(), submodule, commit, part })
     }
 

@@ -63,7 +63,8 @@ impl CommitFiles {
         commit: &str,
         is_needed: fn(&str) -> bool,
     ) -> Result<CommitFiles, BundleError> {
-        let (tar, mut room) = (&mut MultiGzDecoder::new(archive), MAX_CONTENT_SIZE);
+        let tar = &mut MultiGzDecoder::new(archive);
+        let mut room = MAX_CONTENT_SIZE;
         let mut content = |path: &str, content: &mut dyn Read, size: u64| {
             Ok(Some(match size <= room && is_needed(path) {
                 true => read_within(&mut room, content, size)?,
@@ -97,7 +98,8 @@ impl BundleFiles {
         };
         let origins: BTreeMap<String, String> = self.files.iter().filter_map(origin).collect();
         let wanted: BTreeSet<&str> = origins.values().map(String::as_str).collect();
-        let (tar, mut room) = (&mut MultiGzDecoder::new(archive), Bounds::default().bytes);
+        let tar = &mut MultiGzDecoder::new(archive);
+        let mut room = Bounds::default().bytes;
         let mut content = |path: &str, content: &mut dyn Read, size: u64| {
             wanted.contains(path).then(|| read_within(&mut room, content, size)).transpose()
         };

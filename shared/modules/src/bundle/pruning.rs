@@ -28,11 +28,13 @@ impl BundleFiles {
         if root.mode() != directory_mode {
             return Err(io::ErrorKind::PermissionDenied.into());
         }
-        let (mut kept, mut unread) = (BTreeSet::new(), vec![String::new()]);
+        let mut kept = BTreeSet::new();
+        let mut unread = vec![String::new()];
         while let Some(prefix) = unread.pop() {
             for entry in fs::read_dir(folder.join(&prefix))? {
                 let entry = entry?;
-                let (location, found) = (entry.path(), entry.metadata()?);
+                let location = entry.path();
+                let found = entry.metadata()?;
                 let path = entry.file_name().to_str().map(|name| format!("{prefix}{name}"));
                 if found.is_dir() {
                     let prefix = path.map(|path| path + "/");
@@ -78,7 +80,8 @@ impl BundleFile {
     /// Returns whether a file of the same size has this content, and gives it the current time: programs such as make must see the
     /// same times as in a fresh checkout.
     pub(super) fn reuse(&self, location: &Path) -> io::Result<bool> {
-        let (mut file, mut content) = (fs::File::open(location)?, vec![0; self.content.len()]);
+        let mut file = fs::File::open(location)?;
+        let mut content = vec![0; self.content.len()];
         file.read_exact(&mut content)?;
         file.set_modified(SystemTime::now())?;
         Ok(content == *self.content)

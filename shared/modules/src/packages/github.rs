@@ -53,7 +53,8 @@ impl<'a> GitHubRevision<'a> {
         if !url.host.eq_ignore_ascii_case(GITHUB) || repository.split('/').count() != 2 || !stays {
             return Err(PackageError::NoGit);
         }
-        let (repository, reference) = (escaped(repository), escaped(reference));
+        let repository = escaped(repository);
+        let reference = escaped(reference);
         let token = sources.github_token.as_ref();
         let given =
             token.map(|token| format!("x-access-token:{}", percent_encoded(token.expose().trim())));
@@ -105,7 +106,8 @@ impl<'a> GitHubRevision<'a> {
         }
         let missing = files.mark_missing(tree);
         if missing.len() > MAX_RESTORED_FILES {
-            let (first, others) = (&missing[0].path, missing.len() - 1);
+            let first = &missing[0].path;
+            let others = missing.len() - 1;
             return incomplete(format!("it omits {first} and {others} other files"));
         }
         let mut left = self.sources.bounds.bytes;
@@ -132,7 +134,9 @@ impl<'a> GitHubRevision<'a> {
 
     /// Downloads one file of a public repository without using the API.
     async fn raw(&self, path: &str) -> Result<Bytes, PackageError> {
-        let (repository, reference, path) = (&self.repository, &self.reference, escaped(path));
+        let repository = &self.repository;
+        let reference = &self.reference;
+        let path = escaped(path);
         let url = format!("https://raw.githubusercontent.com/{repository}/{reference}/{path}");
         self.get(&url, LARGEST_RESPONSE).await
     }

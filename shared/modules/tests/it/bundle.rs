@@ -138,7 +138,8 @@ fn links_are_followed_inside_and_through_linked_folders() {
 /// Stores the files as a checkout, and unpacks that into a new folder.
 fn checked_out(mut files: BundleFiles) -> tempfile::TempDir {
     files.finish_checkout(&BTreeSet::new());
-    let (archive, folder) = (files.to_archive().unwrap(), tempfile::tempdir().unwrap());
+    let archive = files.to_archive().unwrap();
+    let folder = tempfile::tempdir().unwrap();
     let stored = BundleFiles::from_archive(&*archive, ArchiveLayout::Stored, Bounds::default());
     let stored = stored.unwrap();
     stored.write_to(folder.path()).unwrap();

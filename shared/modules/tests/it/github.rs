@@ -36,7 +36,8 @@ fn scene(pages: Vec<(String, Bytes)>) -> (Scene, Arc<GitHub>) {
     let mut scene = Scene::new("module \"m\" {\n  source = \"github.com/acme/vpc?ref=v1\"\n}\n");
     let services = Arc::new(Services::new(github.clone(), Credentials::default()));
     scene.packages.clients = Box::new(ReadyClients { services, https: github.clone() });
-    (scene.packages.git, scene.packages.reach) = (None, Reach::Networks);
+    scene.packages.git = None;
+    scene.packages.reach = Reach::Networks;
     (scene, github)
 }
 

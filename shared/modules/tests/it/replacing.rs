@@ -11,7 +11,8 @@ use std::time::UNIX_EPOCH;
 type Entry = (u32, Option<(u64, String)>);
 
 fn listing(root: &Path) -> BTreeMap<PathBuf, Entry> {
-    let (mut found, mut unread) = (BTreeMap::new(), vec![root.to_owned()]);
+    let mut found = BTreeMap::new();
+    let mut unread = vec![root.to_owned()];
     while let Some(path) = unread.pop() {
         let metadata = path.symlink_metadata().unwrap();
         if metadata.is_dir() {

@@ -141,7 +141,8 @@ impl StateFiles {
         let state = match &self.estates {
             None => reader.read(&settings, workspace).await,
             Some(estates) => {
-                let (clock, random) = (estates.known.clock.clone(), estates.known.random.clone());
+                let clock = estates.known.clock.clone();
+                let random = estates.known.random.clone();
                 let resolver = Resolver::new(reader.store_environment.clone(), clock, random);
                 let (bucket, state) = match &*settings.kind {
                     "s3" => match resolver.bucket(&settings).await {

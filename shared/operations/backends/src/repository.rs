@@ -52,7 +52,8 @@ fn is_same_path(one: &str, other: &str) -> bool {
         let parts = path.split('/').filter(|part| !matches!(*part, "_git" | "defaultcollection"));
         parts.map(str::to_owned).collect()
     };
-    let (one, other) = (parts(one), parts(other));
+    let one = parts(one);
+    let other = parts(other);
     one.ends_with(&other) || other.ends_with(&one)
 }
 

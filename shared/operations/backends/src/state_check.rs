@@ -107,7 +107,8 @@ impl Caveat {
             ),
             Caveat::PointerOutdated { .. } => return None,
         };
-        let (store, name) = (estate.location(), estate.name());
+        let store = estate.location();
+        let name = estate.name();
         Some(format!("The outputs come from the records in {store} (estate {name}). {problem}"))
     }
 

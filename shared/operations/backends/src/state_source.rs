@@ -249,8 +249,8 @@ impl TerraformState {
         if self.is_in_other_organization(&recorded)
             || is_unrelated && self.backend.names_other_state(&recorded, self.workspace.as_str())
         {
-            let (estate, configured) =
-                (estate.name().clone(), self.reader.full_location(&self.backend));
+            let estate = estate.name().clone();
+            let configured = self.reader.full_location(&self.backend);
             return Err(EstateError::OtherBackend { estate, recorded, configured });
         }
         Ok(())
@@ -445,7 +445,9 @@ impl TerraformState {
     /// # Errors
     /// If the estate's name is not a valid key prefix.
     pub fn scratch_estate(&self) -> Result<Estate, RunError> {
-        let (name, clock, random) = (self.name.clone(), self.clock.clone(), self.random.clone());
+        let name = self.name.clone();
+        let clock = self.clock.clone();
+        let random = self.random.clone();
         let estate = Estate::open(Arc::new(MemoryStore::new()), "", name, clock, random);
         Ok(estate.map_err(EstateError::from)?)
     }

@@ -233,7 +233,8 @@ async fn cut_off(
             ),
             false => "The next apply of this estate checks the outcome, even if it has no changes.".to_owned(),
         };
-        let (run, principal) = (&body.run, &body.principal);
+        let run = &body.run;
+        let principal = &body.principal;
         Some(match claim.provisioners {
             Some(ProvisionersStanding::Begun) => Diagnostic::warning(
                 "Provisioners were interrupted",
@@ -287,7 +288,8 @@ pub(crate) fn in_doubt(action: &CutOffInvocation) -> Diagnostic {
 fn ignored(plan: &Plan, configuration: &Configuration) -> BTreeMap<ResourceInstance, Vec<Path>> {
     let of = |change: &ResourceInstanceChange| {
         let block = configuration.resource(&change.address.config())?;
-        let (provider, resource) = (&change.provider.provider, &change.address.resource);
+        let provider = &change.provider.provider;
+        let resource = &change.address.resource;
         let schema = plan.schemas.get(provider, resource.mode, &resource.ty)?;
         let ignore = &block.lifecycle.ignore_changes;
         let paths = ignored_paths(ignore, &schema.block, &change.before);
@@ -316,7 +318,8 @@ pub(crate) async fn first_reading(
         noticed = found;
         if let Some(header) = &header {
             let mut state = (*reading.state).clone();
-            (state.lineage, state.serial) = (Some(header.lineage.clone()), header.serial);
+            state.lineage = Some(header.lineage.clone());
+            state.serial = header.serial;
             reading.state = Arc::new(state);
         }
         reading.header = header;
@@ -336,7 +339,8 @@ pub async fn read_checked(
     let reading = context.estate.read().await?;
     context.estate.refuse_vanished(&reading).await?;
     let files = RootFolder(&*context.environment.files);
-    let (recorded, workspace) = (reading.header.is_some(), &context.environment.workspace);
+    let recorded = reading.header.is_some();
+    let workspace = &context.environment.workspace;
     check_existing_state(recorded, &source.backend, &files, workspace, new_estate)?;
     Ok(reading)
 }

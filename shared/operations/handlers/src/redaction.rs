@@ -189,7 +189,8 @@ impl Redactor {
     }
 
     fn of_change(&mut self, plan: &Plan, change: &ResourceInstanceChange) {
-        let (resource, provider) = (&change.address.resource, &change.provider.provider);
+        let resource = &change.address.resource;
+        let provider = &change.provider.provider;
         let schema = plan.schemas.get(provider, resource.mode, &resource.ty);
         for value in [&change.before, &change.after] {
             let marked = schema.map(|schema| schema.block.mark_sensitive(value));
@@ -223,7 +224,8 @@ impl Redactor {
         let detector = self.detector();
         let is_secret = |text: &str| self.whole.contains(text) || detector.finds_in(text);
         for value in values {
-            let (mut open, mut paths) = (vec![(values::Path::root(), value.clone())], Vec::new());
+            let mut open = vec![(values::Path::root(), value.clone())];
+            let mut paths = Vec::new();
             while let Some((path, part)) = open.pop() {
                 let mut keys = part.as_map().into_iter().flat_map(|map| map.keys());
                 match text_of(&part).is_some_and(|text| is_secret(&text))

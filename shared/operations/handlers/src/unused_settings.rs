@@ -59,8 +59,8 @@ impl PlanSettings<'_> {
             let files =
                 ConfinedDisk::new(Disk::new(self.root.join(&estate.directory)), &[self.root]);
             let mut inputs = LoadInputs::new(&files);
-            (inputs.dialect, inputs.ignore_required_version) =
-                (self.project.language.dialect, true);
+            inputs.dialect = self.project.language.dialect;
+            inputs.ignore_required_version = true;
             let (source, found) = source::from_fetched(&inputs);
             if estate.is_prepared() || found.has_errors() || source.bundle.files.is_empty() {
                 return None;

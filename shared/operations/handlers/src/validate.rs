@@ -142,7 +142,8 @@ fn conceal_overtaken(
     conceal_unless_recorded(replanning, is_overtaken, |address| {
         let address = saved.plan.moves.get(address).unwrap_or(address);
         let object = recorded?.instances.get(address)?.current.as_ref()?;
-        let (provider, resource) = (&object.provider.provider, &address.resource);
+        let provider = &object.provider.provider;
+        let resource = &address.resource;
         let schema = saved.plan.schemas.get(provider, resource.mode, &resource.ty)?;
         Some((object, &schema.block))
     });

@@ -68,7 +68,8 @@ pub(crate) fn found(
         path.parent() == Some(&*normalize(Path::new(directory)))
             && is_loaded_automatically(&path.file_name().unwrap_or_default().to_string_lossy())
     };
-    let (mut environments, mut paths) = (BTreeSet::new(), Vec::new());
+    let mut environments = BTreeSet::new();
+    let mut paths = Vec::new();
     for pattern in &patterns {
         if is_outside(pattern) {
             return Err(format!(

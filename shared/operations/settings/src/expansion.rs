@@ -34,7 +34,8 @@ impl Project {
                 entry.environments = environments;
             }
             let estate = self.add(name, entry)?;
-            (estate.pattern, estate.environment) = (Some(pattern), Some(environment));
+            estate.pattern = Some(pattern);
+            estate.environment = Some(environment);
         }
         single.retain(|_, entry| is_complete || entry.directory.is_some());
         for (name, entry) in single {

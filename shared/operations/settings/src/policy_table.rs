@@ -115,7 +115,8 @@ impl PolicyTable {
             *first = at(first);
         }
         if let Some(opa) = &mut table.opa {
-            (opa.program, opa.bundle) = (at(&opa.program), folder.join(&opa.bundle));
+            opa.program = at(&opa.program);
+            opa.bundle = folder.join(&opa.bundle);
         }
         table
     }

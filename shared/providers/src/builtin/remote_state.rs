@@ -69,7 +69,9 @@ pub(super) fn validate(config: &Value) -> Vec<ProviderDiagnostic> {
         let ty = value.ty();
         matches!(ty, Type::Dynamic | Type::Object(_) | Type::Map(_))
     };
-    let (backend, settings, defaults) = (get("backend"), get("config"), get("defaults"));
+    let backend = get("backend");
+    let settings = get("config");
+    let defaults = get("defaults");
     let mut found = Vec::new();
     match backend.as_str() {
         Some(kind) if settings.is_wholly_known() => {
@@ -118,8 +120,10 @@ pub(super) async fn read(
     reader: Option<&dyn RemoteStateReader>,
 ) -> Response<Value> {
     let get = |name| config.attribute(name).unwrap_or(Value::dynamic_null());
-    let (backend, settings, defaults, workspace) =
-        (get("backend"), get("config"), get("defaults"), get("workspace"));
+    let backend = get("backend");
+    let settings = get("config");
+    let defaults = get("defaults");
+    let workspace = get("workspace");
     let kind: Arc<str> = backend.as_str().unwrap_or_default().into();
     let request = RemoteStateRequest {
         backend: kind.clone(),

@@ -33,7 +33,8 @@ impl CacheStore for CacheDirectory {
     }
 
     async fn put(&self, name: &str, content: Bytes) {
-        let (directory, path) = (self.0.clone(), self.0.join(name));
+        let directory = self.0.clone();
+        let path = self.0.join(name);
         let written = tokio::task::spawn_blocking(move || write(&directory, &path, &content)).await;
         if let Ok(Err(error)) = written {
             tracing::warn!(directory = %self.0.display(), %error, "the provider cache cannot be written");

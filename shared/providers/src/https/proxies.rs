@@ -157,7 +157,8 @@ fn exception(entry: &str) -> Option<Exception> {
         return Some(Exception::All);
     }
     if let Some((address, prefix)) = entry.split_once('/') {
-        let (address, prefix) = (address.parse::<IpAddr>().ok()?, prefix.parse::<u32>().ok()?);
+        let address = address.parse::<IpAddr>().ok()?;
+        let prefix = prefix.parse::<u32>().ok()?;
         let longest = if address.is_ipv4() { 32 } else { 128 };
         return (prefix <= longest).then_some(Exception::Network { address, prefix });
     }

@@ -175,7 +175,8 @@ impl<'t> Reader<'t> {
     }
 
     fn member(&mut self, depth: usize) -> Result<Item, ParseError> {
-        let (line, name) = (self.line, self.text("a name")?);
+        let line = self.line;
+        let name = self.text("a name")?;
         let value = if self.take('=') || self.take(':') {
             self.value(&name, depth)?
         } else {
@@ -188,7 +189,8 @@ impl<'t> Reader<'t> {
     fn block(&mut self, depth: usize) -> Result<Value, ParseError> {
         let depth = self.deeper(depth)?;
         if !self.take('{') {
-            let (line, name) = (self.line, self.text("'=', '{' or a label")?);
+            let line = self.line;
+            let name = self.text("'=', '{' or a label")?;
             return Ok(Value::Object(vec![Item { name, line, value: self.block(depth)? }]));
         }
         let members = self.members(depth)?;
@@ -203,7 +205,8 @@ impl<'t> Reader<'t> {
                 _ => self.text("a value").map(Value::Word),
             };
         }
-        let (mut items, depth) = (Vec::new(), self.deeper(depth)?);
+        let mut items = Vec::new();
+        let depth = self.deeper(depth)?;
         while !self.take(']') {
             items.push(Item {
                 name: name.to_owned(),

@@ -62,7 +62,8 @@ impl Installer {
                 expected
             }
             PackageLocation::Packed(packed) => {
-                let (from, to) = (packed.clone(), archive.clone());
+                let from = packed.clone();
+                let to = archive.clone();
                 // Do not copy its permissions, because a web server must be able to read it.
                 let copied =
                     blocking(move || io::copy(&mut File::open(from)?, &mut File::create(to)?));
@@ -117,7 +118,8 @@ type IndexError = (PathBuf, io::Error);
 /// # Errors
 /// The file or directory that cannot be read or written, and why.
 pub async fn write_mirror_indexes(mirror: &Path) -> Result<(), (PathBuf, io::Error)> {
-    let (mirror, place) = (mirror.to_owned(), mirror.to_owned());
+    let place = mirror.to_owned();
+    let mirror = mirror.to_owned();
     let written = tokio::task::spawn_blocking(move || {
         for host in &directories(&mirror)? {
             for namespace in &directories(host)? {
@@ -166,7 +168,8 @@ fn index(mirror: &Path, directory: &Path) -> Result<(), IndexError> {
     let staging = Staging::new_in(directory).map_err(at(directory))?;
     // Replace each file atomically, because a client may be reading it.
     let write = |name: &str, content: &Value| {
-        let (staged, target) = (staging.path().join(name), directory.join(name));
+        let staged = staging.path().join(name);
+        let target = directory.join(name);
         let written = serde_json::to_string_pretty(content).map_err(io::Error::from);
         let written = written.and_then(|text| std::fs::write(&staged, text));
         written.and_then(|()| std::fs::rename(&staged, &target)).map_err(at(&target))

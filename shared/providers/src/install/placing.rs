@@ -169,7 +169,9 @@ impl Placing<'_> {
         &self,
         package: &StagedPackage,
     ) -> Result<(), InstallError> {
-        let (target, from, hash) = (self.target(), package.directory.clone(), package.hash.clone());
+        let target = self.target();
+        let from = package.directory.clone();
+        let hash = package.hash.clone();
         let replaced = blocking(move || replace(&target, &from, &hash)).await;
         replaced.map_err(|error| self.files(&self.target(), error))
     }
@@ -177,7 +179,8 @@ impl Placing<'_> {
     /// Installs a symbolic link to `package`, replacing whatever is there.
     pub(super) async fn link(&self, package: &Path) -> Result<(), InstallError> {
         let staging = self.staging().await?;
-        let (target, package) = (self.target(), package.to_owned());
+        let target = self.target();
+        let package = package.to_owned();
         let link = staging.path().join("package");
         let linked = blocking(move || {
             let package = package.canonicalize()?;
@@ -248,7 +251,8 @@ impl Placing<'_> {
         InstallError::WrongPackage { provider, version, got: Box::new(got), expected }
     }
     fn files(&self, path: &Path, source: io::Error) -> InstallError {
-        let (provider, path) = (self.provider.clone(), path.display().to_string());
+        let provider = self.provider.clone();
+        let path = path.display().to_string();
         InstallError::Files { provider, path, source }
     }
 }
@@ -304,7 +308,8 @@ pub(super) fn download_error(
     archive: &Path,
     failure: FetchFailure,
 ) -> InstallError {
-    let (provider, version) = (provider.clone(), Box::new(version.clone()));
+    let provider = provider.clone();
+    let version = Box::new(version.clone());
     match failure {
         FetchFailure::Files(source) => {
             InstallError::Files { provider, path: archive.display().to_string(), source }

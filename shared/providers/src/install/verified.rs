@@ -102,7 +102,8 @@ impl FileIdentities {
     }
 
     fn as_if_in(directory: &Path, location: &Path) -> io::Result<FileIdentities> {
-        let (listing, tick) = (String::new(), Duration::ZERO);
+        let listing = String::new();
+        let tick = Duration::ZERO;
         let mut identities = FileIdentities { listing, settled: Timestamp::MIN, tick };
         for (name, path) in package_files(directory)? {
             let file = std::fs::metadata(&path)?;

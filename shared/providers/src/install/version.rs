@@ -104,7 +104,8 @@ fn parse(text: &str) -> Result<(Version, usize), &'static str> {
         }
     };
     let [major, minor, patch] = parts;
-    let (prerelease, metadata) = (identifiers(prerelease)?, identifiers(metadata)?);
+    let prerelease = identifiers(prerelease)?;
+    let metadata = identifiers(metadata)?;
     Ok((Version { major, minor, patch, prerelease, metadata }, count))
 }
 

@@ -32,7 +32,8 @@ pub(super) async fn connect(
     // The connector has the real address. This one only fills the authority header.
     Endpoint::from_static("http://localhost")
         .connect_with_connector(tower::service_fn(move |_| {
-            let (address, tls) = (address.clone(), tls.clone());
+            let address = address.clone();
+            let tls = tls.clone();
             async move { open(&address, tls).await.map(TokioIo::new) }
         }))
         .await

@@ -46,8 +46,12 @@ pub(super) fn parse(line: &str) -> Result<Handshake, StartFailure> {
     };
     let mut fields = line.trim().split('|');
     let mut next = || fields.next().unwrap_or_default();
-    let (core, protocol, network, address, transport, certificate) =
-        (next(), next(), next(), next(), next(), next());
+    let core = next();
+    let protocol = next();
+    let network = next();
+    let address = next();
+    let transport = next();
+    let certificate = next();
     if core.parse::<u32>().is_err() || address.is_empty() {
         return Err(bad("not of the form 1|PROTOCOL|NETWORK|ADDRESS|grpc|CERTIFICATE"));
     }

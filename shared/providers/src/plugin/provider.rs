@@ -370,7 +370,8 @@ impl Provider for PluginProvider {
                 None
             })
         };
-        let (state, identity) = (readable(state), readable(identity));
+        let state = readable(state);
+        let identity = readable(identity);
         let failed = found.iter().any(ProviderDiagnostic::is_error);
         let value = ApplyResourceResponse {
             new_state: state.or_else(|| (!failed).then(|| schema.null())),

@@ -88,7 +88,8 @@ impl Reattach {
             ("grpc", 5) => Version::V5,
             ("grpc", 6) => Version::V6,
             (_, version) => {
-                let (provider, protocol) = (provider.clone(), self.protocol);
+                let provider = provider.clone();
+                let protocol = self.protocol;
                 return Err(InvalidRunningPlugins::Protocol { provider, protocol, version });
             }
         };

@@ -71,7 +71,8 @@ async fn copy(
 ) -> Result<(), Status> {
     let mut grpc = tonic::client::Grpc::new(channel);
     grpc.ready().await.map_err(|error| Status::unavailable(error.to_string()))?;
-    let (path, codec) = (PathAndQuery::from_static(METHOD), ProstCodec::<(), Chunk>::default());
+    let path = PathAndQuery::from_static(METHOD);
+    let codec = ProstCodec::<(), Chunk>::default();
     // A Go plugin sends the head of its response only with the first chunk.
     let response = grpc.server_streaming(Request::new(()), path, codec);
     let Some(response) = unless_closed(response, is_closing).await else { return Ok(()) };

@@ -166,8 +166,9 @@ impl CredentialsHelper {
             .spawn();
         let failed = |source| HelperError::Start { program: program.to_owned(), source };
         let mut child = child.map_err(failed)?;
-        let (stdin, stdout, stderr) =
-            (child.stdin.take(), child.stdout.take(), child.stderr.take());
+        let stdin = child.stdin.take();
+        let stdout = child.stdout.take();
+        let stderr = child.stderr.take();
         let write_input = async {
             if let (Some(mut stdin), Some(input)) = (stdin, input) {
                 // If the helper does not read its input, its exit status will say why.
@@ -177,7 +178,8 @@ impl CredentialsHelper {
         let ((), output, error_output) =
             tokio::join!(write_input, read_limited(stdout), read_limited(stderr));
         let status: ExitStatus = child.wait().await.map_err(failed)?;
-        let (output, error_output) = (output.map_err(failed)?, error_output.map_err(failed)?);
+        let output = output.map_err(failed)?;
+        let error_output = error_output.map_err(failed)?;
         // Check this first, because a helper may fail once we stop reading its output.
         if output.len() as u64 > LIMIT {
             return Err(self.malformed(format!("it is larger than {LIMIT} bytes")));

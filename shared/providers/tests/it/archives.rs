@@ -127,7 +127,8 @@ async fn what_dead_processes_have_left_goes_and_what_is_at_work_stays() {
     let mut scene = Scene::new();
     scene.registry.publish(&release("x", "1.0.0"));
     let folder = scene.installer.directory.join(format!("{}/acme/x", scene.registry.site.host()));
-    let (dead, at_work) = (folder.join(".partial-dead"), folder.join(".partial-at-work"));
+    let dead = folder.join(".partial-dead");
+    let at_work = folder.join(".partial-at-work");
     for staging in [&dead, &at_work] {
         std::fs::create_dir_all(staging.join("package")).unwrap();
     }

@@ -15,7 +15,8 @@ fn get(url: &str) -> Request<Bytes> {
 
 #[tokio::test]
 async fn a_server_that_nobody_vouches_for_is_not_believed() {
-    let (ours, theirs) = (Site::start(), Site::start());
+    let ours = Site::start();
+    let theirs = Site::start();
     theirs.put("/", Page::file("content"));
     let error = client(&ours).send(get(&theirs.url("/")), 100).await.unwrap_err();
     assert!(matches!(error, HttpsError::Unreachable(..)), "{error}");
@@ -40,7 +41,8 @@ async fn answers_say_where_they_came_from() {
 
 #[tokio::test]
 async fn a_token_follows_a_redirect_only_on_the_same_host() {
-    let (first, second) = (Site::start_plain(), Site::start_plain());
+    let first = Site::start_plain();
+    let second = Site::start_plain();
     first.put("/a", Page::redirect("/b"));
     first.put("/b", Page::redirect(second.url("/c")));
     second.put("/c", Page::file("content"));
@@ -56,7 +58,8 @@ async fn a_token_follows_a_redirect_only_on_the_same_host() {
 
 #[tokio::test]
 async fn whatever_may_authorise_goes_to_the_first_host_alone() {
-    let (first, second) = (Site::start_plain(), Site::start_plain());
+    let first = Site::start_plain();
+    let second = Site::start_plain();
     first.put("/a", Page::redirect(second.url("/b")));
     second.put("/b", Page::file("content"));
     let request = Request::get(first.url("/a"))

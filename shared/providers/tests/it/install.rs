@@ -236,8 +236,8 @@ async fn entries_for_folders_count_in_the_checksum_of_an_archive() {
     zip.add_directory("docs", zip::write::SimpleFileOptions::default()).unwrap();
     zip.finish().unwrap();
     let mut locks = scene.install(&[("x", "")], &Locks::default(), false).await.unwrap();
-    let (lock, packed) =
-        (locks.0.values_mut().next().unwrap(), PackageHash::of_archive(&archive).unwrap());
+    let lock = locks.0.values_mut().next().unwrap();
+    let packed = PackageHash::of_archive(&archive).unwrap();
     assert!(!lock.hashes.contains(&packed));
     lock.hashes = [packed].into();
     scene.install(&[("x", "")], &locks, false).await.unwrap();

@@ -200,7 +200,8 @@ async fn the_first_way_that_has_a_version_provides_it() {
         InstallationMethod { kind, include: patterns(include), exclude: patterns(exclude) }
     };
     let host = scene.registry.site.host();
-    let (all, x) = (format!("{host}/*/*"), format!("{host}/acme/x"));
+    let all = format!("{host}/*/*");
+    let x = format!("{host}/acme/x");
     let directory = InstallationKind::FilesystemMirror(mirror);
     let both =
         vec![method(directory.clone(), &[&all], &[]), method(InstallationKind::Direct, &[], &[])];
@@ -228,7 +229,8 @@ async fn what_is_mirrored_is_what_the_author_has_signed() {
     scene.registry.publish(&x);
     scene.registry.site.put(x.archive_path(LINUX), Page::file("forged"));
     let mirror = scene.root.path().join("mirror");
-    let (provider, version) = (scene.provider("x"), "1.0.0".parse().unwrap());
+    let provider = scene.provider("x");
+    let version = "1.0.0".parse().unwrap();
     let error = scene.installer.mirror_package(&mirror, &provider, &version).await.unwrap_err();
     assert!(
         matches!(error, InstallError::Files { .. } | InstallError::WrongPackage { .. }),
@@ -267,7 +269,8 @@ async fn what_a_web_server_is_to_publish_can_be_read_by_it() {
     }
     scene.only(InstallationKind::FilesystemMirror(mirror));
     let copy = scene.root.path().join("copy");
-    let (provider, version) = (scene.provider("x"), "1.0.0".parse().unwrap());
+    let provider = scene.provider("x");
+    let version = "1.0.0".parse().unwrap();
     scene.installer.mirror_package(&copy, &provider, &version).await.unwrap();
     write_mirror_indexes(&copy).await.unwrap();
     for file in walk(&copy) {

@@ -133,7 +133,8 @@ fn time_and_revocation_end_a_signature() {
 
 /// Splits a file from GnuPG into packets. GnuPG writes lengths of one or two octets.
 fn packets(bytes: &[u8]) -> Vec<(u8, &[u8])> {
-    let (mut packets, mut at) = (Vec::new(), 0);
+    let mut packets = Vec::new();
+    let mut at = 0;
     while at < bytes.len() {
         let tag = (bytes[at] >> 2) & 0x0f;
         let (head, length) = match bytes[at] & 3 {

@@ -101,7 +101,8 @@ async fn many_at_once_share_one_cache() {
     scene.registry.publish(&release("x", "1.0.0"));
     let provider = scene.provider("x");
     let requirements = [(provider.clone(), "".parse().unwrap())].into();
-    let (requirements, nothing) = (&requirements, &Locks::default());
+    let requirements = &requirements;
+    let nothing = &Locks::default();
     let all = (0..8).map(|number| {
         let mut installer = scene.installer.clone();
         installer.directory = scene.root.path().join(format!("directory{number}"));

@@ -52,7 +52,8 @@ async fn a_tunnel_leads_to_hosts_over_https() {
 
 #[tokio::test]
 async fn requests_in_the_clear_are_handed_to_the_proxy() {
-    let (site, proxy) = (Site::start_plain(), ProxyServer::start());
+    let site = Site::start_plain();
+    let proxy = ProxyServer::start();
     site.put("/a?b=c", Page::file("content"));
     proxy.lead_to("plain.example:80", &site.host());
     let client = client(&[], &[("http_proxy", &proxy.url("me:you@"))]).with_plain_http();
@@ -65,7 +66,8 @@ async fn requests_in_the_clear_are_handed_to_the_proxy() {
 
 #[tokio::test]
 async fn what_no_proxy_is_for_is_reached_without() {
-    let (site, proxy) = (Site::start(), ProxyServer::start());
+    let site = Site::start();
+    let proxy = ProxyServer::start();
     site.put("/a", Page::file("content"));
     let url = proxy.url("");
     let client = client(&[site.certificate()], &[("HTTPS_PROXY", &url), ("HTTP_PROXY", &url)]);
@@ -76,7 +78,8 @@ async fn what_no_proxy_is_for_is_reached_without() {
 #[tokio::test]
 async fn a_connection_error_shows_no_part_of_the_url_but_its_host() {
     // The client does not trust the site's certificate.
-    let (site, other) = (Site::start(), ProxyServer::start_tls());
+    let site = Site::start();
+    let other = ProxyServer::start_tls();
     let url = format!("https://me:canary@{}/canary?token=canary", site.host());
     let error = client(&[other.certificate()], &[]).send(request(&url), 100).await.unwrap_err();
     assert!(matches!(error, HttpsError::Unreachable(..)), "{error}");
@@ -86,7 +89,8 @@ async fn a_connection_error_shows_no_part_of_the_url_but_its_host() {
 
 #[tokio::test]
 async fn a_proxy_that_does_not_lead_there_is_named() {
-    let (site, proxy) = (Site::start(), ProxyServer::start());
+    let site = Site::start();
+    let proxy = ProxyServer::start();
     let address = format!("https://{}/a", Site::NAME);
     let through = |user: &str| {
         client(&[site.certificate()], &[("HTTPS_PROXY", &proxy.url(user)), ("NO_PROXY", "other")])

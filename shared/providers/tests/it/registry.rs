@@ -29,7 +29,8 @@ async fn the_newest_release_that_will_do_is_installed_and_locked() {
     let site = &scene.registry.site;
     let archive =
         |platform| sha256(&site.page(&release("x", "1.10.0").archive_path(platform)).body);
-    let (linux, mac) = (archive(LINUX), archive(MAC));
+    let linux = archive(LINUX);
+    let mac = archive(MAC);
     let directory = scene.packages(&locks).verified(&scene.provider("x")).unwrap();
     let h1 = PackageHash::of_directory(directory.program.parent().unwrap()).unwrap();
     let mut hashes = [format!("zh:{linux}"), format!("zh:{mac}")];

@@ -23,7 +23,8 @@ const DEFLATED: u16 = 8;
 
 /// An archive as Go writes it: sizes and checksums follow the content, and only the central directory has the modes.
 fn go_archive(files: &[(&str, u16, &[u8])]) -> Vec<u8> {
-    let (mut archive, mut directory) = (Vec::new(), Vec::new());
+    let mut archive = Vec::new();
+    let mut directory = Vec::new();
     let number = |number: usize, width: usize| number.to_le_bytes()[..width].to_vec();
     for &(name, method, content) in files {
         let mut compressed = content.to_vec();
@@ -35,9 +36,11 @@ fn go_archive(files: &[(&str, u16, &[u8])]) -> Vec<u8> {
         let mut crc = Crc::new();
         crc.update(content);
         let sizes = [crc.sum() as usize, compressed.len(), content.len()].map(|n| number(n, 4));
-        let (sizes, offset) = (sizes.concat(), number(archive.len(), 4));
+        let sizes = sizes.concat();
+        let offset = number(archive.len(), 4);
         let start = [20, 0, 8, 0, method as u8, 0, 0, 0, 0, 0];
-        let (name, name_length) = (name.as_bytes(), number(name.len(), 4));
+        let name_length = number(name.len(), 4);
+        let name = name.as_bytes();
         let mode = number(if name == PROGRAM.as_bytes() { 0o100_755 } else { 0o100_644 } << 16, 4);
         let header: [&[u8]; 5] = [b"PK\x03\x04", &start, &[0; 12], &name_length, name];
         archive.extend([&header.concat()[..], &compressed, b"PK\x07\x08", &sizes].concat());
@@ -45,7 +48,8 @@ fn go_archive(files: &[(&str, u16, &[u8])]) -> Vec<u8> {
             [b"PK\x01\x02\x14\x03", &start, &sizes, &name_length, &[0; 6], &mode, &offset, name];
         directory.extend(entry.concat());
     }
-    let (count, length) = (number(files.len(), 2), number(directory.len(), 4));
+    let count = number(files.len(), 2);
+    let length = number(directory.len(), 4);
     let end: [&[u8]; 6] =
         [b"PK\x05\x06\0\0\0\0", &count, &count, &length, &number(archive.len(), 4), &[0; 2]];
     [&archive[..], &directory, &end.concat()].concat()
@@ -127,7 +131,8 @@ impl Scene {
     }
 
     fn files(&self) -> Vec<PathBuf> {
-        let (mut files, mut pending) = (Vec::new(), vec![self.installer.directory.clone()]);
+        let mut files = Vec::new();
+        let mut pending = vec![self.installer.directory.clone()];
         while let Some(path) = pending.pop() {
             match std::fs::read_dir(&path) {
                 Ok(entries) => pending.extend(entries.map(|entry| entry.unwrap().path())),
@@ -139,7 +144,8 @@ impl Scene {
 }
 
 fn lock(hash: PackageHash) -> ProviderLock {
-    let (version, constraints) = ("1.0.0".parse().unwrap(), "".parse().unwrap());
+    let version = "1.0.0".parse().unwrap();
+    let constraints = "".parse().unwrap();
     ProviderLock { version, constraints, hashes: [hash].into() }
 }
 
@@ -176,7 +182,9 @@ async fn the_checksum_is_remembered_until_a_file_changes() {
 
 #[tokio::test]
 async fn each_byte_is_read_once_and_in_parts() {
-    let (scene, archive, reads) = (Scene::new(), large_archive(), Mutex::new(Vec::new()));
+    let scene = Scene::new();
+    let archive = large_archive();
+    let reads = Mutex::new(Vec::new());
     let lock = lock(scene.hash(&archive, PackageHash::of_archive_bytes));
     let record = |range| {
         reads.lock().unwrap().push(range);
@@ -190,7 +198,8 @@ async fn each_byte_is_read_once_and_in_parts() {
 
 #[tokio::test]
 async fn a_package_that_is_not_the_locked_one_is_never_executable_and_leaves_nothing() {
-    let (scene, executable) = (Scene::new(), Mutex::new(Vec::new()));
+    let scene = Scene::new();
+    let executable = Mutex::new(Vec::new());
     let archive = go_archive(&[(PROGRAM, STORED, &vec![7; 25 << 20])]);
     // The fourth part is requested only after the first has been written.
     let inspect = |range: Range<u64>| {
@@ -208,7 +217,8 @@ async fn a_package_that_is_not_the_locked_one_is_never_executable_and_leaves_not
 
 #[tokio::test]
 async fn a_source_that_fails_is_reported_as_such_and_leaves_nothing() {
-    let (scene, archive) = (Scene::new(), large_archive());
+    let scene = Scene::new();
+    let archive = large_archive();
     let lock = lock(scene.hash(&archive, PackageHash::of_archive_bytes));
     let fail = |range: Range<u64>| match range.start == 16 << 20 {
         true => Err(io::ErrorKind::ConnectionReset.into()),
@@ -270,7 +280,8 @@ async fn only_the_central_directory_describes_an_entry() {
 #[tokio::test]
 async fn an_entry_that_the_central_directory_omits_is_not_unpacked() {
     let mut archive = go_archive(&[(PROGRAM, STORED, b"a program"), ("hidden", STORED, b"")]);
-    let (end, length) = (archive.len() - 22, 46 + "hidden".len());
+    let end = archive.len() - 22;
+    let length = 46 + "hidden".len();
     archive[end + 8] = 1;
     archive[end + 10] = 1;
     archive[end + 12] -= length as u8;
@@ -291,8 +302,8 @@ async fn data_around_an_archive_is_skipped() {
     let mut adjusted = archive.clone();
     adjusted[directory + 42] += 4;
     adjusted[end + 16] += 4;
-    let (long, comment) =
-        (vec![b'#'; 200 << 10], b"PK\x05\x06 starts the end record of an archive");
+    let long = vec![b'#'; 200 << 10];
+    let comment = b"PK\x05\x06 starts the end record of an archive";
     let cases: [(&str, &[&[u8]]); 7] = [
         ("prefix", &[b"stub", &archive]),
         ("long prefix", &[&long, &archive]),
@@ -328,7 +339,8 @@ async fn a_name_in_undeclared_utf8_matches_the_checksums_of_both_readings() {
     };
     let entries: [(&str, u16, &[u8]); 3] =
         [(PROGRAM, STORED, b"a program"), ("docs/", STORED, b""), ("é", STORED, b"terms")];
-    let (scene, archive) = (Scene::new(), go_archive(&entries));
+    let scene = Scene::new();
+    let archive = go_archive(&entries);
     assert_eq!(scene.hash(&archive, PackageHash::of_archive_files), files("é"));
     for locked in [files("é"), files("├⌐"), scene.hash(&archive, PackageHash::of_archive)] {
         let hash = scene.install_from(Source(&archive, &|_| Ok(())), &lock(locked)).await;
@@ -338,7 +350,8 @@ async fn a_name_in_undeclared_utf8_matches_the_checksums_of_both_readings() {
 
 #[tokio::test]
 async fn a_truncated_archive_is_refused() {
-    let (scene, archive) = (Scene::new(), small_archive());
+    let scene = Scene::new();
+    let archive = small_archive();
     for length in 0..archive.len() {
         assert!(matches!(scene.refusal(&archive[..length]).await, UnpackError::Unreadable(_)));
     }
@@ -369,7 +382,8 @@ async fn zip64_directory_entries_and_a_long_central_directory_are_read() {
         zip.start_file(name, options).unwrap();
         zip.write_all(b"text").unwrap();
     }
-    let (scene, archive) = (Scene::new(), zip.finish().unwrap().into_inner());
+    let scene = Scene::new();
+    let archive = zip.finish().unwrap().into_inner();
     // This checksum counts the entry of the directory.
     let lock = lock(scene.hash(&archive, PackageHash::of_archive));
     let hash = scene.install_from(Source(&archive, &|_| Ok(())), &lock).await.unwrap();
@@ -397,7 +411,10 @@ async fn a_changed_archive_is_refused_or_has_the_files_that_the_zip_crate_finds(
 }
 
 async fn change_every_byte(archive: Vec<u8>) {
-    let (scene, mut seed, mut compared, mut refused) = (Scene::new(), 27_u32, 0, 0);
+    let scene = Scene::new();
+    let mut seed = 27_u32;
+    let mut compared = 0;
+    let mut refused = 0;
     for at in 0..archive.len() {
         seed = seed.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
         let mut changed = archive.clone();
@@ -424,7 +441,8 @@ impl Scene {
     /// Installs `small_archive` from its parts, after checking that any changed byte is refused.
     async fn assert_parts_are_verified(&self, list: serde_json::Value, frames: &[u8]) {
         let hash = self.hash(&small_archive(), PackageHash::of_archive_files);
-        let (list, lock) = (serde_json::from_str(&list.to_string()).unwrap(), lock(hash.clone()));
+        let list = serde_json::from_str(&list.to_string()).unwrap();
+        let lock = lock(hash.clone());
         let install = async |frames: &[u8]| {
             let source = Source(frames, &|_| Ok(()));
             self.installer.install_parts(&self.provider, &lock, &list, &source).await
@@ -449,7 +467,8 @@ async fn parts_of_an_earlier_release_are_verified_and_installed() {
 
 #[tokio::test]
 async fn new_parts_also_work_with_only_the_fields_that_an_earlier_release_reads() {
-    let (scene, archive) = (Scene::new(), small_archive());
+    let scene = Scene::new();
+    let archive = small_archive();
     let Scene { installer, provider, root } = &scene;
     let lock = lock(scene.hash(&archive, PackageHash::of_archive_files));
     let source = Source(&archive, &|_| Ok(()));
@@ -457,7 +476,8 @@ async fn new_parts_also_work_with_only_the_fields_that_an_earlier_release_reads(
     let path = root.path().join("frames");
     let file = std::fs::File::create(&path).unwrap();
     let list = installer.split(provider, &lock, opened, file).await.unwrap();
-    let (mut list, frames) = (serde_json::to_value(list).unwrap(), std::fs::read(path).unwrap());
+    let mut list = serde_json::to_value(list).unwrap();
+    let frames = std::fs::read(path).unwrap();
     scene.assert_parts_are_verified(list.clone(), &frames).await;
 
     // That release ignores an unknown field of a part, but refuses one of the list.

@@ -15,7 +15,8 @@ fn a_trusted_self_signed_certificate_holds_only_for_its_key_names_and_dates() {
         params.not_before = date_time_ymd(2020, 1, 1);
         params.not_after = date_time_ymd(2030, 1, 1);
         let generate = || params.self_signed(&KeyPair::generate().unwrap()).unwrap();
-        let (trusted, with_other_key) = (generate(), generate());
+        let trusted = generate();
+        let with_other_key = generate();
         let trust = Trust::Roots(Arc::new(roots_in(trusted.pem().as_bytes()).unwrap()));
         for (certificate, name, year, is_accepted) in [
             (&trusted, "states.test", 2025, true),

@@ -54,7 +54,8 @@ where
 }
 
 async fn absent_is_nothing(subject: Subject<Store>) -> Outcome {
-    let (store, key) = (&subject.store, subject.key("no/thing")?);
+    let store = &subject.store;
+    let key = subject.key("no/thing")?;
     require!(store.get(&key).await?.is_none(), "{key} exists, but should not");
     require!(store.get_range(&key, 0..1).await?.is_none(), "{key} has a part, but should not");
     store.delete(&key).await?;
@@ -135,7 +136,8 @@ async fn backslashes_round_trip(subject: Subject<Store>) -> Outcome {
 }
 
 async fn create_once(subject: Subject<Store>) -> Outcome {
-    let (store, key) = (&subject.store, subject.key("plan")?);
+    let store = &subject.store;
+    let key = subject.key("plan")?;
     store.put(&key, Bytes::from_static(b"first"), PutMode::Create).await?;
     store.put(&key, Bytes::from_static(b"first"), PutMode::Create).await?;
     match store.put(&key, Bytes::from_static(b"second"), PutMode::Create).await {
@@ -151,7 +153,8 @@ async fn create_once(subject: Subject<Store>) -> Outcome {
 }
 
 async fn overwrite(subject: Subject<Store>) -> Outcome {
-    let (store, key) = (&subject.store, subject.key("snapshot")?);
+    let store = &subject.store;
+    let key = subject.key("snapshot")?;
     for content in ["first", "second, and longer", "3rd"] {
         store.put(&key, Bytes::from(content), PutMode::Overwrite).await?;
         let read = store.get(&key).await?;
@@ -169,7 +172,8 @@ async fn many_keys(subject: Subject<Store>) -> Outcome {
     let name = |number: usize| subject.key(&format!("{}/{number}", number % 3));
     let mut tasks = JoinSet::new();
     for number in 0..subject.workload.keys {
-        let (store, key) = (Arc::clone(store), name(number)?);
+        let store = Arc::clone(store);
+        let key = name(number)?;
         if tasks.len() >= 32 {
             finished(tasks.join_next().await)?;
         }
@@ -190,7 +194,8 @@ async fn one_creator(subject: Subject<Store>) -> Outcome {
     let key = subject.key("plan")?;
     let mut writers = Vec::new();
     for writer in 0..16 {
-        let (store, key) = (Arc::clone(&subject.store), key.clone());
+        let store = Arc::clone(&subject.store);
+        let key = key.clone();
         let content = Bytes::from(format!("by {writer}"));
         writers.push((
             content.clone(),

@@ -189,7 +189,8 @@ async fn long_keys(subject: Subject<Store>) -> Outcome {
     let mut long: String =
         std::iter::repeat_n("segment-".repeat(24), 6).collect::<Vec<_>>().join("/");
     long.truncate(room);
-    let (longest, shorter) = (subject.key(&long)?, subject.key(long.split_at(room - 1).0)?);
+    let longest = subject.key(&long)?;
+    let shorter = subject.key(long.split_at(room - 1).0)?;
     for key in [&longest, &shorter] {
         match store.put_if_absent(key, Bytes::from(key.as_str().to_owned())).await {
             Ok(version) => expect_record(store, key, key.as_str().as_bytes(), &version).await?,
@@ -217,7 +218,8 @@ async fn refused_texts(_: Subject<Store>) -> Outcome {
 }
 
 async fn create_twice(subject: Subject<Store>) -> Outcome {
-    let (store, key) = (&subject.store, subject.key("key")?);
+    let store = &subject.store;
+    let key = subject.key("key")?;
     let version = store.put_if_absent(&key, Bytes::from_static(b"first")).await?;
     let again = store.put_if_absent(&key, Bytes::from_static(b"second")).await;
     expect_conflict(again, &key, &Version::absent(), &version)?;
@@ -227,7 +229,8 @@ async fn create_twice(subject: Subject<Store>) -> Outcome {
 /// A writer that lost the response repeats its write. The retry either succeeds with the same
 /// version or conflicts with that version, and the body is stored only once.
 async fn answer_lost(subject: Subject<Store>) -> Outcome {
-    let (store, key) = (&subject.store, subject.key("key")?);
+    let store = &subject.store;
+    let key = subject.key("key")?;
     let mut seen = Version::absent();
     for round in 0..3 {
         let body = Bytes::from(format!("round {round}, of one writer"));
@@ -254,7 +257,8 @@ async fn answer_lost(subject: Subject<Store>) -> Outcome {
 
 /// Different bodies never share a version, even across a deletion.
 async fn versions_never_come_back(subject: Subject<Store>) -> Outcome {
-    let (store, key) = (&subject.store, subject.key("key")?);
+    let store = &subject.store;
+    let key = subject.key("key")?;
     let mut seen = HashSet::new();
     let mut present = Version::absent();
     for round in 0..40 {
@@ -271,7 +275,8 @@ async fn versions_never_come_back(subject: Subject<Store>) -> Outcome {
 }
 
 async fn update_matched(subject: Subject<Store>) -> Outcome {
-    let (store, key) = (&subject.store, subject.key("key")?);
+    let store = &subject.store;
+    let key = subject.key("key")?;
     let first = store.put_if_absent(&key, Bytes::from_static(b"first")).await?;
     let second = store.put_if_version(&key, Bytes::from_static(b"second"), &first).await?;
     require!(first != second, "two bodies have one version");
@@ -279,7 +284,8 @@ async fn update_matched(subject: Subject<Store>) -> Outcome {
 }
 
 async fn update_stale(subject: Subject<Store>) -> Outcome {
-    let (store, key) = (&subject.store, subject.key("key")?);
+    let store = &subject.store;
+    let key = subject.key("key")?;
     let first = store.put_if_absent(&key, Bytes::from_static(b"first")).await?;
     let second = store.put_if_version(&key, Bytes::from_static(b"second"), &first).await?;
     let stale = store.put_if_version(&key, Bytes::from_static(b"third"), &first).await;
@@ -288,7 +294,8 @@ async fn update_stale(subject: Subject<Store>) -> Outcome {
 }
 
 async fn update_missing(subject: Subject<Store>) -> Outcome {
-    let (store, key) = (&subject.store, subject.key("key")?);
+    let store = &subject.store;
+    let key = subject.key("key")?;
     let version = store.put_if_absent(&key, Bytes::from_static(b"first")).await?;
     store.delete(&key, &version).await?;
     let missing = store.put_if_version(&key, Bytes::from_static(b"second"), &version).await;
@@ -297,7 +304,9 @@ async fn update_missing(subject: Subject<Store>) -> Outcome {
 }
 
 async fn absent_version_creates(subject: Subject<Store>) -> Outcome {
-    let (store, key, absent) = (&subject.store, subject.key("key")?, Version::absent());
+    let store = &subject.store;
+    let key = subject.key("key")?;
+    let absent = Version::absent();
     let version = store.put_if_version(&key, Bytes::from_static(b"first"), &absent).await?;
     let again = store.put_if_version(&key, Bytes::from_static(b"second"), &absent).await;
     expect_conflict(again, &key, &absent, &version)?;
@@ -305,7 +314,8 @@ async fn absent_version_creates(subject: Subject<Store>) -> Outcome {
 }
 
 async fn delete_matched(subject: Subject<Store>) -> Outcome {
-    let (store, key) = (&subject.store, subject.key("a/key")?);
+    let store = &subject.store;
+    let key = subject.key("a/key")?;
     let neighbour = subject.key("a/neighbour")?;
     let version = store.put_if_absent(&key, Bytes::from_static(b"first")).await?;
     let kept = store.put_if_absent(&neighbour, Bytes::from_static(b"kept")).await?;
@@ -315,7 +325,8 @@ async fn delete_matched(subject: Subject<Store>) -> Outcome {
 }
 
 async fn delete_stale(subject: Subject<Store>) -> Outcome {
-    let (store, key) = (&subject.store, subject.key("key")?);
+    let store = &subject.store;
+    let key = subject.key("key")?;
     let first = store.put_if_absent(&key, Bytes::from_static(b"first")).await?;
     let second = store.put_if_version(&key, Bytes::from_static(b"second"), &first).await?;
     expect_conflict(store.delete(&key, &first).await, &key, &first, &second)?;
@@ -325,7 +336,8 @@ async fn delete_stale(subject: Subject<Store>) -> Outcome {
 }
 
 async fn delete_absent(subject: Subject<Store>) -> Outcome {
-    let (store, key) = (&subject.store, subject.key("key")?);
+    let store = &subject.store;
+    let key = subject.key("key")?;
     store.delete(&key, &Version::absent()).await?;
     let version = store.put_if_absent(&key, Bytes::from_static(b"first")).await?;
     store.delete(&key, &version).await?;
@@ -334,7 +346,8 @@ async fn delete_absent(subject: Subject<Store>) -> Outcome {
 }
 
 async fn recreate(subject: Subject<Store>) -> Outcome {
-    let (store, key) = (&subject.store, subject.key("deep/er/key")?);
+    let store = &subject.store;
+    let key = subject.key("deep/er/key")?;
     for round in 0..3 {
         let body = Bytes::from(format!("round {round}"));
         let version = store.put_if_absent(&key, body.clone()).await?;
@@ -389,7 +402,8 @@ async fn many_keys(subject: Subject<Store>) -> Outcome {
     let store = &subject.store;
     let mut tasks = JoinSet::new();
     for number in 0..subject.workload.keys {
-        let (store, key) = (Arc::clone(store), subject.key(&format!("{}/{number}", number % 3))?);
+        let store = Arc::clone(store);
+        let key = subject.key(&format!("{}/{number}", number % 3))?;
         if tasks.len() >= 32 {
             finished(tasks.join_next().await)?;
         }
@@ -431,7 +445,8 @@ where
         let write = write(writer);
         tasks.spawn(async move { Ok((writer, write.await)) });
     }
-    let (mut winners, mut losers) = (Vec::new(), Vec::new());
+    let mut winners = Vec::new();
+    let mut losers = Vec::new();
     while let Some(task) = tasks.join_next().await {
         match finished(Some(task))? {
             Some((writer, Ok(version))) => winners.push((writer, version)),
@@ -453,7 +468,8 @@ async fn one_winner_creates(subject: Subject<Store>) -> Outcome {
     for round in 0..subject.workload.races {
         let key = subject.key(&round.to_string())?;
         let (winner, version) = race(&key, |writer| {
-            let (store, key) = (Arc::clone(&subject.store), key.clone());
+            let store = Arc::clone(&subject.store);
+            let key = key.clone();
             async move { store.put_if_absent(&key, Bytes::from(format!("by {writer}"))).await }
         })
         .await?;
@@ -467,7 +483,9 @@ async fn one_winner_updates(subject: Subject<Store>) -> Outcome {
     let mut version = subject.store.put_if_absent(&key, Bytes::from_static(b"start")).await?;
     for round in 0..subject.workload.races {
         let (winner, won) = race(&key, |writer| {
-            let (store, key, seen) = (Arc::clone(&subject.store), key.clone(), version.clone());
+            let store = Arc::clone(&subject.store);
+            let key = key.clone();
+            let seen = version.clone();
             let body = Bytes::from(format!("round {round} by {writer}"));
             async move { store.put_if_version(&key, body, &seen).await }
         })
@@ -484,7 +502,9 @@ async fn one_winner_deletes(subject: Subject<Store>) -> Outcome {
         let key = subject.key(&format!("{round}/key"))?;
         let version = subject.store.put_if_absent(&key, Bytes::from_static(b"body")).await?;
         race(&key, |_| {
-            let (store, key, seen) = (Arc::clone(&subject.store), key.clone(), version.clone());
+            let store = Arc::clone(&subject.store);
+            let key = key.clone();
+            let seen = version.clone();
             async move { store.delete(&key, &seen).await.map(|()| Version::absent()) }
         })
         .await?;
@@ -499,7 +519,8 @@ async fn no_lost_update(subject: Subject<Store>) -> Outcome {
     let increments = subject.workload.increments_per_writer;
     let mut tasks = JoinSet::new();
     for writer in 0..8 {
-        let (store, key) = (Arc::clone(&subject.store), key.clone());
+        let store = Arc::clone(&subject.store);
+        let key = key.clone();
         tasks.spawn(async move {
             let mut attempt = 0_u32;
             for _ in 0..increments {
@@ -541,7 +562,8 @@ async fn reads_are_whole(subject: Subject<Store>) -> Outcome {
     let body = |round: u8| Bytes::from(vec![round; 100_000 + usize::from(round)]);
     let first = subject.store.put_if_absent(&key, body(0)).await?;
     let writer = {
-        let (store, key) = (Arc::clone(&subject.store), key.clone());
+        let store = Arc::clone(&subject.store);
+        let key = key.clone();
         tokio::spawn(async move {
             let mut version = first;
             for round in 1..=50 {

@@ -46,18 +46,21 @@ impl ArtifactStore for DirectoryArtifacts {
     }
 
     async fn get(&self, key: &Key) -> Result<Option<Bytes>, StoreError> {
-        let (tree, key) = (self.tree.clone(), key.clone());
+        let tree = self.tree.clone();
+        let key = key.clone();
         blocking(self.tree.root().path(), move || Ok(tree.read(&key)?.map(Bytes::from))).await
     }
 
     async fn get_range(&self, key: &Key, range: Range<u64>) -> Result<Option<Bytes>, StoreError> {
-        let (tree, key) = (self.tree.clone(), key.clone());
+        let tree = self.tree.clone();
+        let key = key.clone();
         let read = move || Ok(tree.read_range(&key, range)?.map(Bytes::from));
         blocking(self.tree.root().path(), read).await
     }
 
     async fn list(&self, prefix: &str) -> Result<Vec<ArtifactEntry>, StoreError> {
-        let (tree, prefix) = (self.tree.clone(), prefix.to_owned());
+        let tree = self.tree.clone();
+        let prefix = prefix.to_owned();
         blocking(self.tree.root().path(), move || {
             let mut entries = Vec::new();
             for (key, path) in tree.list(&prefix)? {

@@ -62,7 +62,8 @@ pub(super) fn write(
     next: impl FnMut() -> Option<Request>,
 ) -> Vec<Request> {
     let mut commit = Commit { root, top, lock: None, folders: BTreeSet::new() };
-    let (mut done, mut repeated) = (Vec::new(), Vec::new());
+    let mut done = Vec::new();
+    let mut repeated = Vec::new();
     for Prepared { request, staged } in prepare(root, next) {
         match commit.apply(&request.change, staged) {
             Ok(()) => done.push(request),

@@ -53,7 +53,8 @@ impl Change {
                 let present = read()?;
                 let actual = present.as_deref().map_or_else(Version::absent, Version::of_body);
                 if actual != *expected {
-                    let (key, expected) = (self.key.clone(), expected.clone());
+                    let key = self.key.clone();
+                    let expected = expected.clone();
                     return Err(StoreError::Conflict { key, expected, actual });
                 }
                 match (present, &self.edit) {

@@ -123,7 +123,8 @@ impl DirectoryStore {
 #[async_trait]
 impl RecordStore for DirectoryStore {
     async fn get(&self, key: &Key) -> Result<Option<Record>, StoreError> {
-        let (tree, key) = (self.tree.clone(), key.clone());
+        let tree = self.tree.clone();
+        let key = key.clone();
         self.blocking(move || Ok(tree.read(&key)?.map(record))).await
     }
 
@@ -149,7 +150,8 @@ impl RecordStore for DirectoryStore {
     }
 
     async fn list_first(&self, prefix: &str, limit: usize) -> Result<Vec<Entry>, StoreError> {
-        let (tree, prefix) = (self.tree.clone(), prefix.to_owned());
+        let tree = self.tree.clone();
+        let prefix = prefix.to_owned();
         self.blocking(move || {
             let mut entries = Vec::new();
             for (key, path) in tree.list(&prefix)? {
@@ -158,7 +160,8 @@ impl RecordStore for DirectoryStore {
                 }
                 // Skip files that were deleted after they were listed.
                 if let Some(body) = read_file(&path)? {
-                    let (version, size) = (Version::of_body(&body), body.len() as u64);
+                    let version = Version::of_body(&body);
+                    let size = body.len() as u64;
                     entries.push(Entry { key, version, size });
                 }
             }
@@ -168,7 +171,8 @@ impl RecordStore for DirectoryStore {
     }
 
     async fn get_all(&self, prefix: &str) -> Result<Vec<(Key, Record)>, StoreError> {
-        let (tree, prefix) = (self.tree.clone(), prefix.to_owned());
+        let tree = self.tree.clone();
+        let prefix = prefix.to_owned();
         self.blocking(move || {
             let mut records = Vec::new();
             for (key, path) in tree.list(&prefix)? {

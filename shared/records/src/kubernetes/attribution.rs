@@ -150,7 +150,9 @@ impl Estate {
         if expected == secret {
             return Ok(());
         }
-        let (secret, key, place) = (secret.to_owned(), key.clone(), self.place.clone());
+        let secret = secret.to_owned();
+        let key = key.clone();
+        let place = self.place.clone();
         Err(Refusal::Misnamed { secret, key, expected, place })
     }
 
@@ -194,7 +196,8 @@ impl Estate {
     }
 
     fn unannotated(&self, secret: &str, found: Option<&str>) -> Refusal {
-        let (secret, found) = (secret.to_owned(), found.map(str::to_owned));
+        let secret = secret.to_owned();
+        let found = found.map(str::to_owned);
         Refusal::Unannotated { secret, found, place: self.place.clone() }
     }
 }

@@ -123,7 +123,8 @@ mod tests {
 
     #[test]
     fn a_value_that_is_there_twice_is_none() {
-        let (a, b): (&[u8], &[u8]) = (b"a", b"b");
+        let a: &[u8] = b"a";
+        let b: &[u8] = b"b";
         assert_eq!(stored_value([("body", a), ("note", b)]), Some(("body", a)));
         assert_eq!(stored_value([("body", a), ("body.gz", b)]), None);
         assert_eq!(stored_value([("note", b)]), None);

@@ -229,7 +229,8 @@ impl Cluster {
         let cluster = Self::with_address(server, authority, None)?;
         let anonymous = cluster.client.clone();
         let authorized = tower::service_fn(move |mut request: http::Request<Body>| {
-            let (client, tokens) = (anonymous.clone(), tokens.clone());
+            let client = anonymous.clone();
+            let tokens = tokens.clone();
             async move {
                 let mut header = HeaderValue::try_from(format!("Bearer {}", tokens.token().await))?;
                 header.set_sensitive(true);
@@ -343,7 +344,8 @@ mod tests {
 
     #[tokio::test]
     async fn every_request_has_the_current_token_of_its_source() {
-        let (server, tokens) = (Site::start_plain(), Arc::new(Numbered(AtomicU32::new(1))));
+        let server = Site::start_plain();
+        let tokens = Arc::new(Numbered(AtomicU32::new(1)));
         let cluster = Cluster::with_token_source(&server.url(""), None, tokens).await.unwrap();
         for expected in ["Bearer token-1", "Bearer token-2"] {
             let error = cluster.client.apiserver_version().await.unwrap_err();

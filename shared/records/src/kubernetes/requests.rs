@@ -226,7 +226,8 @@ impl Requests {
                             .into()
                     }
                     Ok(review) => {
-                        let (resource, reason) = ("secrets", review.reason);
+                        let resource = "secrets";
+                        let reason = review.reason;
                         Refusal::NotAuthorized { verb, resource, reason, place }.into()
                     }
                     // If the access review fails too, the denial could come from either RBAC or admission control.

@@ -174,7 +174,8 @@ impl KubernetesStore {
         let metadata = &secret.metadata;
         match (&metadata.resource_version, &metadata.uid) {
             (Some(resource_version), Some(uid)) => {
-                let (resource_version, uid) = (resource_version.clone(), uid.clone());
+                let resource_version = resource_version.clone();
+                let uid = uid.clone();
                 Ok(SecretVersion { resource_version, uid, parts }.to_version())
             }
             _ => Err(self.corrupt(secret, "the API server returned no version for it")),
@@ -268,7 +269,8 @@ impl KubernetesStore {
         }
         let limit = if splits { MAX_PARTS * MAX_STORED_SIZE } else { MAX_STORED_SIZE };
         if size > limit {
-            let (size, limit) = (size as u64, limit as u64);
+            let size = size as u64;
+            let limit = limit as u64;
             return Err(StoreError::TooLarge { key: key.clone(), size, limit });
         }
         let name = packed.name;
@@ -543,7 +545,8 @@ impl RecordStore for KubernetesStore {
         if size <= MAX_CLAIMED_SIZE {
             return Ok(());
         }
-        let (size, limit) = (size as u64, MAX_CLAIMED_SIZE as u64);
+        let size = size as u64;
+        let limit = MAX_CLAIMED_SIZE as u64;
         Err(StoreError::TooLarge { key: key.clone(), size, limit })
     }
 }

@@ -42,7 +42,8 @@ impl SecretVersion {
                 (uid, Some(PartsOf { digest: digest.to_owned(), count: count.parse().ok()? }))
             }
         };
-        let (resource_version, uid) = (resource_version.to_owned(), uid.to_owned());
+        let resource_version = resource_version.to_owned();
+        let uid = uid.to_owned();
         (!resource_version.is_empty() && !uid.is_empty()).then_some(Self {
             resource_version,
             uid,

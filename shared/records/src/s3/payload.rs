@@ -53,7 +53,8 @@ impl Payload<'_> {
             Self::File { path, .. } => path,
         };
         let file = tokio::fs::File::open(path).await.map_err(unreadable_file)?;
-        let (mut file, mut own) = (BufReader::with_capacity(BUFFER, file), Vec::new());
+        let mut file = BufReader::with_capacity(BUFFER, file);
+        let mut own = Vec::new();
         while let Some(piece) = stored.try_next().await.map_err(Failure::unreadable)? {
             own.clear();
             let mut next = (&mut file).take(piece.len() as u64);

@@ -85,7 +85,8 @@ impl Probe<'_> {
             let mut racers = JoinSet::new();
             let name = format!("{}-{round}", self.name);
             for racer in 0..RACERS {
-                let (objects, name) = (self.objects.clone(), name.clone());
+                let objects = self.objects.clone();
+                let name = name.clone();
                 racers.spawn(async move {
                     let body = Bytes::from(format!("{racer}"));
                     objects.put_once(&name, &body, Some(&Condition::Absent)).await

@@ -142,7 +142,8 @@ pub(super) fn tags_problem(tags: &BTreeMap<String, String>) -> Option<String> {
         return Some(format!("{} tags are set, but S3 allows at most {MAX_TAGS}", tags.len()));
     }
     tags.iter().find_map(|(key, value)| {
-        let (key_length, value_length) = (key.chars().count(), value.chars().count());
+        let key_length = key.chars().count();
+        let value_length = value.chars().count();
         (key.is_empty()
             || key.starts_with("aws:")
             || key_length > MAX_TAG_KEY

@@ -29,7 +29,8 @@ pub(super) async fn put<'a>(
     body: impl Into<Payload<'a>>,
     condition: &Condition,
 ) -> Result<Version, StoreError> {
-    let (name, body) = (objects.name(key)?, body.into());
+    let name = objects.name(key)?;
+    let body = body.into();
     let mut attempts = Attempts::new(objects);
     loop {
         let failure = match objects.put_once(&name, body, Some(condition)).await {

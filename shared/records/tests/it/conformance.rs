@@ -76,7 +76,8 @@ impl CheckThenAct {
     async fn force(&self, key: &Key, body: Bytes, seen: &Version) -> Result<Version, StoreError> {
         let actual = self.inner.get(key).await?.map_or_else(Version::absent, |it| it.version);
         if actual != *seen {
-            let (key, expected) = (key.clone(), seen.clone());
+            let key = key.clone();
+            let expected = seen.clone();
             return Err(StoreError::Conflict { key, expected, actual });
         }
         tokio::task::yield_now().await;

@@ -232,7 +232,8 @@ proptest! {
     ) {
         let names: Vec<_> =
             waived.iter().map(|at| StoreKind::S3.settings()[*at].name()).collect();
-        let (bare, waivers) = (report(findings.clone(), &Waivers::none()), waive(&names));
+        let bare = report(findings.clone(), &Waivers::none());
+        let waivers = waive(&names);
         let report = report(findings, &waivers);
         prop_assert!(!report.refuses() || bare.refuses());
         for reported in report.findings() {

@@ -257,10 +257,13 @@ async fn contended_process_locks_never_have_two_holders() {
     use std::sync::atomic::{AtomicU32, Ordering};
     let folder = tempfile::tempdir().unwrap();
     let store = created(folder.path()).await;
-    let (holders, taken) = (Arc::new(AtomicU32::new(0)), Arc::new(AtomicU32::new(0)));
+    let holders = Arc::new(AtomicU32::new(0));
+    let taken = Arc::new(AtomicU32::new(0));
     let mut tasks = tokio::task::JoinSet::new();
     for _ in 0..8 {
-        let (store, holders, taken) = (store.clone(), Arc::clone(&holders), Arc::clone(&taken));
+        let store = store.clone();
+        let holders = Arc::clone(&holders);
+        let taken = Arc::clone(&taken);
         tasks.spawn(async move {
             while taken.load(Ordering::SeqCst) < 200 {
                 if let Some(held) = store.try_process_lock(&key("t")).await.unwrap() {

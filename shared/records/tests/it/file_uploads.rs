@@ -33,9 +33,12 @@ fn file(folder: &TempDir, content: &[u8]) -> PathBuf {
 
 #[tokio::test]
 async fn a_file_is_written_under_the_same_rules_as_bytes() {
-    let (server, folder, content) = (BucketServer::start(), TempDir::new().unwrap(), content());
+    let server = BucketServer::start();
+    let folder = TempDir::new().unwrap();
+    let content = content();
     let stores: [&dyn ArtifactStore; 2] = [&bucket(&server), &MemoryArtifacts::default()];
-    let (key, shorter) = (key("package"), &content[..SIZE - 1]);
+    let key = key("package");
+    let shorter = &content[..SIZE - 1];
     for store in stores {
         let put =
             async |content: &[u8], mode| store.put_file(&key, &file(&folder, content), mode).await;
@@ -56,8 +59,11 @@ async fn a_file_is_written_under_the_same_rules_as_bytes() {
 
 #[tokio::test]
 async fn a_bucket_gets_a_file_as_a_stream_and_all_of_it_again_after_a_failure() {
-    let (server, folder, content) = (BucketServer::start(), TempDir::new().unwrap(), content());
-    let (store, failed) = (bucket(&server), AtomicBool::new(false));
+    let server = BucketServer::start();
+    let folder = TempDir::new().unwrap();
+    let content = content();
+    let store = bucket(&server);
+    let failed = AtomicBool::new(false);
     server.intercept(move |request| {
         let is_upload = request.is_write() && request.key == "package";
         (is_upload && !failed.swap(true, Ordering::SeqCst)).then(Answer::slow_down)

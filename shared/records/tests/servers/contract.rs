@@ -81,7 +81,8 @@ async fn a_new_bucket_is_refused_and_its_remedies_mend_it_when_pasted() {
     assert_eq!(outcomes(&contract).await, BTreeMap::from(expected));
 
     let store = S3Store::new(connection(settings)).unwrap();
-    let (sentinel, body) = (Key::new("network/estate").unwrap(), Bytes::from_static(b"{}"));
+    let sentinel = Key::new("network/estate").unwrap();
+    let body = Bytes::from_static(b"{}");
     let waivers = Waivers::none();
     let refused = first_contact(&store, &contract, &waivers, &sentinel, body.clone()).await;
     let Err(ContractError::Refused(refusal)) = refused else { panic!("{refused:?}") };

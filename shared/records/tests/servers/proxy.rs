@@ -145,7 +145,8 @@ impl Shared {
         let (head, mut body) = read_head(&mut client).await?;
         let (first, rest) = head.split_once("\r\n")?;
         let mut words = first.split(' ');
-        let (method, target) = (words.next()?.to_owned(), words.next()?.to_owned());
+        let method = words.next()?.to_owned();
+        let target = words.next()?.to_owned();
         let lines = rest.split("\r\n").filter_map(|line| line.split_once(": "));
         let headers: BTreeMap<_, _> =
             lines.map(|(name, value)| (name.to_ascii_lowercase(), value.to_owned())).collect();

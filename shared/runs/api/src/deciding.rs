@@ -38,7 +38,9 @@ impl DecideOnPlan {
 
     /// Parses the page's form, and refuses unknown or repeated fields.
     fn of_form(fields: impl Iterator<Item = (String, String)>) -> Result<DecideOnPlan, ApiError> {
-        let (mut estate, mut plan_digest, mut overrides) = (None, None, None);
+        let mut estate = None;
+        let mut plan_digest = None;
+        let mut overrides = None;
         for (name, value) in fields {
             let before = match name.as_str() {
                 "estate" => estate.replace(value),
@@ -170,7 +172,8 @@ impl Api<'_> {
         body: &DecideOnPlan,
         decision: Decision,
     ) -> Result<(), ApiError> {
-        let (states, deployment) = (&self.states, &self.deployment);
+        let states = &self.states;
+        let deployment = &self.deployment;
         let digest = &body.plan_digest;
         let plan = approval::waiting_plan(state, digest)?;
         let mut approver = Approver::Alone;
@@ -228,6 +231,7 @@ pub(super) fn decided(
         return ApiResponse::json(202, &Decided { run: run.to_owned(), decision });
     }
     // The address is relative, so that it works behind a proxy.
-    let (run, estate) = (in_query(run), in_query(state.estate.0.as_str()));
+    let run = in_query(run);
+    let estate = in_query(state.estate.0.as_str());
     ApiResponse::see_other(format!("../{run}?estate={estate}"))
 }

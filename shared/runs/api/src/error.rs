@@ -310,7 +310,8 @@ impl ApiError {
 
     /// The error as a response: a page for a browser, and JSON otherwise.
     pub fn response(&self, request: &ApiRequest) -> ApiResponse {
-        let (status, message) = (self.status(), self.message());
+        let status = self.status();
+        let message = self.message();
         if !request.is_from_browser() {
             return ApiResponse::json(status, &Refusal { error: message });
         }

@@ -72,7 +72,8 @@ impl Api<'_> {
     ) -> Result<Option<Inventory>, ApiError> {
         let found = self.inventory(request, Action::Outputs, estate).await?;
         Ok(found.map(|mut inventory| {
-            (inventory.resources, inventory.total) = (Vec::new(), 0);
+            inventory.resources = Vec::new();
+            inventory.total = 0;
             inventory
         }))
     }

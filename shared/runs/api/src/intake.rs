@@ -122,7 +122,8 @@ impl Batch {
         for result in results {
             matched.extend(result?);
         }
-        (receipt.matched, receipt.unmatched) = (matched.len(), calls.len() - matched.len());
+        receipt.matched = matched.len();
+        receipt.unmatched = calls.len() - matched.len();
         Ok(receipt)
     }
 }

@@ -134,7 +134,8 @@ impl Api<'_> {
         let mut estates = Vec::new();
         for (estate, standing) in self.states.standings(&self.readable_estates(request)?).await? {
             let Ok(settings) = self.deployment.estate(&estate.0) else { continue };
-            let (repository, branch) = (settings.repository.clone(), settings.branch.clone());
+            let repository = settings.repository.clone();
+            let branch = settings.branch.clone();
             let stage_position = self.deployment.stages.position(&estate);
             estates.push(EstateView {
                 name: estate.into(),

@@ -14,7 +14,8 @@ impl ApiRequest {
     /// The ID that all attempts of this request share, if it has a key. A key that is used again
     /// by another principal, or for another request, gives another ID.
     pub(crate) fn id(&self) -> Option<RunId> {
-        let (principal, key) = (self.principal.as_ref()?, self.header(KEY_HEADER)?);
+        let principal = self.principal.as_ref()?;
+        let key = self.header(KEY_HEADER)?;
         let body = String::from_utf8_lossy(&self.body);
         Some(derived_id(&[KEY_HEADER, principal.as_str(), key, &self.path, &body]))
     }

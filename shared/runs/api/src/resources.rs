@@ -139,7 +139,8 @@ impl Api<'_> {
         let budget = ReadBudget::for_request(&*self.environment.clock);
         let mut found = self.states.search(&estates, query, &budget).await?;
         if found.coverage.loading > 0 {
-            let (loading, estates) = (found.coverage.loading, estates.len());
+            let loading = found.coverage.loading;
+            let estates = estates.len();
             return Err(ApiError::Loading { loading, estates });
         }
         let more_resources = found.resources.len().saturating_sub(MOST_RESULTS);

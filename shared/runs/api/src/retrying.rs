@@ -70,7 +70,8 @@ impl Api<'_> {
         let mut origin = self.new_origin(run, estate, mode, source, principal);
         origin.request_id = request.id();
         if mode == Mode::Deploy {
-            let (requester, rollback) = (earlier.requester().cloned(), earlier.rollback.clone());
+            let requester = earlier.requester().cloned();
+            let rollback = earlier.rollback.clone();
             origin.retried = Some(Retried { requester, pushed_by: earlier.pushed_by(), rollback });
         }
         if mode != Mode::Drift {
@@ -94,7 +95,8 @@ impl Api<'_> {
         let estate = &state.estate;
         if state.kind().is_check() {
             let principal = self.permitted(request, Action::Drift, estate)?;
-            let (source, actions) = (self.branch(estate)?, vec![Action::Drift]);
+            let source = self.branch(estate)?;
+            let actions = vec![Action::Drift];
             return Ok(Retry { mode: Mode::Drift, source, principal, actions });
         }
         let principal = self.permitted(request, Action::Plan, estate)?;

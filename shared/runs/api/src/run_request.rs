@@ -62,8 +62,10 @@ impl RunRequest {
         let lines = |text: &str| -> BTreeSet<String> {
             text.lines().map(str::trim).filter(|it| !it.is_empty()).map(str::to_owned).collect()
         };
-        let (mut body, mut unresolved) = (RunRequest::default(), Unresolved::default());
-        let (mut operation, mut seen) = ("plan".to_owned(), BTreeSet::new());
+        let mut body = RunRequest::default();
+        let mut unresolved = Unresolved::default();
+        let mut operation = "plan".to_owned();
+        let mut seen = BTreeSet::new();
         for (name, value) in fields.filter(|(_, value)| !value.is_empty()) {
             if !seen.insert(name.clone()) {
                 return wrong(format!("duplicate form field {name:?}"));

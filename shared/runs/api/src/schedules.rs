@@ -19,7 +19,8 @@ impl Api<'_> {
         let invalid = |error: jiff::Error| ApiError::Body(format!("invalid time: {error}"));
         let tick: Timestamp = tick.parse().map_err(invalid)?;
         let previous = tick.checked_sub(TICK).map_err(invalid)?;
-        let (mut runs, mut failure) = (Vec::new(), None);
+        let mut runs = Vec::new();
+        let mut failure = None;
         for (schedule, estates) in self.deployment.drift_schedules() {
             let Some(due) = last_time(schedule, previous, tick) else { continue };
             match self.start_drift_scan(&due.to_string(), Some(&estates)).await {

@@ -66,7 +66,8 @@ impl Api<'_> {
         let run = self.run_of_request(request, &estate, body.request.as_deref())?;
         let source = self.source(request, &estate, &body, &options).await?;
         let mut origin = self.new_origin(run, estate, mode, source, principal);
-        (origin.authors, origin.options) = (body.authors, options);
+        origin.authors = body.authors;
+        origin.options = options;
         origin.wants_applied_commit = body.at_applied_commit;
         let state = self.begin(origin, principal, &actions).await?;
         Ok(begun(request, "", &state))
@@ -167,7 +168,8 @@ impl Api<'_> {
         source: RunSource,
         principal: &Principal,
     ) -> Origin {
-        let (author, authors) = (by(principal), BTreeSet::new());
+        let author = by(principal);
+        let authors = BTreeSet::new();
         let new = NewRun {
             run,
             estate,
@@ -268,7 +270,8 @@ impl Api<'_> {
         name: RevisionName,
     ) -> Result<RunSource, ApiError> {
         let revision = self.deployment.estates.get(estate.0.as_str()).and_then(|settings| {
-            let (repository, branch) = (settings.repository.clone()?, settings.branch.clone());
+            let repository = settings.repository.clone()?;
+            let branch = settings.branch.clone();
             Some(RunSource::Revision(Revision { repository, branch, name }))
         });
         revision.ok_or_else(|| {
@@ -314,7 +317,8 @@ impl Api<'_> {
         let new = origin.applying(run, reference.clone(), self.environment.clock.seconds());
         // Record the approval first, so that the run is already approved if another request has to
         // start it.
-        let (states, approved) = (&self.states, Decision::Approved);
+        let states = &self.states;
+        let approved = Decision::Approved;
         approval::record(states, &new.estate, &new.run, &reference, approved, principal).await?;
         let (state, _) = states.begin_run(new).await?;
         self.execute(&state).await?;
@@ -327,7 +331,8 @@ impl Api<'_> {
 /// A program gets the run's ID, and a browser goes to its page. `to_root` leads from the request's path to the API's root, which
 /// may be behind a proxy.
 pub(super) fn begun(request: &ApiRequest, to_root: &str, state: &StoredRun) -> ApiResponse {
-    let (run, estate) = (state.id.as_str(), in_query(state.estate.0.as_str()));
+    let run = state.id.as_str();
+    let estate = in_query(state.estate.0.as_str());
     match request.is_form() {
         true => ApiResponse::see_other(format!("{to_root}runs/{run}?estate={estate}")),
         false => ApiResponse::json(202, &Started { run: run.to_owned() }),

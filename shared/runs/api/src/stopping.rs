@@ -37,7 +37,8 @@ impl Api<'_> {
         request: &ApiRequest,
         run: &str,
     ) -> Result<ApiResponse, ApiError> {
-        let (estate, run) = (estate_of_body(request)?, RunId::from_stored(run));
+        let estate = estate_of_body(request)?;
+        let run = RunId::from_stored(run);
         let principal = self.permitted(request, Action::Cancel, &estate)?;
         let state = self.states.read_run(&estate, &run).await?;
         if state.status().is_final() {

@@ -28,13 +28,14 @@ impl Api<'_> {
     ) -> Result<ApiResponse, ApiError> {
         let principal = request.principal.as_ref().ok_or(ApiError::Nobody)?;
         let secret = request.header(HEADER).ok_or(ApiError::NoTrialGrant)?;
-        let (grant, now) =
-            (self.environment.trial_grant().await?, self.environment.clock.seconds());
+        let grant = self.environment.trial_grant().await?;
+        let now = self.environment.clock.seconds();
         if !grant.is_some_and(|grant| grant.admits(secret, now)) {
             return Err(ApiError::NoTrialGrant);
         }
         let deployment = Deployment::of_trial(principal).into();
-        let (environment, states) = (self.environment.clone(), self.states.clone());
+        let environment = self.environment.clone();
+        let states = self.states.clone();
         let trial = Api { environment, deployment, states, ..*self };
         match route {
             Route::ShowTrialQuotas => Ok(ApiResponse::json(200, &self.quotas().await)),
@@ -52,7 +53,8 @@ impl Api<'_> {
         request: &ApiRequest,
         principal: &Principal,
     ) -> Result<ApiResponse, ApiError> {
-        let (StartStage { stage }, estate) = (request.parsed()?, named(ESTATE)?);
+        let StartStage { stage } = request.parsed()?;
+        let estate = named(ESTATE)?;
         let source = RunSource::Bundle(self.keep_archive(&estate, source_archive()?).await?);
         let run = self.new_run_id(request);
         let mut origin = self.new_origin(run, estate, stage.mode(), source, principal);

@@ -66,7 +66,8 @@ impl Api<'_> {
 
     /// Starts the runs of a webhook, and completes interrupted work on their estates.
     pub(super) async fn start_runs(&self, request: &RunsRequest) -> Result<Received, ApiError> {
-        let (states, deployment) = (&self.states, &self.deployment);
+        let states = &self.states;
+        let deployment = &self.deployment;
         let starter = Starter { states, deployment, executions: self.executions };
         let received = starter.receive::<ApiError>(request).await?;
         // Skip recovery for pull requests: they are frequent, so it would cost too many requests.

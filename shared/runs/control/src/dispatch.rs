@@ -146,7 +146,8 @@ impl Dispatcher<'_> {
         request: Request,
     ) -> Result<(Response, Vec<NotifyError>), StepError> {
         let Dispatcher { environment, hosts, sdk, api, .. } = *self;
-        let (mut failures, can_start) = (Vec::new(), request.machine().is_some());
+        let mut failures = Vec::new();
+        let can_start = request.machine().is_some();
         // Box the futures: they are large, and a step has a limited stack.
         let response = match request {
             Request::Announce(AnnounceInvocation { announce: run, .. }) => {
@@ -168,7 +169,8 @@ impl Dispatcher<'_> {
                 Response::Step(Box::pin(render_early(environment, invocation, hosts)).await?)
             }
             Request::Order(invocation) => {
-                let (action, run) = (invocation.order, invocation.run.clone());
+                let action = invocation.order;
+                let run = invocation.run.clone();
                 // A run counts as held only after its early plan, so that the batched comment includes that plan.
                 if matches!(action, OrderAction::Wait) {
                     let outbox = self.outbox(can_start).await?;
@@ -194,7 +196,8 @@ impl Dispatcher<'_> {
                 Response::Order(OrderAnswer::Success)
             }
             Request::StartRuns(invocation) => {
-                let (states, deployment) = (&environment.run_states().await?, &hosts.deployment);
+                let states = &environment.run_states().await?;
+                let deployment = &hosts.deployment;
                 let starter = Starter { states, deployment, executions: self.executions };
                 Box::pin(starter.compare_and_start(self.repositories, &invocation)).await?;
                 Response::Order(OrderAnswer::Success)

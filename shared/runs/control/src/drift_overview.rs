@@ -62,8 +62,9 @@ impl Findings {
     /// Stores the checks within about `room` bytes. The names of drifted objects get space first, newest check first; their
     /// attributes get the rest.
     fn new(checks: &[Check], mut room: usize) -> Findings {
-        let (mut findings, mut positions, mut attributes) =
-            (Findings::default(), BTreeMap::new(), Vec::new());
+        let mut findings = Findings::default();
+        let mut positions = BTreeMap::new();
+        let mut attributes = Vec::new();
         for check in checks {
             let mut objects = Vec::new();
             for object in &check.objects {
@@ -78,7 +79,8 @@ impl Findings {
                 }
                 objects.extend(positions.get(&name));
             }
-            let (run, total) = (check.run.clone(), check.total);
+            let run = check.run.clone();
+            let total = check.total;
             findings.checks.push(StoredCheck { run, total, objects });
         }
         for (object, rows) in findings.objects.iter_mut().zip(attributes) {
@@ -145,7 +147,8 @@ pub struct DriftReader<'a> {
 impl DriftReader<'_> {
     pub async fn read(&self, estates: &[EstateReference]) -> Result<DriftOverview, DriftError> {
         let overview = self.states.overview(estates, &self.budget).await?;
-        let (cache, none) = (self.findings(&overview).await?, Findings::default());
+        let cache = self.findings(&overview).await?;
+        let none = Findings::default();
         let mut current = self.states.findings_of_all(estates, &self.budget).await?;
         let complete = overview.estates.iter().filter_map(|(estate, summary)| {
             let current = current.remove(estate)?;
@@ -162,7 +165,8 @@ impl DriftReader<'_> {
         &self,
         overview: &Overview,
     ) -> Result<BTreeMap<EstateReference, Findings>, DriftError> {
-        let (store, spent_before) = (self.states.store(), self.budget.spent());
+        let store = self.states.store();
+        let spent_before = self.budget.spent();
         let key = keys::drift_cache().map_err(RunStateError::from)?;
         let (cache, version) = stored::read(store, &key).await.map_err(RunStateError::from)?;
         let mut cache: BTreeMap<EstateReference, Findings> = cache.unwrap_or_default();

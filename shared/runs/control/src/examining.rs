@@ -62,7 +62,8 @@ impl Examiner<'_> {
             }
         }
         let problem = format!("keeps moving the branch {}", branch.name);
-        let (host, kind) = (branch.repository.clone(), HostErrorKind::Transient);
+        let host = branch.repository.clone();
+        let kind = HostErrorKind::Transient;
         Err(RepositoryError::from(HostError { host, problem, kind }).into())
     }
 
@@ -73,9 +74,11 @@ impl Examiner<'_> {
             return Ok(log);
         }
         let found = self.moves(&log, base, head, |_| true).await;
-        let (moves, now) = (found.as_ref().ok(), self.now());
+        let moves = found.as_ref().ok();
+        let now = self.now();
         let add = |stored: &mut StoredLog| {
-            (stored.busy_until, stored.holder) = (0, None);
+            stored.busy_until = 0;
+            stored.holder = None;
             match moves.filter(|_| stored.log.head() == base) {
                 Some(Some(moves)) => stored.log.append(moves.clone()),
                 // Each estate then asks about its own position, which the host may still know.
@@ -92,9 +95,11 @@ impl Examiner<'_> {
     async fn wait_for_turn(&self, base: &str) -> Result<BranchLog, StepError> {
         let mut polls = 0;
         loop {
-            let (now, must_wait) = (self.now(), AtomicBool::new(false));
+            let now = self.now();
+            let must_wait = AtomicBool::new(false);
             let take = |stored: &mut StoredLog| {
-                let (is_needed, is_busy) = (stored.log.head() == base, stored.busy_until > now);
+                let is_needed = stored.log.head() == base;
+                let is_busy = stored.busy_until > now;
                 must_wait.store(is_needed && is_busy, Ordering::Relaxed);
                 if is_needed && !is_busy {
                     stored.busy_until = now + TURN;
@@ -147,7 +152,9 @@ impl Examiner<'_> {
         let ranges: Vec<_> =
             bases.zip(&stops).map(|(base, stop)| self.compare(base, stop)).collect();
         let ranges: Vec<_> = iter(ranges).buffered(AT_ONCE).try_collect().await?;
-        let (mut moves, mut before, mut has_skipped) = (Vec::<Move>::new(), base, false);
+        let mut moves = Vec::<Move>::new();
+        let mut before = base;
+        let mut has_skipped = false;
         for (stop, mut range) in stops.iter().zip(ranges) {
             if has_skipped {
                 range = self.compare(before, stop).await?;

@@ -45,7 +45,8 @@ async fn record_check(
     state: &StoredRun,
     mut check: Check,
 ) -> Result<bool, RunStateError> {
-    let (estate, now) = (&state.estate, states.clock().seconds());
+    let estate = &state.estate;
+    let now = states.clock().seconds();
     if check.findings.iter().any(|finding| finding.kind == FindingKind::Pending) {
         check.overlaps_run = states.overlaps_run_of_branch(estate, &check).await?;
     }

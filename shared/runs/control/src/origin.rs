@@ -42,7 +42,8 @@ pub(crate) async fn record_rollback(
         title => title,
     };
     let label = |origin: &mut Origin| {
-        (origin.rollback, origin.rollback_title) = (Some(undone.clone()), title.clone());
+        origin.rollback = Some(undone.clone());
+        origin.rollback_title = title.clone();
     };
     step.change_origin(label).await?;
     step.note(StepOutput::default(), |state| label(state.request_copy_mut())).await
@@ -119,8 +120,8 @@ pub(crate) async fn follow_pull_request(
     let latest = Commit { sha: sha.unwrap_or_else(|| known.sha.clone()), ..known };
     let pin = |origin: &mut Origin| {
         if std::mem::take(&mut origin.wants_latest_commit) {
-            (origin.source, origin.commit) =
-                (RunSource::Commit(latest.clone()), Some(latest.clone()));
+            origin.source = RunSource::Commit(latest.clone());
+            origin.commit = Some(latest.clone());
         }
     };
     step.change_origin(pin).await?;

@@ -89,7 +89,8 @@ async fn render_signed(
     reference: PlanReference,
     hosts: Option<&RepositoryHosts>,
 ) -> Result<Answer, StepError> {
-    let (environment, artifacts) = (step.environment, &*step.stores.artifacts);
+    let environment = step.environment;
+    let artifacts = &*step.stores.artifacts;
     let bytes = artifact::get(artifacts, &reference.artifact).await?;
     let file = UnverifiedPlan::parse(&bytes).map_err(RunError::from)?;
     let plan = file.contents_for_showing();
@@ -124,7 +125,9 @@ async fn render_signed(
     // A run that applies an earlier run's plan (`Mode::Apply`) needs no approval: requesting it was the approval.
     let mut needs_approval =
         step.state.kind().plans_and_applies() && step.origin()?.needs_approval(policy);
-    let (mut authorship, mut pull_request, mut contributions) = (None, None, None);
+    let mut authorship = None;
+    let mut pull_request = None;
+    let mut contributions = None;
     if needs_approval && (policy.by_review || !policy.author_may_approve) {
         let found =
             contributions.insert(review::contributions(step, hosts, &ledger, policy).await?);
@@ -141,8 +144,8 @@ async fn render_signed(
     if needs_approval
         && let Some(early) = step.states.early_approval(&step.run.estate, &step.run.run).await?
     {
-        let (plan, authorship) =
-            (RenderedPlan { saved: plan, masked: &masked.plan }, authorship.as_ref());
+        let plan = RenderedPlan { saved: plan, masked: &masked.plan };
+        let authorship = authorship.as_ref();
         let plan = FinalPlan { plan, reference: &reference, authorship };
         needs_approval =
             !Box::pin(early_approval::approves(step, deployment, &early, &plan)).await?;
@@ -162,7 +165,8 @@ async fn render_signed(
     let mut rendering = rendering(step, plan, &masks).await?;
     rendering.plan = Some(reference.clone());
     rendering.pull_request = pull_request;
-    (rendering.needs_approval, rendering.authorship) = (needs_approval, authorship);
+    rendering.needs_approval = needs_approval;
+    rendering.authorship = authorship;
     let needs_approval = record(step, rendering).await?.needs_approval;
     let run = RunReference { plan: Some(reference), ..step.run.clone() };
     Ok(if needs_approval { Answer::ApprovalRequired { run } } else { Answer::Success { run } })
@@ -280,7 +284,8 @@ async fn rendering(
     let mut rendering = Rendering::new(part, counts(&view), step.environment.clock.seconds());
     rendering.change_digest = plan.change_digest().map(|digest| digest.to_string());
     rendering.has_changes = view.is_applyable();
-    (rendering.text, rendering.notes_before) = (text, step.state.progress.notes.len());
+    rendering.text = text;
+    rendering.notes_before = step.state.progress.notes.len();
     Ok(rendering)
 }
 
@@ -295,7 +300,8 @@ async fn note_paragraphs(step: &mut Step<'_>, paragraphs: Vec<String>) -> Result
 /// Stores the run's rendered plan, or returns the one that an earlier attempt has stored. Fails if that one is of a different plan, so
 /// that a run never shows two plans.
 async fn record(step: &Step<'_>, rendering: Rendering) -> Result<Rendering, StepError> {
-    let (plan, preview) = (rendering.plan.clone(), rendering.preview.clone());
+    let plan = rendering.plan.clone();
+    let preview = rendering.preview.clone();
     let first = step.states.record_rendering(&step.run.estate, &step.run.run, rendering).await?;
     if first.plan == plan && first.preview == preview {
         Ok(first)

@@ -48,7 +48,8 @@ pub async fn report_sweep(
     let estates: BTreeSet<_> = runs.iter().map(|run| run.estate.clone()).collect();
     let transitions = runs.iter().map(|run| states.drift_transitions(&run.estate, &run.run));
     let transitions: Vec<_> = transitions.collect();
-    let (mut new_findings, mut resolved_findings) = (0, 0);
+    let mut new_findings = 0;
+    let mut resolved_findings = 0;
     let mut transitions = iter(transitions).buffer_unordered(AT_ONCE);
     while let Some(found) = transitions.try_next().await? {
         new_findings += found.new.len();
@@ -95,7 +96,8 @@ async fn seen(
     let state = match ended(states, &run).await {
         Ok(state) => state,
         Err(RunStateError::Absent { .. }) => {
-            let (run, outcome) = (run.run.to_string(), DriftOutcome::NotChecked);
+            let run = run.run.to_string();
+            let outcome = DriftOutcome::NotChecked;
             let code = Some(ABSENT.to_owned());
             let look = DriftLook {
                 run,

@@ -15,7 +15,8 @@ pub async fn report(
     environment: &FunctionEnvironment,
     invocation: ReportInvocation,
 ) -> Result<Answer, StepError> {
-    let (run, outcome) = (invocation.run.clone(), invocation.outcome);
+    let run = invocation.run.clone();
+    let outcome = invocation.outcome;
     let reported = report::report(environment, invocation, None, async |_| Vec::new()).await?;
     if outcome != Outcome::Waiting {
         let artifacts = environment.stores(&run.estate.0).await?.artifacts;

@@ -84,7 +84,8 @@ impl<'a> Windows<'a> {
     /// # Errors
     /// If a service fails. Repeating the call finishes the work.
     pub async fn handle(&self, reference: &WindowReference) -> Result<WindowAnswer, StepError> {
-        let (estate, now) = (&reference.estate, self.now());
+        let estate = &reference.estate;
+        let now = self.now();
         let marks = self.advance(estate).await?;
         let Some(window) = marks.pacing.window.as_ref().filter(|it| it.id == reference.id) else {
             return Ok(WindowAnswer::Success);
@@ -124,7 +125,8 @@ impl<'a> Windows<'a> {
         estate: &EstateReference,
         change: impl Fn(&mut Marks) + Send + Sync,
     ) -> Result<(), E> {
-        let (id, now) = (RunId::new(self.states.random()), self.now());
+        let id = RunId::new(self.states.random());
+        let now = self.now();
         let settings = self.deployment.estate(&estate.0);
         let has_branch = settings.is_ok_and(|settings| settings.repository.is_some());
         let open = |marks: &mut Marks| {
@@ -149,13 +151,15 @@ impl<'a> Windows<'a> {
         WindowReference { id, estate }: &WindowReference,
     ) -> Result<(), StepError> {
         let index = ResourceIndex::read(self.states, estate).await?;
-        let (all, started) = (index.map_or(0, |index| index.instances), self.now());
+        let all = index.map_or(0, |index| index.instances);
+        let started = self.now();
         let close = |marks: &mut Marks| {
             let Some(window) = marks.pacing.window.take_if(|window| window.id == *id) else {
                 return;
             };
             let gap = marks.pacing.next_gap(&window, std::mem::take(&mut marks.pending_events));
-            let (run, targets) = (derived_id(&["events", id.as_str()]), marks.pending.take());
+            let run = derived_id(&["events", id.as_str()]);
+            let targets = marks.pending.take();
             let reads = match &targets {
                 Some(Targets::Instances(instances)) => instances.len(),
                 Some(Targets::WholeEstate) | None => all,
@@ -217,8 +221,8 @@ impl<'a> Windows<'a> {
     /// because the drift check detects an overlapping apply itself and is then repeated.
     async fn is_applying(&self, estate: &EstateReference) -> Result<bool, RunStateError> {
         let ledger = self.states.stored_ledger(estate).await?.unwrap_or_default();
-        let (runs, now) =
-            (self.states.runs_in_flight(estate, ledger.runs().iter()).await?, self.now());
+        let runs = self.states.runs_in_flight(estate, ledger.runs().iter()).await?;
+        let now = self.now();
         Ok(runs.iter().any(|run| {
             run.status() == Status::Applying && now - run.progress.updated < LONGEST_WAIT
         }))

@@ -113,7 +113,8 @@ impl Move {
 
     /// A change of which only the files are known, as a webhook or a pull request lists them.
     pub fn of_files(files: &[String]) -> Move {
-        let (files, settings) = (files.iter().collect(), SettingsChange::unknown());
+        let files = files.iter().collect();
+        let settings = SettingsChange::unknown();
         Move { files, settings, ..Move::unknown("", "") }
     }
 
@@ -265,7 +266,8 @@ impl BranchLog {
 
     /// Restarts the log at a head that the host cannot compare with the last one.
     pub fn restart(&mut self, head: &str) {
-        (self.start, self.moves) = (head.to_owned(), Vec::new());
+        self.start = head.to_owned();
+        self.moves = Vec::new();
     }
 
     /// The log extended backwards by `earlier`, whose last move ends at one of its positions.
@@ -299,13 +301,15 @@ impl BranchLog {
     /// The number of moves to drop if the log exceeds `limit`. The last push always stays.
     fn surplus(&self, limit: usize) -> usize {
         let size = |moves: &[Move]| moves.iter().map(Move::size).sum::<usize>();
-        let (mut left, mut count) = (size(&self.moves), 0);
+        let mut left = size(&self.moves);
+        let mut count = 0;
         if left > limit {
             for push in self.pushes() {
                 if left <= KEPT_SIZE || count + push.len() == self.moves.len() {
                     break;
                 }
-                (left, count) = (left - size(push), count + push.len());
+                left = left - size(push);
+                count = count + push.len();
             }
         }
         count
@@ -323,12 +327,15 @@ fn name_pusher(moves: &mut [Move], Delivery { before, after, pusher, authors }: 
     let Some(last) = moves.iter().rposition(|it| it.after == *after || it.adds(after)) else {
         return;
     };
-    let (push, before) = (moves[last].push.clone(), before.as_deref().unwrap_or_default());
-    let (mut first, begins) = (last, |it: &Move| it.before == before || it.adds(before));
+    let push = moves[last].push.clone();
+    let before = before.as_deref().unwrap_or_default();
+    let mut first = last;
+    let begins = |it: &Move| it.before == before || it.adds(before);
     while first > 0 && !begins(&moves[first]) && moves[first - 1].push == push {
         first -= 1;
     }
-    let (moves, mut people) = (&mut moves[first..=last], authors.clone());
+    let moves = &mut moves[first..=last];
+    let mut people = authors.clone();
     for named in moves.iter().flat_map(|it| &it.added).flat_map(|it| &it.authors) {
         people.remove(named);
     }

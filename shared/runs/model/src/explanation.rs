@@ -8,8 +8,9 @@ use views::product::{SHORT_TITLE, plain_line};
 
 /// The status of a run, for people.
 pub fn plain_status(run: &Run) -> PlainStatus {
-    let (is_drift_check, code, awaited) =
-        (run.kind().is_check(), run.progress.code.as_deref(), awaited(run));
+    let is_drift_check = run.kind().is_check();
+    let code = run.progress.code.as_deref();
+    let awaited = awaited(run);
     PlainStatus::new(
         run.status(),
         StatusDetail { is_drift_check, code, awaited: awaited.as_deref() },
@@ -54,7 +55,8 @@ pub fn obstacle(state: &Run) -> Option<String> {
         return Some(blocker.explanation(stage));
     }
     let upstream = state.progress.waiting_for.as_ref().filter(|_| !state.status().is_final())?;
-    let (run, estate) = (&upstream.run, &upstream.estate.0);
+    let run = &upstream.run;
+    let estate = &upstream.estate.0;
     Some(match stage {
         Some(stage) => format!("Waiting for run {run} of {estate}, in the earlier stage {stage}."),
         None if upstream.estate == state.estate => {

@@ -30,7 +30,8 @@ pub fn headline(origin: &Origin) -> Headline {
 }
 
 fn rollback(origin: &Origin) -> Option<String> {
-    let (from, to) = (origin.rollback.as_ref()?, origin.commit.as_ref());
+    let from = origin.rollback.as_ref()?;
+    let to = origin.commit.as_ref();
     let to = to.map(|commit| format!(" to {:.7}", commit.sha)).unwrap_or_default();
     let title = origin.rollback_title.as_ref().map(|it| plain_line(it.as_str(), SHORT_TITLE));
     let title = title.map(|title| format!(" ({title})")).unwrap_or_default();

@@ -159,7 +159,8 @@ impl Cause {
     }
 
     pub fn explanation(&self) -> String {
-        let (estate, run) = (&self.after.estate.0, &self.after.run);
+        let estate = &self.after.estate.0;
+        let run = &self.after.run;
         let because = match self.reason {
             Reason::OutputsChanged if self.is_preview => {
                 format!("run {run} of {estate} plans to change an output that this estate uses")
@@ -198,7 +199,8 @@ impl Blocker {
                 format!("ended as \"{}\"", PlainStatus::with_code(status, code.as_deref()))
             }
         };
-        let (run, estate) = (&self.run, &self.estate.0);
+        let run = &self.run;
+        let estate = &self.estate.0;
         let (other, now) = match stage {
             None => (format!("the upstream estate {estate}"), "To plan it now"),
             Some(stage) => (

@@ -115,7 +115,8 @@ impl ProtectedEstates {
         else {
             return Ok(());
         };
-        let (estate, folder) = (estate.clone(), encode(other.as_str()));
+        let estate = estate.clone();
+        let folder = encode(other.as_str());
         Err(if is_meant {
             ProtectionError::Missed { estate, folder }
         } else {
@@ -139,7 +140,8 @@ fn escape(byte: u8) -> String {
 
 /// Escapes the remaining characters of an encoded pattern, so that none matches half an escape.
 fn escape_all(pattern: &str) -> String {
-    let (mut escaped, mut bytes) = (String::new(), pattern.bytes());
+    let mut escaped = String::new();
+    let mut bytes = pattern.bytes();
     while let Some(byte) = bytes.next() {
         match byte {
             b'*' => escaped.push('*'),

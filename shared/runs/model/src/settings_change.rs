@@ -34,7 +34,9 @@ impl Settings {
         unexpanded
             .retain(|name, it| !estates.contains_key(name) && it.get("environments").is_none());
         for estate in estates.values_mut() {
-            (estate.pattern, estate.schedule, estate.approvals) = (None, None, None);
+            estate.pattern = None;
+            estate.schedule = None;
+            estate.approvals = None;
         }
         Some(Settings { project, estates, unexpanded })
     }

@@ -25,7 +25,8 @@ pub enum UsedOutputs {
 impl UsedOutputs {
     /// Reads every expression in the configuration files that mention a remote state.
     pub fn of(configuration: &Bundle) -> UsedOutputs {
-        let (sources, mut traversals) = (Sources::new(), Vec::new());
+        let sources = Sources::new();
+        let mut traversals = Vec::new();
         for (name, text) in &configuration.files {
             let written = String::from_utf8_lossy(text);
             // `tfe_outputs` also reads another estate's outputs. Its uses are not analysed, so assume that all outputs are used.
@@ -46,7 +47,8 @@ impl UsedOutputs {
 
     /// The outputs of dependencies that these files of a Terragrunt unit refer to.
     pub fn of_terragrunt<'t>(files: impl IntoIterator<Item = &'t str>) -> UsedOutputs {
-        let (sources, mut names) = (Sources::new(), BTreeSet::new());
+        let sources = Sources::new();
+        let mut names = BTreeSet::new();
         for text in files {
             let (body, errors) = parse_body(&sources, sources.add("", text.as_bytes()));
             if errors.has_errors() {
@@ -82,7 +84,8 @@ impl UsedOutputs {
 }
 
 fn all_traversals(body: &Body) -> Vec<std::sync::Arc<Traversal>> {
-    let (mut found, mut open) = (Vec::new(), vec![body]);
+    let mut found = Vec::new();
+    let mut open = vec![body];
     while let Some(body) = open.pop() {
         let expressions = body.attributes.iter().map(|attribute| &attribute.expression);
         found.extend(expressions.flat_map(traversals_in));

@@ -104,7 +104,8 @@ impl FunctionEnvironment {
         inputs: &EstateInputs,
         hooks: Vec<Arc<dyn Hook>>,
     ) -> Result<OperationContext, FunctionEnvironmentError> {
-        let (stores, bundle) = (stores.into(), bundle.working());
+        let stores = stores.into();
+        let bundle = bundle.working();
         let used_for = ProviderUse::Planning(Mode::Deploy);
         self.working().context_for(used_for, estate, &stores, &bundle, &inputs.0, hooks).await
     }
@@ -139,8 +140,9 @@ impl EstateInputs {
         access: &AccessTable,
         run: &RunId,
     ) -> Result<EstateInputs, FunctionEnvironmentError> {
-        let (function, estate, access) =
-            (function.working(), estate.clone().into(), access.clone().into());
+        let function = function.working();
+        let estate = estate.clone().into();
+        let access = access.clone().into();
         let session = Session { name: SessionName::OfRun, run, estate: None };
         let inputs =
             working::estate_inputs::EstateInputs::read(&function, &estate, &access, session);

@@ -40,7 +40,8 @@ impl Outbox {
         environment: &FunctionEnvironment,
         hosts: &RepositoryHosts,
     ) -> Result<Outbox, StepError> {
-        let (environment, mut hosts) = (environment.working(), hosts.working());
+        let environment = environment.working();
+        let mut hosts = hosts.working();
         let states = environment.run_states().await?;
         // The released settings have no `combined_status`, so it comes from the deployment's file.
         for (name, stored) in &environment.deployment().await?.repositories {

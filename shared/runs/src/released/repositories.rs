@@ -61,7 +61,8 @@ pub struct Clones<'a> {
 #[async_trait]
 impl Repositories for Clones<'_> {
     async fn open(&self, repository: &str) -> Result<Arc<dyn Repository>, RepositoryError> {
-        let (deployment, environment) = (&self.deployment.working(), self.environment.clone());
+        let deployment = &self.deployment.working();
+        let environment = self.environment.clone();
         vcs::clones::Clones { deployment, environment, hosts: self.hosts }.open(repository).await
     }
 }

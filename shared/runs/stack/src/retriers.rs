@@ -12,7 +12,9 @@ struct Retrier {
 }
 
 const fn retry(errors: &'static [&'static str], interval_seconds: u32, attempts: u32) -> Retrier {
-    let (backoff_rate, max_delay_seconds, has_jitter) = (2.0, None, false);
+    let backoff_rate = 2.0;
+    let max_delay_seconds = None;
+    let has_jitter = false;
     Retrier { errors, interval_seconds, attempts, backoff_rate, max_delay_seconds, has_jitter }
 }
 
@@ -109,7 +111,8 @@ fn retriers(state: &str, resource: &str) -> Option<Vec<Retrier>> {
 /// `Resource` must come before its `Retry`.
 pub fn generate(definition: &str) -> Result<String, String> {
     let lines: Vec<&str> = definition.lines().collect();
-    let (mut generated, mut next) = (String::new(), 0);
+    let mut generated = String::new();
+    let mut next = 0;
     while let Some(line) = lines.get(next) {
         next += 1;
         let Some((indent, rest)) = line.split_once(r#""Retry": ["#) else {
@@ -124,7 +127,8 @@ pub fn generate(definition: &str) -> Result<String, String> {
         let mut end = rest;
         while !end.starts_with(']') {
             let line = lines.get(next).ok_or_else(|| format!("Retry of {state} has no end"))?;
-            (end, next) = (line.strip_prefix(indent).unwrap_or_default(), next + 1);
+            end = line.strip_prefix(indent).unwrap_or_default();
+            next = next + 1;
         }
         generated += &format!("{indent}\"Retry\": [\n{}\n{indent}{end}\n", items.join(",\n"));
     }

@@ -34,7 +34,8 @@ const FRAGMENTS: [(&str, &str); 4] = [
 /// Returns the template with all its blocks up to date.
 pub fn generate(template: &str) -> Result<String, String> {
     let mut generator = Generator { unused: TABLE.iter().flat_map(permissions).collect() };
-    let (mut generated, mut lines) = (String::new(), template.lines());
+    let mut generated = String::new();
+    let mut lines = template.lines();
     while let Some(line) = lines.next() {
         generated += &format!("{line}\n");
         let Some(block) = line.trim_start().strip_prefix(BEGIN) else { continue };
@@ -101,7 +102,8 @@ impl Generator {
     }
 
     fn expand(&mut self, function: &Function, fragment: &str) -> Result<String, String> {
-        let (mut expanded, mut is_included) = (String::new(), true);
+        let mut expanded = String::new();
+        let mut is_included = true;
         for line in function.fill(fragment).lines() {
             match line.trim_start().split_once(' ').unwrap_or((line.trim_start(), "")) {
                 ("#if", condition) => is_included = function.meets(condition)?,
@@ -158,7 +160,8 @@ fn item(function: &Function, condition: &str, value: &str) -> String {
 }
 
 fn lifecycle_rule(row: &Row) -> Option<String> {
-    let (expiry, prefix) = (row.expiry?, row.pattern.trim_end_matches('*'));
+    let expiry = row.expiry?;
+    let prefix = row.pattern.trim_end_matches('*');
     let mut rule = format!("- Id: {}\n  Status: Enabled\n  Prefix: {prefix}\n", expiry.id);
     if let Some(days) = expiry.days {
         rule += &format!("  ExpirationInDays: {days}\n");

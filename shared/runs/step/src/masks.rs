@@ -34,7 +34,8 @@ impl Masks {
             ImportKey::Identity(identity) => Some(identity.clone()),
             ImportKey::SensitiveId(_) => None,
         }));
-        let (mut seen, mut digests) = (HashSet::new(), BTreeSet::new());
+        let mut seen = HashSet::new();
+        let mut digests = BTreeSet::new();
         while let Some(value) = open.pop() {
             for text in texts(&value) {
                 if !seen.contains(text) {

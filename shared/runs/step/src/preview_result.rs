@@ -134,7 +134,8 @@ impl Draft {
         let file = plan.encode(&NoKey).await.map_err(RunError::from)?.bytes;
         let masks = Masks::of(&plan.plan, redactor);
         let (output, bytes) = &mut *self.lock();
-        (output.masks, *bytes) = (masks, file);
+        output.masks = masks;
+        *bytes = file;
         Ok(())
     }
 }

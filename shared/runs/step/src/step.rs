@@ -86,7 +86,8 @@ impl<'a> Step<'a> {
         (estate, source): (EstateReference, RunSource),
     ) -> Result<Step<'a>, StepError> {
         // Use the drift mode, because it fetches exactly the given source and ignores the ledger and the changed paths.
-        let (run, mode) = (RunId::new(&*environment.random), Mode::Drift);
+        let run = RunId::new(&*environment.random);
+        let mode = Mode::Drift;
         let new = NewRun {
             run: run.clone(),
             estate: estate.clone(),
@@ -133,7 +134,8 @@ impl Step<'_> {
 
     /// Downloads and unpacks the source archive.
     pub async fn bundle(&self) -> Result<OpenBundle, StepError> {
-        let (artifacts, estate) = (&*self.stores.artifacts, &self.run.estate.0);
+        let artifacts = &*self.stores.artifacts;
+        let estate = &self.run.estate.0;
         Ok(self.environment.open_bundle(artifacts, self.bundle_reference()?, estate).await?)
     }
 
@@ -166,7 +168,8 @@ impl Step<'_> {
         access: &AccessTable,
         session: SessionName,
     ) -> Result<EstateInputs, StepError> {
-        let (environment, run) = (self.environment, &self.run);
+        let environment = self.environment;
+        let run = &self.run;
         let session = Session { name: session, run: &run.run, estate: Some(&run.estate.0) };
         let mut inputs = EstateInputs::read(environment, settings, access, session).await?;
         if let Some(location) = self.location.as_ref().filter(|it| it.compute.is_long()) {
@@ -229,7 +232,8 @@ impl Step<'_> {
             artifact::put_by_digest(artifacts, &keys::notes(), part.into()).await.map(Some)
         };
         let (note, part, progress) = tokio::join!(note, part, self.store_progress());
-        let (note, part) = (note?, part?);
+        let note = note?;
+        let part = part?;
         let changed = self.states.change_run(&self.run.estate, &self.run.run, |state| {
             if let Some((log, position)) = &progress {
                 log.put(&mut state.progress.logs, *position);
@@ -277,7 +281,8 @@ impl Step<'_> {
         if self.draft.is_some() {
             return Ok(());
         }
-        let (note, progress) = (self.kept(text).await?, self.store_progress().await);
+        let note = self.kept(text).await?;
+        let progress = self.store_progress().await;
         let change = |state: &mut StoredRun| {
             state.progress.held_up = Some(note.clone());
             if let Some((log, position)) = &progress {
@@ -405,7 +410,8 @@ async fn open_in(
 ) -> Result<Step<'_>, StepError> {
     let state = states.read_run(&run.estate, &run.run).await?;
     if state.status().is_final() {
-        let (run, status) = (run.run, state.status());
+        let run = run.run;
+        let status = state.status();
         return Err(RunStateError::Ended { run, status }.into());
     }
     let stores = stores.await?;

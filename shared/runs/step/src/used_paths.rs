@@ -50,7 +50,8 @@ impl Observer {
     /// Makes the files and providers of `environment` report to the new observer.
     pub fn attach(bundle: &OpenBundle, environment: &mut Environment) -> Observer {
         let recorder = Arc::new(Recorder::new(bundle));
-        let (files, providers) = (environment.files.clone(), environment.providers.clone());
+        let files = environment.files.clone();
+        let providers = environment.providers.clone();
         environment.files = Arc::new(ObservedFiles { files, recorder: recorder.clone() });
         environment.providers =
             Arc::new(ObservedProviders { providers, recorder: recorder.clone() });

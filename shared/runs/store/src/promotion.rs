@@ -75,8 +75,8 @@ pub fn add_missed(
     own: &Ledger,
     earlier: &BTreeMap<EstateReference, Ledger>,
 ) {
-    let (facts, listed) =
-        (run.facts(), BTreeSet::from_iter(gaps.iter().map(|it| it.estate.clone())));
+    let facts = run.facts();
+    let listed = BTreeSet::from_iter(gaps.iter().map(|it| it.estate.clone()));
     for estate in earlier.keys().filter(|estate| !listed.contains(*estate)) {
         let pushes = own.missed_by(&facts, estate);
         if !pushes.is_empty() {
@@ -118,7 +118,8 @@ pub async fn check_again(
     if unchanged.promotion.as_ref().map_or(earlier.is_empty(), |it| it.unlisted > 0) {
         return Ok(unchanged);
     }
-    let (facts, ledgers) = (&run.facts(), states.ledgers(&earlier).await?);
+    let facts = &run.facts();
+    let ledgers = states.ledgers(&earlier).await?;
     let own =
         states.record_in_ledger(run, Event::StagesRead { run: facts, earlier: &ledgers }).await?;
     if brings_no_commit(run, &own) {
@@ -126,7 +127,8 @@ pub async fn check_again(
     }
     let mut gaps = Vec::new();
     if unchanged.promotion.is_none() {
-        let (stages, reason) = (&deployment.stages, GapReason::NotChecked);
+        let stages = &deployment.stages;
+        let reason = GapReason::NotChecked;
         gaps.extend(
             earlier.iter().map(|it| Gap::new(it.clone(), stages.name_of(it), reason, vec![])),
         );

@@ -126,7 +126,8 @@ impl RunStates {
         state.progress.parts.retain(is_note);
         state.progress.held_up = state.progress.held_up.filter(is_note);
         state.progress.logs.iter_mut().for_each(|log| log.parts.retain(is_note));
-        let (estate, run) = (&state.estate, &state.id);
+        let estate = &state.estate;
+        let run = &state.id;
         let (origin, rendering) =
             futures::try_join!(self.origin(estate, run), self.rendering(estate, run))?;
         let Some(origin) = origin else { return Ok(state.verify(None)) };

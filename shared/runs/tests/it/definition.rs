@@ -243,7 +243,8 @@ fn payloads_carry_references_alone() {
 fn what_is_handed_on_stays_small() {
     let failed = Answer::Failed { run: run(Mode::Deploy), code: "c".repeat(40) };
     assert!(serde_json::to_vec(&failed).unwrap().len() < 2_048);
-    let (answer, most) = (SweepEnd::Failed, usize::MAX);
+    let answer = SweepEnd::Failed;
+    let most = usize::MAX;
     let swept = SweepAnswer { answer, estates: most, drifted: most, not_checked: most };
     assert!(serde_json::to_vec(&swept).unwrap().len() < 2_048);
 }
@@ -450,7 +451,8 @@ fn a_function_that_runs_providers_cannot_redirect_its_execution() {
 
 #[test]
 fn a_protected_run_takes_the_same_steps_and_meets_no_standard_worker() {
-    let (standard, all) = (states(), states_of_both_sets());
+    let standard = states();
+    let all = states_of_both_sets();
     let assert_has_no_worker = |name: &str| {
         let text = all[name].to_string();
         assert!(!workers().any(|worker| text.contains(&format!("${{{worker}"))), "{name}");

@@ -36,7 +36,8 @@ fn parse(more: &str) -> Result<Deployment, DeploymentError> {
 fn an_estate_gets_the_most_specific_of_its_settings() {
     let deployment = parse("").unwrap();
     assert_eq!(Vec::from_iter(deployment.estates.keys()), ["app-dev", "app-prod", "network"]);
-    let (dev, prod) = (&deployment.estates["app-dev"], &deployment.estates["app-prod"]);
+    let dev = &deployment.estates["app-dev"];
+    let prod = &deployment.estates["app-prod"];
     assert_eq!(dev.apply.role.as_deref(), Some("dev-writer"));
     assert_eq!(
         (prod.plan.role.as_deref(), prod.apply.role.as_deref()),

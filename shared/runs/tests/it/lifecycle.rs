@@ -68,7 +68,9 @@ fn transitions() -> Vec<(StoredRun, Event, Transition)> {
     let outcomes =
         [Waiting, Applied, Planned, Rejected, Declined, Superseded, TimedOut, Cancelled, Failed];
     events.extend(outcomes.map(|outcome| reported(outcome, None)));
-    let (mut found, mut seen, mut open) = (Vec::new(), BTreeSet::new(), vec![deploy()]);
+    let mut found = Vec::new();
+    let mut seen = BTreeSet::new();
+    let mut open = vec![deploy()];
     while let Some(state) = open.pop() {
         for event in &events {
             let transition = handle(state.clone(), event);

@@ -149,7 +149,8 @@ impl World {
         let key = Key::new(format!("~origins/{}/{}", run.estate.0, run.run)).unwrap();
         let record = self.store.get(&key).await.unwrap().unwrap();
         let mut origin: Value = serde_json::from_slice(&record.body).unwrap();
-        (origin["on_branch"], origin["commit"]) = (json!(true), json!(commit(sha)));
+        origin["on_branch"] = json!(true);
+        origin["commit"] = json!(commit(sha));
         self.store.put_if_version(&key, origin.to_string().into(), &record.version).await.unwrap();
         self.change(run, |state| state.status = Status::Fetched).await
     }
@@ -255,8 +256,8 @@ const PAIR: &[(&str, &[&str])] = &[("network", &[]), ("service", &["network"])];
 async fn a_run_waits_through_an_untouched_estate_wherever_a_function_dies() {
     for last_write in 1.. {
         let world = World::new(CHAIN).await;
-        let (network, service) =
-            (world.admitted("network", "c1").await, world.push("service", "c1").await);
+        let network = world.admitted("network", "c1").await;
+        let service = world.push("service", "c1").await;
         assert_eq!(world.check(&service).await, OrderAnswer::Waiting);
         assert!(!world.was_woken(&service));
 
@@ -289,8 +290,8 @@ async fn a_run_waits_through_an_untouched_estate_wherever_a_function_dies() {
 #[tokio::test]
 async fn a_waiting_run_does_the_follow_up_that_was_lost() {
     let world = World::new(CHAIN).await;
-    let (network, service) =
-        (world.admitted("network", "c1").await, world.push("service", "c1").await);
+    let network = world.admitted("network", "c1").await;
+    let service = world.push("service", "c1").await;
     world.finish(&network, Status::Applied, &["vpc"]).await;
     world.clock.advance(900);
     assert_eq!(world.check(&service).await, OrderAnswer::Waiting);
@@ -302,8 +303,8 @@ async fn an_upstream_run_that_does_not_succeed_blocks_until_one_does() {
     use Status::{Cancelled, Declined, Failed, Rejected, Superseded, TimedOut};
     for status in [Failed, Declined, Cancelled, TimedOut, Rejected, Superseded] {
         let world = World::new(CHAIN).await;
-        let (network, service) =
-            (world.admitted("network", "c1").await, world.push("service", "c1").await);
+        let network = world.admitted("network", "c1").await;
+        let service = world.push("service", "c1").await;
         assert_eq!(world.check(&service).await, OrderAnswer::Waiting);
         world.end(&network, status, &[]).await;
         assert!(world.was_woken(&service));
@@ -335,8 +336,8 @@ async fn other_commits_and_earlier_failures_do_not_hold_up_a_submitted_run() {
 #[tokio::test]
 async fn a_run_follows_the_successor_of_a_superseded_run() {
     let world = World::new(PAIR).await;
-    let (older, service) =
-        (world.admitted("network", "c1").await, world.push("service", "c1").await);
+    let older = world.admitted("network", "c1").await;
+    let service = world.push("service", "c1").await;
     let newer = world.admitted("network", "c2").await;
     world.change(&older, |state| state.superseded_by = Some(newer.run.clone())).await;
     world.end(&older, Status::Superseded, &[]).await;
@@ -354,8 +355,8 @@ async fn a_run_follows_the_successor_of_a_superseded_run() {
 #[tokio::test]
 async fn a_wait_ends_when_the_run_is_cancelled_or_after_a_week() {
     let world = World::new(PAIR).await;
-    let (_network, service) =
-        (world.admitted("network", "c1").await, world.push("service", "c1").await);
+    let _network = world.admitted("network", "c1").await;
+    let service = world.push("service", "c1").await;
     world.clock.advance(7 * 24 * 60 * 60);
     assert_eq!(world.check(&service).await, blocked());
     world
@@ -388,8 +389,8 @@ async fn only_a_used_output_plans_downstream() {
 async fn a_run_that_turns_out_to_be_untouched_is_followed_by_one_that_plans() {
     let world = World::new(CHAIN).await;
     let network = world.admitted("network", "c1").await;
-    let (database, service) =
-        (world.push("database", "c1").await, world.push("service", "c1").await);
+    let database = world.push("database", "c1").await;
+    let service = world.push("service", "c1").await;
     world.check(&database).await;
     world.end(&network, Status::Applied, &["vpc"]).await;
     world.started("c1", []).await;
@@ -416,7 +417,8 @@ async fn a_destroyed_estate_is_not_created_again_automatically() {
 #[tokio::test]
 async fn estates_in_a_cycle_do_not_wait_for_each_other_and_come_to_rest() {
     let world = World::new(&[("a", &["b"]), ("b", &["a"])]).await;
-    let (a, b) = (world.admitted("a", "c1").await, world.admitted("b", "c1").await);
+    let a = world.admitted("a", "c1").await;
+    let b = world.admitted("b", "c1").await;
     world.end(&b, Status::NothingToDo, &[]).await;
     // The plan of `b` read no other estate, which removed the cycle. A drift check that reads `a` restores it.
     let check = world.begin("b", "c1", Mode::Drift, Author::Schedule, json!({})).await;
@@ -481,8 +483,8 @@ async fn requests_do_not_grow_with_unrelated_estates() {
         let names: Vec<String> = (0..others).map(|number| format!("e{number}")).collect();
         let unrelated = names.iter().map(|name| (name.as_str(), &[][..]));
         let world = World::new(&CHAIN.iter().copied().chain(unrelated).collect::<Vec<_>>()).await;
-        let (network, service) =
-            (world.admitted("network", "c1").await, world.push("service", "c1").await);
+        let network = world.admitted("network", "c1").await;
+        let service = world.push("service", "c1").await;
         world.store.reset();
         world.check(&service).await;
         world.end(&network, Status::Applied, &["vpc"]).await;

@@ -6,7 +6,8 @@ use run_step::parse_cache::ParseCache;
 
 #[test]
 fn a_text_is_parsed_again_only_if_it_has_changed_or_is_invalid() {
-    let (cache, mut parsed) = (ParseCache::<u8>::new(), Vec::new());
+    let cache = ParseCache::<u8>::new();
+    let mut parsed = Vec::new();
     for text in ["1", "1", "2", "x", "x", "2", "1"] {
         let number = cache.get_or_parse(text, |given| {
             parsed.push(text);

@@ -174,7 +174,8 @@ impl ArtifactStore for LookUps<'_> {
 async fn concurrent_steps_of_one_process_download_a_package_once() {
     let mut scene = Scene::new();
     scene.lock("a").await;
-    let (root, checksums) = (scene.directory.path().join("folder"), scene.checksums.clone());
+    let root = scene.directory.path().join("folder");
+    let checksums = scene.checksums.clone();
     let folder = PackageFolder { root, room: u64::MAX, baked: None, checksums };
     let mirror = LookUps(&scene.mirror, AtomicUsize::new(0));
     let lists = MemoryStore::new();

@@ -82,7 +82,8 @@ impl Https for Host {
         request: Request<Bytes>,
         _limit: u64,
     ) -> Result<Response<Bytes>, HttpsError> {
-        let (method, address) = (request.method().to_string(), request.uri().to_string());
+        let method = request.method().to_string();
+        let address = request.uri().to_string();
         let body = String::from_utf8_lossy(request.body()).into_owned();
         let answer = match address.rsplit('/').next() {
             _ if method != "GET" || address.contains("archive") => "{}",
@@ -285,7 +286,8 @@ fn a_sweep_names_what_differs_first_and_fits_into_a_message() {
 #[tokio::test]
 async fn the_notified_address_is_told_of_a_sweep_and_the_host_is_not() {
     let host = Arc::new(Host::default());
-    let (url, secret) = ("https://told.example/hook".to_owned(), Secret::new("s"));
+    let url = "https://told.example/hook".to_owned();
+    let secret = Secret::new("s");
     let webhook = SignedWebhook { https: host.clone(), url, secret };
     webhook.notify_of_sweep(&sweep(3)).await.unwrap();
     let (_, address, body) = host.asked.lock().unwrap().pop().unwrap();

@@ -77,7 +77,8 @@ fn a_thousand_runs_that_start_at_once_get_through_a_quota_of_ten() {
         ["IntervalSeconds", "BackoffRate", "MaxDelaySeconds", "MaxAttempts"]
             .map(|name| retrier[name].as_f64().unwrap())
     });
-    let (mut runs, mut busy_until) = (vec![Progress::default(); 1_000], [0_u64; 10]);
+    let mut runs = vec![Progress::default(); 1_000];
+    let mut busy_until = [0_u64; 10];
     let mut due: BinaryHeap<_> = (0..runs.len()).map(|run| Reverse((0_u64, run))).collect();
     while let Some(Reverse((now, number))) = due.pop() {
         let run = &mut runs[number];
@@ -86,7 +87,9 @@ fn a_thousand_runs_that_start_at_once_get_through_a_quota_of_ten() {
         assert!(3 * run.attempts < 25_000, "the history of run {number} is full");
         assert!(now < 24 * 60 * 60, "run {number} is late, or its plan may have expired");
         if let Some(slot) = busy_until.iter_mut().find(|until| **until <= now) {
-            (*slot, run.step, run.retries) = (now + seconds, run.step + 1, 0);
+            *slot = now + seconds;
+            run.step = run.step + 1;
+            run.retries = 0;
             due.push(Reverse((*slot, number)));
             continue;
         }

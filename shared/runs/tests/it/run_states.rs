@@ -100,7 +100,8 @@ async fn changes_at_the_same_time_are_all_kept() {
     let (states, _) = states();
     let (state, _) = states.begin(new("r1", "network", Author::Schedule)).await.unwrap();
     let change = |n: usize| {
-        let (states, state) = (states.clone(), state.clone());
+        let states = states.clone();
+        let state = state.clone();
         async move {
             let note = ArtifactReference { key: format!("notes/{n}"), digest: n.to_string() };
             let add = |state: &mut RunState| state.notes.push(note.clone());
@@ -268,7 +269,8 @@ async fn the_first_decision_counts() {
     let state = waiting(&states, "network", Author::Login("grace".into())).await;
     let eve = Principal::from_stored("eve");
     let record = |decision, who| {
-        let (states, state) = (states.clone(), state.clone());
+        let states = states.clone();
+        let state = state.clone();
         async move {
             approval::record(&states, &state.estate, &state.run, &plan(), decision, &who).await
         }
@@ -289,7 +291,9 @@ async fn apply_believes_approvals_and_no_status() {
     let state = states.change(&state.estate, &state.run, approve).await.unwrap();
     let policy = Approvals::default();
     let require = |plan: PlanReference| {
-        let (states, policy, state) = (states.clone(), policy.clone(), state.clone());
+        let states = states.clone();
+        let policy = policy.clone();
+        let state = state.clone();
         async move { approval::require(&states, &policy, &state.estate, &state.run, &plan).await }
     };
     assert!(matches!(require(plan()).await, Err(ApprovalError::Missing { .. })));

@@ -44,7 +44,8 @@ fn the_generated_reference_has_every_status() {
     }
     let undone = PlainStatus::with_code(Status::Applied, None).rolled_back_if(true);
     shown.push((undone, "`applied`, and `rolled_back` is true".to_owned()));
-    let (mut page, mut listed) = (INTRODUCTION.to_owned(), BTreeSet::<StatusLabel>::new());
+    let mut page = INTRODUCTION.to_owned();
+    let mut listed = BTreeSet::<StatusLabel>::new();
     for label in shown.iter().map(|it| it.0.label).filter(|label| listed.insert(*label)) {
         let own = || shown.iter().filter(|it| it.0.label == label);
         let cell = |texts: BTreeSet<&str>| Vec::from_iter(texts).join(", ");

@@ -276,7 +276,8 @@ impl Scene {
 
     async fn approve(&self, run: &RunReference) {
         let states = self.environment.run_states().await.unwrap();
-        let (state, plan) = (self.state(run).await, run.plan.clone().unwrap());
+        let state = self.state(run).await;
+        let plan = run.plan.clone().unwrap();
         let grace = Principal::from_stored("grace");
         approval::record(&states, &state.estate, &state.run, &plan, Decision::Approved, &grace)
             .await

@@ -26,7 +26,8 @@ fn give_way(state: &mut RunState) {
 async fn a_run_that_gave_way_to_a_newer_push_ends_at_its_next_step_and_says_so() {
     let scene = scene(DEPLOYMENT);
     let states = |run: &run_model::reference::RunReference| {
-        let (environment, run) = (&scene.environment, run.clone());
+        let environment = &scene.environment;
+        let run = run.clone();
         async move {
             let states = environment.run_states().await.unwrap();
             states.change(&run.estate, &run.run, give_way).await.unwrap();
@@ -52,7 +53,8 @@ async fn nobody_is_asked_to_approve_what_gave_way_to_a_newer_push() {
     let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
     let states = scene.environment.run_states().await.unwrap();
     states.change(&run.estate, &run.run, give_way).await.unwrap();
-    let (outcome, task_token) = (Outcome::Waiting, Some("token".to_owned()));
+    let outcome = Outcome::Waiting;
+    let task_token = Some("token".to_owned());
     let invocation = ReportInvocation { run: run.clone(), outcome, code: None, task_token };
     let told = async |_state: Run| Vec::<Result<Box<dyn Notifier>, NotifyError>>::new();
     let asked = run_control::report::report(&scene.environment, invocation, None, told).await;

@@ -32,8 +32,8 @@ fn judged(purpose: Purpose, results: &[Assumption]) -> [String; 3] {
 
 #[test]
 fn a_role_is_for_the_steps_of_its_setting() {
-    let (planning, applying) =
-        ([Assumed, Assumed, Assumed, Denied], [Denied, Denied, Denied, Assumed]);
+    let planning = [Assumed, Assumed, Assumed, Denied];
+    let applying = [Denied, Denied, Denied, Assumed];
     assert_eq!(judged(Purpose::Plan, &planning), ["", "", ""]);
     assert_eq!(judged(Purpose::Apply, &applying), ["", "", ""]);
     assert_eq!(judged(Purpose::Plan, &applying), ["preview, plan, validate", "apply", ""]);

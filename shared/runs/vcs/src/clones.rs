@@ -124,7 +124,8 @@ impl Repository for LocalClone {
 
     async fn additions(&self, base: &str, head: &str) -> Result<Additions, HostError> {
         let comparison = self.compare(base, head).await?;
-        let (format, range) = ("--format=%H%n%P%n%ae%n%B", format!("{base}..{head}"));
+        let format = "--format=%H%n%P%n%ae%n%B";
+        let range = format!("{base}..{head}");
         let log =
             ["log", "-z", "--reverse", "--topo-order", "--no-show-signature", format, &range, "--"];
         let commit = |record: String| {
@@ -151,7 +152,8 @@ impl Repository for LocalClone {
         let listed = self.git(&["ls-tree", "-r", "-z", "--end-of-options", sha], LISTING).await?;
         let entry = |record: String| {
             let (object, path) = record.split_once('\t')?;
-            let (mode, id) = (object.split(' ').next()?, object.rsplit(' ').next()?);
+            let mode = object.split(' ').next()?;
+            let id = object.rsplit(' ').next()?;
             Some(TreeEntry { path: path.into(), mode: mode.to_owned().into(), id: id.into() })
         };
         Ok(Some(records(&listed).filter_map(entry).collect()))
@@ -213,8 +215,8 @@ impl LocalClone {
             return Err(failed("cannot capture git's output".to_owned()));
         };
         // Each pipe is closed at its limit, so that git exits instead of blocking.
-        let (mut output, mut error_pipe) =
-            (output.take(limit + 1), error_pipe.take(MAX_MESSAGE_BYTES));
+        let mut output = output.take(limit + 1);
+        let mut error_pipe = error_pipe.take(MAX_MESSAGE_BYTES);
         let output = async move {
             let mut content = Vec::new();
             output.read_to_end(&mut content).await.map(|_| content)

@@ -24,7 +24,9 @@ pub(crate) async fn list(
     base: &str,
     head: &str,
 ) -> Result<Listing, HostError> {
-    let (mut graph, tips, mut pages) = (Graph::default(), [head, base], [0, 0]);
+    let mut graph = Graph::default();
+    let tips = [head, base];
+    let mut pages = [0, 0];
     for _ in 0..MOST_PAGES {
         let own = [graph.only_in(head, base), graph.only_in(base, head)];
         if own.iter().any(|commits| commits.len() > MOST_COMMITS) {
@@ -70,7 +72,8 @@ impl Graph {
     }
 
     fn walk<'a>(&'a self, tip: &'a str, seen: &mut BTreeSet<&'a str>) -> Vec<&'a str> {
-        let (mut ordered, mut waiting) = (Vec::new(), vec![(tip, false)]);
+        let mut ordered = Vec::new();
+        let mut waiting = vec![(tip, false)];
         while let Some((sha, are_parents_done)) = waiting.pop() {
             if are_parents_done {
                 ordered.push(sha);

@@ -104,7 +104,8 @@ pub trait Repository: Send + Sync {
     /// # Errors
     /// If the request fails, or the content exceeds `limit` bytes.
     async fn blob(&self, id: &str, _limit: u64) -> Result<Bytes, HostError> {
-        let (host, problem) = ("the repository".to_owned(), format!("has no blob {id}"));
+        let host = "the repository".to_owned();
+        let problem = format!("has no blob {id}");
         Err(HostError { host, problem, kind: HostErrorKind::Absent })
     }
 }

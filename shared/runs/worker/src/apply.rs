@@ -72,7 +72,8 @@ pub async fn apply_on(
 
 async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError> {
     let deadline = runner.deadline;
-    let (environment, estate) = (step.environment, step.run.estate.clone());
+    let environment = step.environment;
+    let estate = step.run.estate.clone();
     let plan = step.plan()?.clone();
     let deployment = &environment.deployment().await?;
     let policy = deployment.approvals(&estate.0);
@@ -86,7 +87,8 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
     let Some((bytes, checkout)) = Box::pin(planned(step, deployment, Phase::Apply)).await? else {
         return Ok(Answer::Busy { run: step.run.clone(), until: retry_at(step).await? });
     };
-    let (bundle, run_settings) = (&checkout.bundle, &checkout.settings);
+    let bundle = &checkout.bundle;
+    let run_settings = &checkout.settings;
     let settings = &run_settings.estate;
     let file = UnverifiedPlan::parse(&bytes).map_err(RunError::from)?;
     let session = session_name(settings, file.contents_for_showing());

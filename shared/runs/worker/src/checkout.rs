@@ -171,7 +171,8 @@ impl Checkout {
         step: &Step<'_>,
         files: &'a dyn FileSystem,
     ) -> LoadInputs<'a> {
-        let (environment, estate) = (&step.environment.variables, &self.settings.estate);
+        let environment = &step.environment.variables;
+        let estate = &self.settings.estate;
         let mut inputs = variables::load_inputs(files, &self.bundle, environment, estate);
         if let Some(unit) = &self.preparation.unit {
             unit.inputs.add_to(&mut inputs.variables);

@@ -26,7 +26,8 @@ pub(crate) async fn run(
     for (name, table) in deployment.checks_of(&step.run.estate.0) {
         // Each check gets its own copy, which an earlier one cannot have changed.
         let folder = tempfile::tempdir_in(&step.environment.scratch).map_err(machine)?;
-        let (file, mut json) = (folder.path().join("plan.json"), Vec::new());
+        let file = folder.path().join("plan.json");
+        let mut json = Vec::new();
         shown_plan::write_json(plan, false, &mut json).map_err(machine)?;
         std::fs::write(&file, json).map_err(machine)?;
         let finished = command::run_deployed(

@@ -188,7 +188,8 @@ pub(crate) async fn run_deployed(
     }
     let own = given.get("PATH").map(InputText::expose).or(function.inherited_variable("PATH"));
     variables.insert("PATH".into(), path.around(own).into());
-    let (words, time_out) = (&[SHELL, "-ec", &table.run], table.time_out());
+    let words = &[SHELL, "-ec", &table.run];
+    let time_out = table.time_out();
     let program = Program { words, directory: &bundle.directory, variables, time_out };
     Ok(program.run(function).await?.redact(&step.redactor))
 }

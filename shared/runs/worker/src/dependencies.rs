@@ -54,7 +54,8 @@ fn deployed_estates_read(
     bundle: &OpenBundle,
     inputs: &EstateInputs,
 ) -> Result<BTreeSet<EstateReference>, StepError> {
-    let (names, absent) = (inputs.estates_read.names(), inputs.estates_read.absent());
+    let names = inputs.estates_read.names();
+    let absent = inputs.estates_read.absent();
     if names.is_empty() && absent.is_empty() {
         return Ok(BTreeSet::new());
     }

@@ -42,7 +42,8 @@ pub(crate) async fn conclude(
     let outside: BTreeSet<&str> = outside.map(|finding| &*finding.address).collect();
     masked.plan.drift.retain(|change| outside.contains(&*change.address.to_string()));
     let view = PlanView::new(&masked.plan);
-    let (changes, has_changes) = (counts(&view), found.iter().any(Finding::needs_attention));
+    let changes = counts(&view);
+    let has_changes = found.iter().any(Finding::needs_attention);
     let mut output = output.with_plan(&view)?;
     if !found.is_empty() {
         let mut text = b"\nFindings:\n".to_vec();

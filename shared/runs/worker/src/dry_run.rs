@@ -91,7 +91,8 @@ async fn check_state(
     estates: &CommitEstates,
     problems: &mut Vec<Problem>,
 ) -> Result<Option<CheckedState>, StepError> {
-    let (estate, bundle) = (&step.run.estate.0, &checkout.bundle);
+    let estate = &step.run.estate.0;
+    let bundle = &checkout.bundle;
     let mut context =
         step.environment.context_without_providers(estate, &step.stores, bundle, inputs)?;
     let state =
@@ -100,7 +101,8 @@ async fn check_state(
     if inputs.backends(bundle).may_run_program(&backend) {
         return Ok(None);
     }
-    let (mut diagnostics, mut caveat) = (Diagnostics::new(), None);
+    let mut diagnostics = Diagnostics::new();
+    let mut caveat = None;
     let read = async {
         let selected = match state
             .select_in_workspace(step, &mut context, &checkout.settings, inputs)

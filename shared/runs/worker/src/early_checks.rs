@@ -30,8 +30,10 @@ pub(crate) fn check(
             return found;
         }
     }
-    let (module, sources) = (&configuration.root.module, &*configuration.sources);
-    let (mut values, mut diagnostics) = (BTreeMap::new(), Diagnostics::new());
+    let module = &configuration.root.module;
+    let sources = &*configuration.sources;
+    let mut values = BTreeMap::new();
+    let mut diagnostics = Diagnostics::new();
     for (name, variable) in module.variables.iter().filter(|(name, _)| !is_unknown(name)) {
         match final_value(variable, given.get(name), sources) {
             Ok(value) => drop(values.insert(name.clone(), value)),

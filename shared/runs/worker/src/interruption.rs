@@ -6,7 +6,8 @@ use run_step::step::Step;
 
 /// The person who has asked this step to end, if any. A failed read returns `None`, and the next poll tries again.
 pub(crate) async fn requester(step: &Step<'_>, name: StepName) -> Option<Principal> {
-    let (estate, run) = (&step.run.estate, &step.run.run);
+    let estate = &step.run.estate;
+    let run = &step.run.run;
     match name {
         // A stop request for an apply is read from the run's trusted `Origin` and not from its state, which any function that runs
         // providers can write.

@@ -46,7 +46,8 @@ pub(crate) async fn after_apply(
 ) -> Result<(), StepError> {
     let changed: BTreeSet<String> = match publish(step, estate, plan).await {
         Some(reading) => {
-            let (before, after) = (&plan.previous.outputs, &reading.state.outputs);
+            let before = &plan.previous.outputs;
+            let after = &reading.state.outputs;
             let names = before.keys().chain(after.keys());
             let differs = |name: &&std::sync::Arc<str>| {
                 before.get(*name).map(|it| &it.value) != after.get(*name).map(|it| &it.value)
@@ -78,9 +79,11 @@ pub(crate) async fn publish(
     redactor.of_plan(&Plan { prior: reading.state.clone(), ..plan.clone() });
     let inventory = Inventory::of(step.run.run.clone(), now, &reading, &redactor);
     let index = ResourceIndex::of(&reading.state, &redactor, now);
-    let (states, name) = (&step.states, &step.run.estate);
+    let states = &step.states;
+    let name = &step.run.estate;
     let catalog = async {
-        let (run, history) = (&step.run.run, &estate.history_outline().await.ok()?);
+        let run = &step.run.run;
+        let history = &estate.history_outline().await.ok()?;
         let publication =
             Publication { run, now, reading: &reading, history, plan, redactor: &redactor };
         publication.publish(states, name).await.ok()

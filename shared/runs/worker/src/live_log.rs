@@ -46,7 +46,8 @@ impl LiveLog {
         name: StepName,
         context: &mut OperationContext,
     ) -> LiveLog {
-        let (lines, clock) = (Arc::new(LogLines::default()), step.environment.clock.clone());
+        let lines = Arc::new(LogLines::default());
+        let clock = step.environment.clock.clone();
         let collected = lines.clone();
         let add = Box::new(move |line| collected.add(line));
         let hook = Arc::new(Progress::for_run_log(add, Arc::new(move || clock.now())));
@@ -175,7 +176,8 @@ impl StoredLog {
     /// Moves the newest lines out of the run's state into an artifact. The new artifact is merged with each earlier one that is less
     /// than twice as long, so a reader needs at most about ten requests.
     async fn move_tail_to_note(&mut self, step: &Step<'_>) -> Result<(), StepError> {
-        let (end, mut kept) = (self.redacted.text.len(), self.ends.len());
+        let end = self.redacted.text.len();
+        let mut kept = self.ends.len();
         while kept > 0
             && self.start_of(kept) - self.start_of(kept - 1) < 2 * (end - self.start_of(kept))
         {

@@ -77,7 +77,8 @@ pub(crate) async fn restartable_step<'a>(
     work: impl AsyncFnOnce(&mut Step<'a>) -> Result<Answer, StepError>,
 ) -> Result<StepAnswer, StepError> {
     let time_limit = async {
-        let (clock, deadline) = (&environment.clock, runner.deadline);
+        let clock = &environment.clock;
+        let deadline = runner.deadline;
         let left = Duration::try_from(deadline.end.duration_since(clock.now())).unwrap_or_default();
         // Reserve half of the deadline's threshold: a quarter for providers to stop, and a quarter to write the run
         // state and respond.

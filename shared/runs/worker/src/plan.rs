@@ -63,7 +63,8 @@ pub(crate) async fn make_plan(
     if step.origin()?.is_undeclared {
         return Box::pin(undeclared::conclude(step)).await;
     }
-    let (deployment, purpose) = (&step.environment.deployment().await?, Purpose::of(step));
+    let deployment = &step.environment.deployment().await?;
+    let purpose = Purpose::of(step);
     let mut access = DiskAccess::Shared;
     loop {
         // Box the futures: they are large, and a step has a limited stack.

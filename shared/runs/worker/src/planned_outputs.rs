@@ -53,7 +53,8 @@ pub(crate) async fn overlay(
 pub(crate) fn offer(step: &Step<'_>, plan: &Plan, module: &Module, state: StateName) {
     let Some(draft) = &step.draft else { return };
     let masked = Masks::of(plan, &step.redactor).applied_to(plan);
-    let (mut outputs, mut room) = (BTreeMap::new(), MOST_BYTES);
+    let mut outputs = BTreeMap::new();
+    let mut room = MOST_BYTES;
     for (name, declared) in &module.outputs {
         let mut output = match masked.changes.outputs.get(name) {
             Some(change) if change.action == Action::NoOp => continue,

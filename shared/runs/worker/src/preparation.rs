@@ -70,7 +70,8 @@ async fn install_modules(
     checkout: &Checkout,
     inputs: &EstateInputs,
 ) -> Result<(), StepError> {
-    let (files, sources) = (checkout.bundle.files(), Sources::new());
+    let files = checkout.bundle.files();
+    let sources = Sources::new();
     let loading = checkout.load_inputs(step, &*files);
     let downloads = Downloads::new(step.environment, inputs);
     let found =

@@ -74,7 +74,8 @@ impl Resolution<'_> {
         // The approval names the plan's digest, and `report` verified its MAC before anyone could approve it.
         let file = UnverifiedPlan::parse(plan_file).map_err(RunError::from)?;
         let saved = file.contents_for_showing();
-        let (address, estate) = (unresolved.instance()?, &self.context.estate);
+        let address = unresolved.instance()?;
+        let estate = &self.context.estate;
         let reading = estate.read().await.map_err(RunError::from)?;
         let planned = saved.read_set.get(&address).map(|member| &member.version);
         let is_done = self.has_begun && !is_open(&reading, &address, unresolved);
@@ -113,10 +114,12 @@ impl Resolution<'_> {
         address: &ResourceInstance,
         Unresolved { id, run, .. }: &Unresolved,
     ) -> Result<Diagnostics, StepError> {
-        let (estate, by) = (&self.context.estate, self.principal(step));
+        let estate = &self.context.estate;
+        let by = self.principal(step);
         match (id, &step.origin()?.options.adopt) {
             (Some(id), _) => {
-                let (source, variables) = (self.source.clone(), self.variables.clone());
+                let source = self.source.clone();
+                let variables = self.variables.clone();
                 let request =
                     ObjectRequest { source, variables, address: address.clone(), id: id.clone() };
                 return Ok(Box::pin(adopt::adopt_object(self.context, request, &by)).await?.1);
@@ -132,7 +135,8 @@ impl Resolution<'_> {
     /// The principal for the journal. The entry has no other field for the approver and the run, so this names them
     /// too.
     fn principal(&self, step: &Step<'_>) -> Principal {
-        let (author, run) = (step.state.request.author.principal(), &step.run.run);
+        let author = step.state.request.author.principal();
+        let run = &step.run.run;
         match &self.approved_by {
             Some(by) => Principal::from_stored(format!("{author} (run {run}, approved by {by})")),
             None => author,

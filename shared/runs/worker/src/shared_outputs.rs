@@ -22,7 +22,8 @@ pub(crate) async fn publish(
     deployment: &Deployment,
     name: &EstateName,
 ) -> Result<(), StepError> {
-    let (estate, protected) = (&step.run.estate.0, step.environment.protected_estates());
+    let estate = &step.run.estate.0;
+    let protected = step.environment.protected_estates();
     if !protected.contains(estate) || step.state.kind() == RunKind::Preview {
         return Ok(());
     }
@@ -49,8 +50,10 @@ pub(crate) async fn after_apply(
 }
 
 async fn write(step: &Step<'_>, name: &EstateName, has_readers: bool) -> Result<(), EstateError> {
-    let (store, key) = (&step.stores.records, keys::shared_outputs(name.as_str())?);
-    let (clock, random) = (step.environment.clock.clone(), step.environment.random.clone());
+    let store = &step.stores.records;
+    let key = keys::shared_outputs(name.as_str())?;
+    let clock = step.environment.clock.clone();
+    let random = step.environment.random.clone();
     // A plan may have used a scratch estate, so the records are opened again.
     let estate = Estate::open(store.clone(), "", name.clone(), clock, random)?;
     let principal = Principal::from_stored("plumbline");

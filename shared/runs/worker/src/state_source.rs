@@ -83,7 +83,8 @@ impl DeployedState {
         source: &Source,
         inputs: &EstateInputs,
     ) -> Result<DeployedState, StepError> {
-        let (bundle, unit) = (&checkout.bundle, checkout.preparation.unit.as_ref());
+        let bundle = &checkout.bundle;
+        let unit = checkout.preparation.unit.as_ref();
         let committed = bundle.root.join(&bundle.settings.directory);
         let mut backend = backend(checkout, source, inputs)?;
         if backend.may_be_partial() {
@@ -106,7 +107,8 @@ impl DeployedState {
         context.estate = context.estate.clone().for_owner(module.owner().map_err(RunError::from)?);
         let environment = &mut context.environment;
         environment.workspace = module.backend.workspace_value(inputs.workspace.as_str()).into();
-        let (clock, random) = (environment.clock.clone(), environment.random.clone());
+        let clock = environment.clock.clone();
+        let random = environment.random.clone();
         let reader = inputs.backends(bundle);
         let resolver = Resolver::new(reader.store_environment.clone(), clock, random);
         let terraform = resolver.terraform_state(&module, reader, bundle.state_files())?;
@@ -223,14 +225,16 @@ impl DeployedState {
                 ("an empty state (the backend has none)".to_owned(), estate, None)
             }
         };
-        (context.estate, context.contract) = (estate, None);
+        context.estate = estate;
+        context.contract = None;
         let detail = format!("It was made from {read}, and will not be applied.");
         let read_only = Diagnostic::warning("This plan is read-only", detail);
         Ok(Selected { is_new, external: Some(read_only), caveat: warning })
     }
 
     async fn selection(&self, estate: &Estate, intent: Intent) -> Result<Selection, RunError> {
-        let (lookup, DeployedState { resolution, terraform, .. }) = (self.lookup(), self);
+        let lookup = self.lookup();
+        let DeployedState { resolution, terraform, .. } = self;
         if let Some(origin) = estate.origin().await? {
             lookup.ownership(&origin, Claim::Named)?;
             Box::pin(lookup.refuse_other_backend(terraform, &origin)).await?;
@@ -286,7 +290,8 @@ pub(crate) async fn changed_workspace(
     if settings.workspace_source != WorkspaceSource::Commit {
         return Ok(None);
     }
-    let (default, workspace) = (default_workspace(step)?, &inputs.workspace);
+    let default = default_workspace(step)?;
+    let workspace = &inputs.workspace;
     let mut others = default.workspaces().await?;
     others.remove(workspace.as_str());
     if default.read_header().await?.is_some_and(|header| header.has_history()) {
@@ -352,7 +357,8 @@ pub(crate) fn read_only() -> Diagnostic {
 }
 
 fn default_workspace(step: &Step<'_>) -> Result<Estate, RunError> {
-    let (clock, random) = (step.environment.clock.clone(), step.environment.random.clone());
+    let clock = step.environment.clock.clone();
+    let random = step.environment.random.clone();
     let name = step.run.estate.0.clone();
     let estate = Estate::open(step.stores.records.clone(), "", name, clock, random);
     Ok(estate.map_err(EstateError::from)?)

@@ -87,7 +87,8 @@ async fn only_workspace(default: &Estate) -> Result<Option<String>, RunError> {
 async fn open(step: &Step<'_>, name: EstateName) -> Result<Estate, StepError> {
     let environment = step.environment;
     let stores = environment.stores(&name).await?;
-    let (clock, random) = (environment.clock.clone(), environment.random.clone());
+    let clock = environment.clock.clone();
+    let random = environment.random.clone();
     let opened = Estate::open(stores.records, "", name, clock, random);
     let opened = opened.map_err(|error| RunError::from(EstateError::from(error)))?;
     Ok(opened.with_artifacts(stores.artifacts))

@@ -24,7 +24,8 @@ use run_store::inventory;
 use std::sync::Arc;
 
 pub(crate) async fn conclude(step: &mut Step<'_>) -> Result<Answer, StepError> {
-    let (environment, estate) = (step.environment, step.run.estate.0.to_string());
+    let environment = step.environment;
+    let estate = step.run.estate.0.to_string();
     let store_of = |name: EstateName| async move {
         environment.stores(&name).await.map(|stores| stores.records)
     };
@@ -65,7 +66,8 @@ pub async fn has_records<F>(
 where
     F: Future<Output = Result<Arc<dyn RecordStore>, FunctionEnvironmentError>>,
 {
-    let (environment, name) = (step.environment, &step.run.estate.0);
+    let environment = step.environment;
+    let name = &step.run.estate.0;
     let default = open(step, step.stores.records.clone(), name.clone())?;
     let mut workspaces = default.workspaces().await.map_err(RunError::from)?;
     let deployment = environment.deployment().await?;
@@ -95,6 +97,7 @@ fn open(
     store: Arc<dyn RecordStore>,
     name: EstateName,
 ) -> Result<Estate, RunError> {
-    let (clock, random) = (step.environment.clock.clone(), step.environment.random.clone());
+    let clock = step.environment.clock.clone();
+    let random = step.environment.random.clone();
     Ok(Estate::open(store, "", name, clock, random).map_err(EstateError::from)?)
 }

@@ -105,11 +105,13 @@ async fn fail(
     output: StepOutput,
     reason: &str,
 ) -> Result<Answer, StepError> {
-    let (estate, plan) = (&context.estate, &outcome.plan.id);
+    let estate = &context.estate;
+    let plan = &outcome.plan.id;
     Transaction::give_up(estate, plan, &step.run.run, &context.terms)
         .await
         .map_err(RunError::from)?;
-    let (remedy, calls) = (Remedy::PlanAgain, interrupted_calls(outcome));
+    let remedy = Remedy::PlanAgain;
+    let calls = interrupted_calls(outcome);
     let text = format!(
         "Error: {reason}\n\nAny finished changes are recorded, and the next plan warns of any that were interrupted. For the rest, {remedy}.{calls}"
     );

@@ -46,7 +46,8 @@ pub async fn validate_on(
 }
 
 async fn work(step: &mut Step<'_>) -> Result<Answer, StepError> {
-    let (environment, estate) = (step.environment, step.run.estate.0.clone());
+    let environment = step.environment;
+    let estate = step.run.estate.0.clone();
     let plan = step.plan()?.clone();
     let deployment = environment.deployment().await?;
     let Some((bytes, checkout)) = Box::pin(planned(step, &deployment, Phase::Plan)).await? else {

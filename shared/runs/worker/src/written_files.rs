@@ -77,7 +77,8 @@ pub(crate) async fn restore(
 /// modes are normalized and empty directories vanish. A zip of it would otherwise differ between
 /// plan and apply. Returns the files that the preparation deleted.
 pub(crate) async fn settle(step: &Step<'_>, bundle: &OpenBundle) -> Result<Vec<String>, StepError> {
-    let (archive, root) = (read(step, step.bundle_reference()?).await?, &bundle.root);
+    let archive = read(step, step.bundle_reference()?).await?;
+    let root = &bundle.root;
     let (written, links) = find(&archive, root)?;
     let is_gone = |path: &&str| !root.join(path).symlink_metadata().is_ok_and(|it| !it.is_dir());
     let paths =

@@ -17,11 +17,13 @@ impl WrittenLinks {
     /// Finds the links that lead to a file or directory of the checkout, except those of `archive`.
     pub(crate) fn find(archive: &BundleFiles, root: &Path) -> io::Result<WrittenLinks> {
         let root = root.canonicalize()?;
-        let (mut links, mut unread) = (BTreeMap::new(), vec![PathBuf::new()]);
+        let mut links = BTreeMap::new();
+        let mut unread = vec![PathBuf::new()];
         while let Some(folder) = unread.pop() {
             for entry in fs::read_dir(root.join(&folder))? {
                 let entry = entry?;
-                let (path, kind) = (folder.join(entry.file_name()), entry.file_type()?);
+                let path = folder.join(entry.file_name());
+                let kind = entry.file_type()?;
                 if kind.is_dir() && is_storable(&path) {
                     unread.push(path);
                 } else if kind.is_symlink()

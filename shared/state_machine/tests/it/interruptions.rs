@@ -50,8 +50,11 @@ impl ExecutionObserver for IgnoreErrors {
 }
 
 fn executions(store: &Arc<dyn RecordStore>, script: &Arc<Script>, first: u64) -> LocalExecutions {
-    let (random, clock) = (Arc::new(Counter::from(first)), Arc::new(FrozenClock));
-    let (store, script, observer) = (store.clone(), script.clone(), Arc::new(IgnoreErrors));
+    let random = Arc::new(Counter::from(first));
+    let clock = Arc::new(FrozenClock);
+    let store = store.clone();
+    let script = script.clone();
+    let observer = Arc::new(IgnoreErrors);
     LocalExecutions::new(definition(), store, script, observer, clock, random)
 }
 
@@ -135,7 +138,8 @@ async fn a_write_of_which_nobody_hears_is_neither_lost_nor_repeated() {
 #[test]
 fn a_process_that_is_killed_at_any_write_is_gone_on_with() {
     for lost in 1..=WRITES {
-        let (kept, dies) = (Arc::new(MemoryStore::new()), Arc::new(Notify::new()));
+        let kept = Arc::new(MemoryStore::new());
+        let dies = Arc::new(Notify::new());
         let at = dies.clone();
         let answer = move |write: &Write| match write.number == lost {
             true => {
@@ -175,7 +179,8 @@ fn a_process_that_is_killed_at_any_write_is_gone_on_with() {
 
 #[test]
 fn a_task_that_the_definition_no_longer_has_is_the_end() {
-    let (store, script) = (store(), Script::new(&[("FetchFunction", &[Behaviour::Hangs])]));
+    let store = store();
+    let script = Script::new(&[("FetchFunction", &[Behaviour::Hangs])]);
     let first = KillableRuntime::new();
     first.run(async {
         let process = process(&store, &script, stopped_clock());
@@ -187,8 +192,10 @@ fn a_task_that_the_definition_no_longer_has_is_the_end() {
     let definition = Definition::parse(&definition.to_string()).unwrap();
     let second = KillableRuntime::new();
     second.run(async {
-        let (observer, random) = (Arc::new(IgnoreErrors), Arc::new(Counter::from(1 << 20)));
-        let (kept, resources) = (store.clone(), script.clone());
+        let observer = Arc::new(IgnoreErrors);
+        let random = Arc::new(Counter::from(1 << 20));
+        let kept = store.clone();
+        let resources = script.clone();
         let executions =
             LocalExecutions::new(definition, kept, resources, observer, stopped_clock(), random);
         assert_eq!(executions.resume().await.unwrap(), 1);
@@ -223,7 +230,8 @@ fn asking(asks: Behaviour) -> Arc<Script> {
 
 #[tokio::test]
 async fn an_answer_counts_where_not_everybody_could_be_asked() {
-    let (store, fail_now) = (store(), Arc::new(Notify::new()));
+    let store = store();
+    let fail_now = Arc::new(Notify::new());
     let script = asking(Behaviour::FailsThen(fail_now.clone()));
     let process = answered_early(&store, &script).await;
     fail_now.notify_one();
@@ -234,7 +242,8 @@ async fn an_answer_counts_where_not_everybody_could_be_asked() {
 
 #[tokio::test]
 async fn an_answer_counts_where_the_process_stops_while_it_asks() {
-    let (store, script) = (store(), asking(Behaviour::Hangs));
+    let store = store();
+    let script = asking(Behaviour::Hangs);
     let first = answered_early(&store, &script).await;
     tokio::time::timeout(TIMEOUT, first.executions.stop()).await.unwrap();
     let second = process(&store, &script, stopped_clock());
@@ -297,9 +306,13 @@ impl Resources for Full {
 
 #[tokio::test]
 async fn what_waits_for_room_when_the_process_stops_is_not_tried_in_vain() {
-    let (store, full, visited) = (store(), Arc::new(Full::default()), Arc::new(Visited::default()));
+    let store = store();
+    let full = Arc::new(Full::default());
+    let visited = Arc::new(Visited::default());
     let process = |first: u64| {
-        let (store, full, visited) = (store.clone(), full.clone(), visited.clone());
+        let store = store.clone();
+        let full = full.clone();
+        let visited = visited.clone();
         let random = Arc::new(Counter::from(first));
         LocalExecutions::new(one_task(), store, full, visited, stopped_clock(), random)
     };
@@ -315,8 +328,10 @@ async fn what_waits_for_room_when_the_process_stops_is_not_tried_in_vain() {
 
 #[tokio::test]
 async fn waiting_for_room_is_no_part_of_the_time_of_a_task() {
-    let (visited, random) = (Arc::new(Visited::default()), Arc::new(Counter::default()));
-    let (resources, observer) = (Arc::new(Queued), visited.clone());
+    let visited = Arc::new(Visited::default());
+    let random = Arc::new(Counter::default());
+    let resources = Arc::new(Queued);
+    let observer = visited.clone();
     let executions =
         LocalExecutions::new(one_task(), store(), resources, observer, stopped_clock(), random);
     executions.start("r1", &input("plan")).await.unwrap();
@@ -326,7 +341,8 @@ async fn waiting_for_room_is_no_part_of_the_time_of_a_task() {
 
 #[tokio::test]
 async fn an_execution_that_cannot_be_read_keeps_all_from_being_begun() {
-    let (store, script) = (store(), asking(answers("success")));
+    let store = store();
+    let script = asking(answers("success"));
     let first = process(&store, &script, stopped_clock());
     first.executions.stop().await;
     first.executions.start("r1", &input("deploy")).await.unwrap();

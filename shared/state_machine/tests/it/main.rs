@@ -139,7 +139,8 @@ impl Resources for Script {
             // Rendering returns the same result as the step before it.
             let response = &payload["response"];
             let answer = response["answer"].as_str().unwrap_or("success");
-            let (code, wait) = (&response["code"], &response["wait_seconds"]);
+            let code = &response["code"];
+            let wait = &response["wait_seconds"];
             return Ok(json!({"answer": answer, "code": code, "wait_seconds": wait, "run": run}));
         }
         let function = job(function, &payload);
@@ -237,7 +238,8 @@ fn process(store: &Arc<dyn RecordStore>, script: &Arc<Script>, clock: Arc<dyn Cl
     static RANDOM: AtomicI64 = AtomicI64::new(1);
     let random = Counter::from(RANDOM.fetch_add(1 << 20, Ordering::SeqCst).unsigned_abs());
     let visited = Arc::new(Visited::default());
-    let (script, observer) = (script.clone(), visited.clone());
+    let script = script.clone();
+    let observer = visited.clone();
     let random = Arc::new(random);
     let executions =
         LocalExecutions::new(definition(), store.clone(), script, observer, clock, random);

@@ -131,7 +131,8 @@ fn started_as(
     first: u64,
 ) -> Process {
     let visited = Arc::new(Visited::default());
-    let (random, clock) = (Arc::new(Counter::from(first)), Arc::new(SetClock::at(BEGIN)));
+    let random = Arc::new(Counter::from(first));
+    let clock = Arc::new(SetClock::at(BEGIN));
     let executions = LocalExecutions::new(
         definition,
         store.clone(),

@@ -29,7 +29,8 @@ impl Clock for SkippingClock {
         self.time.elapsed()
     }
     fn sleep(&self, _: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
-        let (time, store) = (self.time.clone(), self.store.clone());
+        let time = self.time.clone();
+        let store = self.store.clone();
         Box::pin(async move {
             let records = store.get_all("").await.unwrap();
             let execution: Value = serde_json::from_slice(&records[0].1.body).unwrap();
@@ -81,7 +82,8 @@ impl Resources for Lambda {
         if self.throttles(&state) {
             return Err(TaskError("Lambda.TooManyRequestsException".to_owned()));
         }
-        let (mut response, token) = (self.response(&state), payload["task_token"].take());
+        let mut response = self.response(&state);
+        let token = payload["task_token"].take();
         response["run"] = payload.get("render").unwrap_or(&payload["run"]).clone();
         if self.is_protected {
             response["protected"] = json!(true);
@@ -126,7 +128,8 @@ impl Story {
     }
 
     async fn run(&self, definition: &Definition, throttled: Option<&str>) -> Trace {
-        let (store, time) = (store(), Arc::new(SetClock::at(BEGIN)));
+        let store = store();
+        let time = Arc::new(SetClock::at(BEGIN));
         let lambda = Arc::new(Lambda {
             is_protected: self.is_protected,
             responses: Mutex::new(self.responses.clone()),
@@ -181,7 +184,8 @@ fn states_that_invoke_functions() -> BTreeSet<String> {
 
 #[tokio::test]
 async fn a_throttled_invocation_only_delays_its_execution() {
-    let (definition, mut untried) = (definition(), states_that_invoke_functions());
+    let definition = definition();
+    let mut untried = states_that_invoke_functions();
     let protected = stories().into_iter().map(|story| Story { is_protected: true, ..story });
     let mut harmed = Vec::new();
     for story in stories().into_iter().chain(protected) {

@@ -239,7 +239,8 @@ fn by_preference<'a>(types: &[&'a Type]) -> Vec<&'a Type> {
 fn generality(a: &Type, b: &Type) -> Ordering {
     use Type::{Dynamic, List, Map, Object, Set, String, Tuple};
     let across = |orders: &mut dyn Iterator<Item = Ordering>| {
-        let (mut less, mut greater) = (false, false);
+        let mut less = false;
+        let mut greater = false;
         for order in orders {
             less |= order.is_lt();
             greater |= order.is_gt();

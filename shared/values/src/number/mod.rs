@@ -219,7 +219,8 @@ impl Number {
             return signed(negative, if half { 0.0 } else { f64::from_bits(1) });
         }
         let rounded = parts.round(bits as u32, false);
-        let (mut mantissa, mut exponent) = (rounded.mantissa, rounded.exponent);
+        let mut mantissa = rounded.mantissa;
+        let mut exponent = rounded.exponent;
         // Align the mantissa with the float's lowest bit.
         let lowest = (mantissa.bit_len() as i64 + exponent - 53).max(-1074);
         if exponent > lowest {

@@ -65,7 +65,8 @@ impl Number {
         if whole.len() + fraction.len() == 0 || !all_digits(whole) || !all_digits(fraction) {
             return None;
         }
-        let (mut power_two, mut power_ten) = (0i64, -(fraction.len() as i64));
+        let mut power_two = 0i64;
+        let mut power_ten = -(fraction.len() as i64);
         if let Some(exponent) = exponent {
             let value = parse_exponent(&exponent[1..])?;
             match exponent.as_bytes()[0] {

@@ -84,7 +84,8 @@ impl Value {
         extents: impl Iterator<Item = Extent>,
     ) -> Extent {
         *elements.extent.get_or_init(|| {
-            let (mut whole, mut largest_type) = (Extent::LEAF, None);
+            let mut whole = Extent::LEAF;
+            let mut largest_type = None;
             deep(|| {
                 for element in extents {
                     whole = whole.with_element(element);

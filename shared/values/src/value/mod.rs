@@ -74,7 +74,8 @@ impl<C: Default> Deref for Elements<C> {
 
 impl<C: Default> Elements<C> {
     fn summarised(items: C, wholly_known: bool, marks: Marks) -> Arc<Self> {
-        let (ty, extent) = (OnceLock::new(), OnceLock::new());
+        let ty = OnceLock::new();
+        let extent = OnceLock::new();
         Arc::new(Elements { items, wholly_known, marks, ty, extent })
     }
 }

@@ -69,7 +69,8 @@ impl ProviderConfigs {
             self.0.insert(key(&config.address().to_string(), &node.path), entry);
         }
         for required in module.settings.required_providers.values() {
-            let (name, provider) = (&required.local_name, &required.provider);
+            let name = &required.local_name;
+            let provider = &required.provider;
             let constraint = constraint(&requirements, provider);
             for alias in &required.configuration_aliases {
                 let entry =

@@ -43,7 +43,8 @@ pub(crate) fn of_type(change: &Change, ty: &Type) -> Diff {
 
 fn of_known(change: &Change, ty: &Type) -> Diff {
     let replace = change.replace.matches();
-    let (before, after) = (change.before.clone(), change.after.clone());
+    let before = change.before.clone();
+    let after = change.after.clone();
     match ty {
         Type::Dynamic => of_dynamic(change),
         Type::Bool | Type::Number => {

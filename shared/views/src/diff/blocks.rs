@@ -36,7 +36,8 @@ fn is_modern(block: &Block) -> bool {
 
 fn sensitive_block(change: &Change, block: &Block) -> Option<Diff> {
     let (inner, action) = sensitive_inner(change, |bare| of_block(bare, block))?;
-    let (before, after) = (change.is_before_sensitive(), change.is_after_sensitive());
+    let before = change.is_before_sensitive();
+    let after = change.is_after_sensitive();
     let kind = DiffKind::SensitiveBlock { inner: inner.action, before, after };
     Some(Diff::new(kind, action, change.replace.matches()))
 }

@@ -142,7 +142,8 @@ impl Change {
     /// The change of an attribute or map element.
     pub(crate) fn key(&self, key: &str) -> Change {
         let child = |json: &Json| json.as_object().and_then(|o| o.get(key)).cloned();
-        let (before, after) = (child(&self.before), child(&self.after));
+        let before = child(&self.before);
+        let after = child(&self.after);
         Change {
             before_explicit: before.is_some(),
             after_explicit: after.is_some(),
@@ -159,7 +160,8 @@ impl Change {
     /// The change from one element of a sequence to another. An index is `None` if that side has no element.
     pub(crate) fn elements(&self, before: Option<usize>, after: Option<usize>) -> Change {
         let child = |json: &Json, at: Option<usize>| json.as_array()?.get(at?).cloned();
-        let (old, new) = (child(&self.before, before), child(&self.after, after));
+        let old = child(&self.before, before);
+        let new = child(&self.after, after);
         let place = before.filter(|_| old.is_some()).or(after).unwrap_or_default();
         Change {
             before_explicit: old.is_some(),

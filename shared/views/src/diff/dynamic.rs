@@ -43,7 +43,8 @@ fn of_known(change: &Change) -> Diff {
 }
 
 fn update(change: &Change, like: &Json) -> Diff {
-    let (before, after) = (change.before.clone(), change.after.clone());
+    let before = change.before.clone();
+    let after = change.after.clone();
     match like {
         Json::Null | Json::Bool(_) | Json::Number(_) => {
             Diff::new(DiffKind::Scalar { before, after }, scalar_action(change), false)

@@ -12,7 +12,8 @@ pub(crate) fn fold_context(rows: &[DiffRow], limit: usize) -> Cow<'_, [DiffRow]>
     if rows.len() <= limit || rows.iter().all(|row| row.mark == Mark::Same) {
         return Cow::Borrowed(rows);
     }
-    let (mut folded, mut rest) = (Vec::new(), rows);
+    let mut folded = Vec::new();
+    let mut rest = rows;
     while let Some(first) = rest.first() {
         let lines: Vec<usize> = rest.iter().map_while(unchanged_lines).collect();
         let consumed = if lines.len() > 1 {

@@ -9,7 +9,8 @@ use engine_model::plan::changes::Action;
 /// The difference of a sensitive value, which keeps only its action. `None` if neither side is sensitive.
 pub(super) fn sensitive(change: &Change, inner: impl Fn(&Change) -> Diff) -> Option<Diff> {
     let (inner, action) = sensitive_inner(change, inner)?;
-    let (before, after) = (change.is_before_sensitive(), change.is_after_sensitive());
+    let before = change.is_before_sensitive();
+    let after = change.is_after_sensitive();
     let kind = DiffKind::Sensitive { inner: inner.action, before, after };
     Some(Diff::new(kind, action, change.replace.matches()))
 }
@@ -19,7 +20,8 @@ pub(super) fn sensitive_inner(
     change: &Change,
     inner: impl Fn(&Change) -> Diff,
 ) -> Option<(Diff, Action)> {
-    let (before, after) = (change.is_before_sensitive(), change.is_after_sensitive());
+    let before = change.is_before_sensitive();
+    let after = change.is_after_sensitive();
     if !before && !after {
         return None;
     }

@@ -14,7 +14,8 @@ pub(crate) fn fold_long_lines(rows: &mut [DiffRow], limit: usize) {
         a.depth == b.depth && a.name == b.name && a.mark != Mark::Same && b.mark != Mark::Same
     };
     for edit in rows.chunk_by_mut(are_one_edit) {
-        let (mut removed, mut added) = (Vec::new(), Vec::new());
+        let mut removed = Vec::new();
+        let mut added = Vec::new();
         for row in edit {
             match &mut row.value {
                 RowValue::Change(old, new) => fold_pair(old, new, limit),
@@ -39,8 +40,10 @@ fn fold_pair(before: &mut String, after: &mut String, limit: usize) {
     if before.chars().count().max(after.chars().count()) <= limit {
         return;
     }
-    let (old, new) = (Vec::from_iter(before.drain(..)), Vec::from_iter(after.drain(..)));
-    let (mut old, mut new) = (old.as_slice(), new.as_slice());
+    let old = Vec::from_iter(before.drain(..));
+    let new = Vec::from_iter(after.drain(..));
+    let mut old = old.as_slice();
+    let mut new = new.as_slice();
     while !old.is_empty() || !new.is_empty() {
         let (removed, added) = next_match(old, new, limit).unwrap_or((old.len(), new.len()));
         let same = old[removed..].iter().zip(&new[added..]).take_while(|(a, b)| a == b).count();
@@ -49,7 +52,8 @@ fn fold_pair(before: &mut String, after: &mut String, limit: usize) {
         before.push_str(&context);
         after.extend(&new[..added]);
         after.push_str(&context);
-        (old, new) = (&old[removed + same..], &new[added + same..]);
+        old = &old[removed + same..];
+        new = &new[added + same..];
     }
 }
 
@@ -78,6 +82,7 @@ fn folded(unchanged: &[char]) -> String {
     if unchanged.len() <= 2 * CONTEXT + GAP.len() {
         return String::from_iter(unchanged);
     }
-    let (head, tail) = (&unchanged[..CONTEXT], &unchanged[unchanged.len() - CONTEXT..]);
+    let head = &unchanged[..CONTEXT];
+    let tail = &unchanged[unchanged.len() - CONTEXT..];
     format!("{}{GAP}{}", String::from_iter(head), String::from_iter(tail))
 }

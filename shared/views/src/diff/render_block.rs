@@ -82,7 +82,8 @@ impl Blocks {
 
     /// If the whole block type is sensitive, the action to show in place of a block's contents.
     pub(super) fn covered(&self, diff: &Diff) -> Option<Action> {
-        let (before, after) = (self.before_sensitive, self.after_sensitive);
+        let before = self.before_sensitive;
+        let after = self.after_sensitive;
         match diff.action {
             Action::Create => after.then_some(Action::Create),
             Action::Delete => before.then_some(Action::Delete),

@@ -55,7 +55,8 @@ impl Diff {
         indent: usize,
         style: Style,
     ) -> String {
-        let (old, new) = (Text::of(before), Text::of(after));
+        let old = Text::of(before);
+        let new = Text::of(after);
         let replace = style.replacement(self.replace);
         match self.action {
             Action::Create | Action::NoOp => match &new {
@@ -82,7 +83,8 @@ impl Diff {
                     let gone =
                         Diff::new(self.text_kind(before, &Json::Null), Action::Delete, false);
                     let come = Diff::new(self.text_kind(&Json::Null, after), Action::Create, false);
-                    let (gone, come) = (gone.render(indent, style), come.render(indent, style));
+                    let gone = gone.render(indent, style);
+                    let come = come.render(indent, style);
                     format!("{gone} {} {come}", style.arrow())
                 }
                 (Text::Lines(_), _) | (_, Text::Lines(_)) => {
@@ -115,7 +117,8 @@ impl Diff {
         indent: usize,
         style: Style,
     ) -> String {
-        let (old, new) = (old.lines(style), new.lines(style));
+        let old = old.lines(style);
+        let new = new.lines(style);
         let margin = spaces(indent + 1);
         let mut lines = Vec::with_capacity(old.len().max(new.len()));
         align(
@@ -150,7 +153,8 @@ impl Diff {
         let diff = json_difference(self.action, before, after);
         let mut inner = Style { no_null_suffix: true, ..style.inner() };
         let mut action = self.action;
-        let (mut whitespace, mut replace) = ("", String::new());
+        let mut whitespace = "";
+        let mut replace = String::new();
         if diff.action == Action::NoOp && self.action == Action::Update {
             // Only the JSON's formatting changes, which would be invisible without a note.
             whitespace = match self.replace {

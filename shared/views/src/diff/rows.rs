@@ -186,7 +186,8 @@ impl Rows {
     }
 
     fn text(&mut self, diff: &Diff, before: &Json, after: &Json, place: Place) {
-        let (old, new) = (Text::of(before), Text::of(after));
+        let old = Text::of(before);
+        let new = Text::of(after);
         let only = match diff.action {
             Action::Create | Action::NoOp => Some(&new),
             Action::Delete => Some(&old),
@@ -215,7 +216,8 @@ impl Rows {
                 self.value(&Diff::new(come, Action::Create, diff.replace), place);
             }
             (Text::Lines(_), _) | (_, Text::Lines(_)) => {
-                let (old, new) = (text_lines(&old), text_lines(&new));
+                let old = text_lines(&old);
+                let new = text_lines(&new);
                 let mut lines = Vec::with_capacity(old.len().max(new.len()));
                 align(
                     &old,

@@ -43,7 +43,8 @@ pub(super) fn align<T: Eq + Hash>(
     mut pair: impl FnMut(Option<usize>, Option<usize>),
 ) {
     let mut common = common(before, after).into_iter().peekable();
-    let (mut b, mut a) = (0, 0);
+    let mut b = 0;
+    let mut a = 0;
     while b < before.len() || a < after.len() || common.peek().is_some() {
         let next = common.peek().map(|i| &before[*i]);
         while b < before.len() && next != Some(&before[b]) {

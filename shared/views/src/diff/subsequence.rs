@@ -40,7 +40,8 @@ pub(super) fn common<T: Eq + Hash>(before: &[T], after: &[T]) -> Vec<usize> {
         let items = items.iter().enumerate();
         items.filter_map(|(index, it)| Some(Element { index, class: *classes.get(it)? })).collect()
     };
-    let (old, new) = (shared(before), shared(after));
+    let old = shared(before);
+    let new = shared(after);
     // A long block that moves misleads the first method, and a single element the second.
     std::cmp::max_by_key(by_edits(&old, &new), between_anchors(&old, &new), Vec::len)
 }
@@ -54,7 +55,8 @@ fn by_edits(mut old: &[Element], mut new: &[Element]) -> Vec<usize> {
             std::iter::successors(Some(best), |run| Some(runs[run.previous?])).collect();
         let equal = path.iter().rev().flat_map(|run| &old[run.old_end - run.length..run.old_end]);
         found.extend(equal.map(|element| element.index));
-        (old, new) = (&old[best.old_end..], &new[best.new_end..]);
+        old = &old[best.old_end..];
+        new = &new[best.new_end..];
     }
     found
 }
@@ -110,11 +112,14 @@ fn search(old: &[Element], new: &[Element]) -> (Vec<Run>, Run) {
 
 /// Like [`by_edits`], but pairs the [`anchors`] first, as a patience diff does.
 fn between_anchors(old: &[Element], new: &[Element]) -> Vec<usize> {
-    let (mut found, mut old_start, mut new_start) = (Vec::new(), 0, 0);
+    let mut found = Vec::new();
+    let mut old_start = 0;
+    let mut new_start = 0;
     for (x, y) in anchors(old, new) {
         found.extend(by_edits(&old[old_start..x], &new[new_start..y]));
         found.push(old[x].index);
-        (old_start, new_start) = (x + 1, y + 1);
+        old_start = x + 1;
+        new_start = y + 1;
     }
     found.extend(by_edits(&old[old_start..], &new[new_start..]));
     found
@@ -159,11 +164,14 @@ fn by_table<T: PartialEq>(before: &[T], after: &[T]) -> VecDeque<usize> {
             lengths[i + 1][j + 1] = with_both.max(lengths[i][j + 1]).max(lengths[i + 1][j]);
         }
     }
-    let (mut old, mut new, mut common) = (before, after, VecDeque::new());
+    let mut old = before;
+    let mut new = after;
+    let mut common = VecDeque::new();
     while let ([old_rest @ .., old_last], [new_rest @ .., new_last]) = (old, new) {
         if old_last == new_last {
             common.push_front(old_rest.len());
-            (old, new) = (old_rest, new_rest);
+            old = old_rest;
+            new = new_rest;
         } else if lengths[old.len()][new_rest.len()] == lengths[old.len()][new.len()] {
             // Of several longest results, this gives the one that Terraform shows.
             new = new_rest;

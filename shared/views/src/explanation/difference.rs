@@ -27,7 +27,8 @@ pub(super) fn differences(
 ) -> Vec<AttributeDifference> {
     let (before, after) = view.masks(change);
     let mut search = Search { change, before, after, found: Vec::new() };
-    let (before, after) = (Some(&change.before), Some(&change.after));
+    let before = Some(&change.before);
+    let after = Some(&change.after);
     // A created or deleted object has no parts to compare.
     if !change.before.is_null() && !change.after.is_null() {
         search.compare(&Path::root(), before, after);
@@ -41,7 +42,8 @@ pub(super) fn difference_at(
     change: &ResourceInstanceChange,
     path: &Path,
 ) -> Option<(String, String)> {
-    let (before, after) = (path.get(&change.before), path.get(&change.after));
+    let before = path.get(&change.before);
+    let after = path.get(&change.after);
     // Everything inside an unknown value is unknown.
     let hidden = after.is_none() && leads_into_unknown(&change.after, path);
     if !hidden && !differ(before.as_ref(), after.as_ref()) {

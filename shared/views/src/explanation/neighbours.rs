@@ -43,7 +43,8 @@ impl Scene<'_> {
         refresh_only: bool,
     ) -> Vec<ExplainedAttribute> {
         let address = &change.address;
-        let (resource, scope) = (address.config(), Scope::of(&address.module, &address.resource));
+        let resource = address.config();
+        let scope = Scope::of(&address.module, &address.resource);
         let drift = self.drift(address).filter(|_| !refresh_only);
         let block = self.view.block(change);
         let explained = differences(&self.view, change).into_iter().map(|difference| {
@@ -59,7 +60,8 @@ impl Scene<'_> {
                     true => None,
                     false => Some(decided(block, &difference.path, difference.is_removed)),
                 };
-                let (place, from) = (None, Vec::new());
+                let place = None;
+                let from = Vec::new();
                 return ExplainedAttribute { difference, place, decided, outside, from };
             };
             let from = self.trace_argument(&scope, references, Some(change), &difference.path);

@@ -321,7 +321,8 @@ impl Scene<'_> {
             scope.instance.as_ref().is_none_or(|module| address.module == *module)
                 && (key == InstanceKey::None || address.key == key)
         };
-        let (write_set, read_set) = (&self.saved.write_set, &self.saved.read_set);
+        let write_set = &self.saved.write_set;
+        let read_set = &self.saved.read_set;
         let mut looked_at = false;
         let mut any = false;
         for change in self.changes_of(&address).iter().filter(|c| is_meant(&c.address)) {
@@ -374,7 +375,8 @@ impl Scene<'_> {
                     return None;
                 }
                 let provider = &instance.provider.provider;
-                let (mode, ty) = (address.resource.mode, &address.resource.ty);
+                let mode = address.resource.mode;
+                let ty = &address.resource.ty;
                 let schema = self.saved.plan.schemas.get(provider, mode, ty)?;
                 let marked =
                     upstream_secrets::marked(&address.resource, instance.current.as_ref()?);

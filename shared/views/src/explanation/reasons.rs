@@ -314,7 +314,8 @@ fn listed(names: &[String]) -> String {
 /// Describes what each stage of a saved plan's validation checks about an instance before anything is applied.
 pub(super) fn checks(scene: &Scene<'_>, address: &ResourceInstance) -> Vec<(Stage, String)> {
     let saved = scene.saved;
-    let (written, read) = (saved.write_set.get(address), saved.read_set.get(address));
+    let written = saved.write_set.get(address);
+    let read = saved.read_set.get(address);
     let Some(member) = written.or(read) else { return Vec::new() };
     let managed = address.resource.mode == ResourceMode::Managed;
     let mut checks = Vec::new();

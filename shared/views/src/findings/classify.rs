@@ -51,9 +51,11 @@ pub(super) fn sort(findings: &mut Vec<Finding>) {
 /// The `id` and `fingerprint` of each change that a plan found to have been made outside Plumbline. They equal those
 /// that a drift check would report if an apply were to revert the change. The plan may have any mode and configuration.
 pub fn outside_changes(saved: &SavedPlan) -> BTreeSet<(String, String)> {
-    let (classifier, mut found) = (Classifier::new(saved), BTreeSet::new());
+    let classifier = Classifier::new(saved);
+    let mut found = BTreeSet::new();
     for drift in &saved.plan.drift {
-        let (recorded, real) = (drift.before.unmark_deep(), drift.after.unmark_deep());
+        let recorded = drift.before.unmark_deep();
+        let real = drift.after.unmark_deep();
         let (kind, paths): (_, BTreeSet<_>) = if drift.action == Action::Delete {
             (FindingKind::Deleted, [Path::root()].into())
         } else {
@@ -94,7 +96,8 @@ impl Classifier<'_> {
     fn outside(&mut self, drift: &ResourceInstanceChange, change: Option<&ResourceInstanceChange>) {
         let action = change.map_or(Action::NoOp, |change| change.action);
         if drift.action == Action::Delete {
-            let (mut kind, mut configuration) = (FindingKind::Unmanaged, None);
+            let mut kind = FindingKind::Unmanaged;
+            let mut configuration = None;
             if action == Action::Create {
                 kind = FindingKind::Deleted;
                 configuration =
@@ -159,7 +162,8 @@ impl Classifier<'_> {
 
     /// Adds a pending finding for the part of a planned change that does not just revert drift.
     fn pending(&mut self, change: &ResourceInstanceChange) {
-        let (address, action) = (change.address.to_string(), change.action);
+        let address = change.address.to_string();
+        let action = change.action;
         let is_explained = |attribute: Path| self.explained.contains(&(address.clone(), attribute));
         let follows_revert = || change.dependencies.iter().any(|it| self.reverted.contains(it));
         let whole = || vec![Path::root()];
@@ -198,7 +202,8 @@ impl Classifier<'_> {
     /// Adds changes of outputs, except those that follow from another finding.
     fn outputs(&mut self) {
         for (name, output) in &self.saved.plan.changes.outputs {
-            let (before, after) = (output.before.unmark_deep(), output.after.unmark_deep());
+            let before = output.before.unmark_deep();
+            let after = output.after.unmark_deep();
             let is_own = |path: &Path| match path.get(&after) {
                 Some(value) if !value.is_null() => {
                     !leaves(&value).any(|(_, leaf)| self.outside_values.contains(&leaf))
@@ -210,7 +215,8 @@ impl Classifier<'_> {
                 _ => changed_paths(&before, &after).iter().any(is_own),
             };
             if is_pending {
-                let (address, kind) = (format!("output.{name}"), FindingKind::Pending);
+                let address = format!("output.{name}");
+                let kind = FindingKind::Pending;
                 self.findings.push(Finding {
                     fingerprint: self.fingerprint(kind, output.action, Some(after)),
                     action: output.action,

@@ -64,7 +64,8 @@ impl ConfigurationEdit {
         planned: &ResourceInstanceChange,
         path: &Path,
     ) -> Option<ConfigurationEdit> {
-        let (schema, real) = (view.block(drift)?, drift.after.unmark_deep());
+        let schema = view.block(drift)?;
+        let real = drift.after.unmark_deep();
         let Some(PathStep::Attribute(name)) = path.0.first() else { return None };
         let attribute = schema.attributes.get(name);
         if attribute.is_some_and(|it| !it.required && !it.optional) && &**name != "tags_all" {

@@ -6,7 +6,8 @@ use values::{Kind, Path, PathStep, Value};
 /// The paths at which two unmarked values differ. Null equals an empty value, and an unknown part of `after` equals anything. No
 /// path leads into a set, or into lists of different lengths.
 pub fn changed_paths(before: &Value, after: &Value) -> Vec<Path> {
-    let (mut found, mut open) = (Vec::new(), vec![(Path::root(), before.clone(), after.clone())]);
+    let mut found = Vec::new();
+    let mut open = vec![(Path::root(), before.clone(), after.clone())];
     while let Some((path, before, after)) = open.pop() {
         if !after.is_known() || before == after || is_blank(&before) && is_blank(&after) {
             continue;

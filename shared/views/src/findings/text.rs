@@ -43,7 +43,8 @@ pub fn write_text_with(
     out: &mut dyn Write,
 ) -> io::Result<()> {
     for finding in findings.iter().filter(|it| it.needs_attention()) {
-        let (kind, since) = (finding.label(), moment(finding.since));
+        let kind = finding.label();
+        let since = moment(finding.since);
         let effect = match (finding.kind, finding.action) {
             (_, Action::DeleteThenCreate | Action::CreateThenDelete) => ", an apply replaces it",
             (_, Action::Delete) => ", an apply destroys it",

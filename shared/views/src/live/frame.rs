@@ -88,7 +88,8 @@ pub fn fitted(head: &str, middle: &str, tail: &str, width: usize) -> String {
     let clean = |text: &str| -> String {
         text.chars().map(|c| if c.is_control() || is_misleading(c) { '?' } else { c }).collect()
     };
-    let (middle, tail) = (clean(middle), clean(tail));
+    let middle = clean(middle);
+    let tail = clean(tail);
     let fixed = head.width() + tail.width();
     let middle = cut(&middle, width.saturating_sub(fixed));
     let room = width.saturating_sub(head.width() + middle.width());

@@ -86,7 +86,8 @@ fn data_tag(change: &ChangeReport) -> Markup {
 pub(super) fn listed(changes: &[ChangeReport], room: usize) -> Vec<(usize, &ChangeReport)> {
     let mut listed: Vec<_> = changes.iter().enumerate().collect();
     listed.sort_by_key(|(_, change)| (Reverse(change.danger), change.action == Action::Create));
-    let (mut size, mut modules) = (0, BTreeSet::new());
+    let mut size = 0;
+    let mut modules = BTreeSet::new();
     let fitting = listed.iter().take_while(|(position, change)| {
         if modules.insert(&change.module) {
             size += MODULE_MARKUP + 3 * html! { (change.module) }.0.len();
@@ -210,7 +211,8 @@ pub(super) fn details(
 
 fn filters(listed: &[(usize, &ChangeReport)]) -> Markup {
     let mut verbs = BTreeMap::<&str, (usize, &ChangeReport)>::new();
-    let (mut modules, mut types) = (BTreeMap::<&str, usize>::new(), BTreeMap::<&str, usize>::new());
+    let mut modules = BTreeMap::<&str, usize>::new();
+    let mut types = BTreeMap::<&str, usize>::new();
     let mut dangerous = 0;
     for &(_, change) in listed {
         verbs.entry(change.verb()).or_insert((0, change)).0 += 1;

@@ -65,7 +65,8 @@ impl Site {
         let own = dashboard.waiting_for_user.iter().map(|run| RolloutRow::of_run(run, Turn::User));
         let others =
             dashboard.waiting_for_others.iter().map(|run| RolloutRow::of_run(run, Turn::Others));
-        let (rollouts, estates) = (own.chain(others).collect(), dashboard.estates.clone());
+        let rollouts = own.chain(others).collect();
+        let estates = dashboard.estates.clone();
         self.home_page(&HomePage { rollouts, estates, applied: BTreeMap::new() })
     }
 

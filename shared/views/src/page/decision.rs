@@ -72,7 +72,8 @@ pub(super) fn form(decision: &Decision<'_>, choices: Choices, caution: Option<&s
 pub(super) fn data_loss<'p>(plans: impl IntoIterator<Item = &'p PlanReport>) -> Markup {
     let changes = plans.into_iter().flat_map(|plan| &plan.changes);
     let mut losses = changes.filter(|change| change.danger == Danger::LosesData);
-    let (first, more) = (losses.next(), losses.count());
+    let first = losses.next();
+    let more = losses.count();
     html! {
         @if let Some(first) = first {
             " " small { "Deletes the data of " (first.address) @if more > 0 { " and " (more) " more" } }

@@ -187,7 +187,9 @@ fn draw(nodes: &[Node<'_>]) -> Markup {
 }
 
 fn arrowhead(x: u32, y: u32) -> String {
-    let (left, top, bottom) = (x.saturating_sub(7), y.saturating_sub(4), y + 4);
+    let left = x.saturating_sub(7);
+    let top = y.saturating_sub(4);
+    let bottom = y + 4;
     format!("M{left},{top}L{x},{y}L{left},{bottom}Z")
 }
 

@@ -78,7 +78,8 @@ impl Budget {
 
     /// Renders items until the budget is spent. Returns their markup and the number of items left out.
     pub(super) fn fit<T>(&mut self, items: &[T], render: impl Fn(&T) -> Markup) -> (Markup, usize) {
-        let (mut markup, mut left) = (String::new(), items.len());
+        let mut markup = String::new();
+        let mut left = items.len();
         for item in items {
             if self.is_exhausted() {
                 break;

@@ -67,7 +67,8 @@ pub(super) fn lay_out(graph: &Graph) -> Drawing {
     let lines = routes.iter().map(|route| {
         let last = route.len() - 1;
         let points = route.iter().enumerate().flat_map(|(i, at)| {
-            let (left, right) = (corners[*at].0, corners[*at].0 + places[*at].width);
+            let left = corners[*at].0;
+            let right = corners[*at].0 + places[*at].width;
             match i {
                 0 => vec![(right, centre(*at))],
                 i if i == last => vec![(left, centre(*at))],

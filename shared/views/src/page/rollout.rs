@@ -313,7 +313,8 @@ impl Site {
 fn total<'p>(plans: impl Iterator<Item = &'p PlanReport>) -> String {
     let mut sum = PlanReport::default();
     for plan in plans {
-        let (all, own) = (&mut sum.counts, plan.counts);
+        let all = &mut sum.counts;
+        let own = plan.counts;
         all.import += own.import;
         all.create += own.create;
         all.update += own.update;

@@ -77,7 +77,8 @@ fn shared_section(estates: &[RolloutEstate], mut room: usize) -> (Markup, Vec<Sh
     for SharedChange { estates, change } in shared_changes::find(plans) {
         by_estates.entry((Reverse(estates.len()), estates)).or_default().push(change);
     }
-    let (mut groups, mut shared) = (Vec::new(), vec![SharedNames::new(); estates.len()]);
+    let mut groups = Vec::new();
+    let mut shared = vec![SharedNames::new(); estates.len()];
     for ((_, positions), changes) in by_estates {
         let names: Vec<&str> = positions.iter().map(|at| &*estates[*at].name).collect();
         let mut budget = Budget(room);

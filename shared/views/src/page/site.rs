@@ -84,7 +84,8 @@ impl Link {
 
     /// A link to a resource's page. The address is in the query, because gateways do not keep an encoded slash in a path.
     pub(super) fn resource(estate: &str, address: &str) -> Link {
-        let (estate, query) = (percent_encoded(estate), percent_encoded(address));
+        let estate = percent_encoded(estate);
+        let query = percent_encoded(address);
         let path = format!("estates/{estate}/resource?address={query}");
         Link { text: address.to_owned(), target: Target::Page(path) }
     }

@@ -131,7 +131,8 @@ pub(crate) fn because(change: &ResourceInstanceChange, reason: ActionReason) -> 
             "config will be reloaded to verify a check block".into()
         }
         ActionReason::DeleteBecauseNoResourceConfig => {
-            let (ty, name) = (&address.resource.ty, &address.resource.name);
+            let ty = &address.resource.ty;
+            let name = &address.resource.name;
             format!("because {ty}.{name} is not in configuration")
         }
         ActionReason::DeleteBecauseNoMoveTarget => {

@@ -87,7 +87,8 @@ fn report(
     diff: &Diff,
     danger: Danger,
 ) -> ChangeReport {
-    let (address, resource) = (&change.address, &change.address.resource);
+    let address = &change.address;
+    let resource = &change.address.resource;
     let import = view.import(change);
     let moved = change.previous_address.as_ref().filter(|_| is_moved(change));
     ChangeReport {

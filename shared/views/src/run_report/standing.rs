@@ -77,7 +77,8 @@ pub fn standing_line(changes: &[StandingChange<'_>]) -> String {
     let count = |standing: ChangeStanding| {
         changes.iter().filter(|change| change.standing == standing).count()
     };
-    let (made, all) = (count(ChangeStanding::Recorded), changes.len());
+    let made = count(ChangeStanding::Recorded);
+    let all = changes.len();
     let mut line = format!("{made} of {all} changes applied");
     for standing in [
         ChangeStanding::Failed,

@@ -61,7 +61,8 @@ pub fn write_summary(plan: &PlanReport, colour: Colour, out: &mut dyn Write) -> 
     for (_, change) in dangerous.iter().take(LISTED) {
         let holds = change.holds.as_deref().map(|kind| format!(" ({kind})")).unwrap_or_default();
         let reason = change.reason.as_deref().map(|why| format!(": {}", named(why)));
-        let (name, reason) = (named(&change.name()), reason.unwrap_or_default());
+        let name = named(&change.name());
+        let reason = reason.unwrap_or_default();
         let template = match change.danger {
             Danger::LosesData => "  [bold][red]! {}[reset] {}{}{}",
             Danger::Destroys | Danger::Replaces => "  [red]! {}[reset] {}{}{}",

@@ -50,7 +50,8 @@ impl Stream {
     /// Lists the runs of all files.
     pub fn test_suite(&self, suite: &TestSuite) {
         let runs: usize = suite.files.iter().map(|file| file.file.runs.len()).sum();
-        let (files, runs) = (counted(suite.files.len(), "file"), counted(runs, "run block"));
+        let files = counted(suite.files.len(), "file");
+        let runs = counted(runs, "run block");
         let names = object(|fields| {
             for file in &suite.files {
                 let runs = &file.file.runs;

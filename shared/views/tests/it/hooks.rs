@@ -65,11 +65,13 @@ fn nothing() -> Value {
 
 /// Sends one event of each kind to a hook.
 fn send_events(hook: &dyn Hook, time: &Time, tick: &dyn Fn()) {
-    let (a, b) = (address("a", InstanceKey::Int(0)), address("b", InstanceKey::None));
+    let a = address("a", InstanceKey::Int(0));
+    let b = address("b", InstanceKey::None);
     let data = Resource::data("aws_ami", "q").absolute(&ModuleInstance::root());
     let data = data.instance(InstanceKey::None);
     let current = |address| HookObject { address, deposed: None };
-    let (old, none) = (object("i-1"), nothing());
+    let old = object("i-1");
+    let none = nothing();
 
     let _ = hook.pre_refresh(&current(&a), &old);
     let _ = hook.post_refresh(&current(&a), &old, &old);
@@ -113,7 +115,8 @@ fn outputs() -> BTreeMap<Arc<str>, Value> {
 
 #[test]
 fn people_follow_progress() {
-    let (sink, time) = (Sink::default(), Time::default());
+    let sink = Sink::default();
+    let time = Time::default();
     let progress = Progress::new(sink.shared(), time.clock(), Colour::Plain);
     send_events(&progress, &time, &|| progress.tick());
     let mut end = sink.clone();
@@ -125,7 +128,8 @@ fn people_follow_progress() {
 
 #[test]
 fn programs_follow_the_stream() {
-    let (sink, time) = (Sink::default(), Time::default());
+    let sink = Sink::default();
+    let time = Time::default();
     let stream = Stream::new(sink.shared(), time.clock());
     stream.version("0.1.0");
     send_events(&stream, &time, &|| stream.tick());
@@ -142,7 +146,8 @@ fn send_ephemeral_events(hook: &dyn Hook, time: &Time, tick: &dyn Fn()) {
     let token =
         Resource { mode: ResourceMode::Ephemeral, ty: "aws_token".into(), name: "t".into() };
     let token = token.absolute(&ModuleInstance::root());
-    let (a, b) = (token.instance(InstanceKey::Int(0)), token.instance(InstanceKey::Int(1)));
+    let a = token.instance(InstanceKey::Int(0));
+    let b = token.instance(InstanceKey::Int(1));
     let _ = hook.ephemeral_deferred(&b);
     let _ = hook.pre_ephemeral(&a, EphemeralStep::Open);
     time.pass(10);
@@ -157,7 +162,8 @@ fn send_ephemeral_events(hook: &dyn Hook, time: &Time, tick: &dyn Fn()) {
 
 #[test]
 fn people_follow_ephemeral_resources() {
-    let (sink, time) = (Sink::default(), Time::default());
+    let sink = Sink::default();
+    let time = Time::default();
     let progress = Progress::new(sink.shared(), time.clock(), Colour::Plain);
     send_ephemeral_events(&progress, &time, &|| progress.tick());
     let expected = "\
@@ -174,7 +180,8 @@ ephemeral.aws_token.t[0]: Closing...
 
 #[test]
 fn programs_follow_ephemeral_resources() {
-    let (sink, time) = (Sink::default(), Time::default());
+    let sink = Sink::default();
+    let time = Time::default();
     let stream = Stream::new(sink.shared(), time.clock());
     send_ephemeral_events(&stream, &time, &|| stream.tick());
     let text = sink.text();
@@ -209,7 +216,8 @@ fn what_is_waited_for_is_told_in_one_line() {
     let text = "module.m[\"a b\"].aws_thing.a[0], module.m[\"a b\"].aws_thing.b: An earlier change was interrupted and may still take effect. Waiting until 2026-01-01T00:00:31Z...";
     let addresses = [address("a", InstanceKey::Int(0)), address("b", InstanceKey::None)];
     let until = jiff::Timestamp::new(1_767_225_630, 1).unwrap();
-    let (sink, time) = (Sink::default(), Time::default());
+    let sink = Sink::default();
+    let time = Time::default();
     let progress = Progress::new(sink.shared(), time.clock(), Colour::Plain);
     progress.unanswered(&addresses, until);
     assert_eq!(sink.text(), format!("{text}\n"));
@@ -222,7 +230,8 @@ fn what_is_waited_for_is_told_in_one_line() {
 
 #[test]
 fn colours_are_asked_for() {
-    let (sink, time) = (Sink::default(), Time::default());
+    let sink = Sink::default();
+    let time = Time::default();
     let progress = Progress::new(sink.shared(), time.clock(), Colour::Ansi);
     let a = address("a", InstanceKey::None);
     let _ = progress.pre_refresh(&HookObject { address: &a, deposed: None }, &object("i-1"));

@@ -165,10 +165,12 @@ struct Stage {
 
 impl Stage {
     fn new() -> Stage {
-        let (sink, time) = (Sink::default(), Time::default());
+        let sink = Sink::default();
+        let time = Time::default();
         let size = Arc::new(Mutex::new(SIZE));
         let frame = Arc::new(Mutex::new(Vec::new()));
-        let (asked, painted) = (size.clone(), frame.clone());
+        let asked = size.clone();
+        let painted = frame.clone();
         let terminal = LiveTerminal::new(
             Box::new(sink.clone()),
             time.clock(),

@@ -32,7 +32,8 @@ fn update(before: Json, after: Json, unknown: Json) -> Plan {
 
 /// The lines of the plan's text that show an item, without their indentation.
 fn shown_items(before: Json, after: Json) -> Vec<String> {
-    let (plan, mut out) = (update(before, after, json!({})), Vec::new());
+    let plan = update(before, after, json!({}));
+    let mut out = Vec::new();
     write_plan(&PlanView::new(&plan), TextOptions::default(), &mut out).unwrap();
     let text = String::from_utf8(out).unwrap();
     text.lines().filter(|line| line.contains("item")).map(|line| line.trim().to_owned()).collect()
@@ -79,7 +80,8 @@ fn moved_and_copied_lines_leave_the_others_unmarked() {
     assert_eq!(marked_lines(&distinct, &items((600..4_000).chain(0..600))), 1_200);
     assert_eq!(marked_lines(&distinct, &items((2_000..2_600).chain(0..4_000))), 600);
     let repeated = || (0..4_000).map(|number| number % 3);
-    let (first, last) = (items([9].into_iter().chain(repeated())), items(repeated().chain([9])));
+    let first = items([9].into_iter().chain(repeated()));
+    let last = items(repeated().chain([9]));
     assert_eq!(marked_lines(&first, &last), 2);
 }
 
@@ -126,7 +128,8 @@ fn comments_and_pages_show_the_changes_within_a_long_line() {
 
 fn assert_edits_shown(plan: &Plan, count: usize) {
     let plan = Some(PlanReport::new(&PlanView::new(plan)));
-    let (report, mut page) = (RunReport { plan, ..RunReport::default() }, Vec::new());
+    let report = RunReport { plan, ..RunReport::default() };
+    let mut page = Vec::new();
     write_run_page(&report, PageOptions::default(), &mut page).expect("a page");
     let options =
         CommentOptions { marker: "", mode: "plan", commit: None, link: None, room: 65_000 };

@@ -189,7 +189,8 @@ pub(crate) fn read_value(known: &Json, ty: &Type, unknown: &Json) -> Value {
         return Value::unknown(ty.clone());
     }
     let none = Json::Null;
-    let (map, list) = (known.as_object(), known.as_array());
+    let map = known.as_object();
+    let list = known.as_array();
     let unknown_at = |i: usize| unknown.get(i).unwrap_or(&none);
     let sequence = |element: &Type| -> Vec<Value> {
         let items = list.into_iter().flatten().enumerate();

@@ -111,8 +111,10 @@ fn json_of_changes_is_that_of_terraform() {
         let mut out = Vec::new();
         views::plan_json::write_plan(&view(&plan, &recorded), &PlanDocument::default(), &mut out)
             .unwrap();
-        let (got, expected) = (String::from_utf8(out).unwrap(), read(&case, "plan.json"));
-        let (got, expected) = (parts(&got), parts(&expected));
+        let got = String::from_utf8(out).unwrap();
+        let expected = read(&case, "plan.json");
+        let got = parts(&got);
+        let expected = parts(&expected);
         for key in [
             "format_version",
             "variables",

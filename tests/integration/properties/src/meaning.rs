@@ -151,7 +151,8 @@ impl Meaning {
                 self.all([&directive.condition, &directive.then, &directive.otherwise]);
             }
             TemplatePart::For(directive) => {
-                let (key, value) = (&directive.key_variable, &directive.value_variable);
+                let key = &directive.key_variable;
+                let value = &directive.value_variable;
                 self.write(format_args!("%for {key:?},{value}: "));
                 self.all([&directive.collection, &directive.body]);
             }

@@ -141,7 +141,8 @@ struct Search<'a, S: System> {
 
 /// Explores every interleaving, up to the first violation or `limit` states.
 pub(crate) fn explore<S: System>(system: &S, limit: u64) -> Outcome {
-    let (on_path, outcome) = (Fingerprints::default(), Outcome::default());
+    let on_path = Fingerprints::default();
+    let outcome = Outcome::default();
     let mut search = Search { system, path: Vec::new(), on_path, outcome };
     let mut seen = Fingerprints::default();
     let initial = system.initial();

@@ -111,7 +111,8 @@ impl Model {
             Position::Call => self.call(state, index)?,
             Position::WriteStray => {
                 let invocation = &state.invocations[index];
-                let (plan, record) = (invocation.plan, self.record_of(state, index) as usize);
+                let plan = invocation.plan;
+                let record = self.record_of(state, index) as usize;
                 state.strays[record] |= 1 << plan;
                 state.invocations[index].stop(Status::Ended(Ending::Superseded));
             }

@@ -204,7 +204,8 @@ impl Model {
         if state.reads_held & 1 << plan == 0 {
             return Err(Invariant::ReadMoved);
         }
-        let (transaction, key) = (plan as usize, record as usize);
+        let transaction = plan as usize;
+        let key = record as usize;
         if state.changed[transaction][key] == 0 {
             if state.changes[key] != state.planned[transaction].changes[key] {
                 return Err(Invariant::SameState);

@@ -262,7 +262,8 @@ impl TurnModel {
     /// The state after an event, or `None` if it cannot happen now.
     fn after(&self, before: &State, index: usize, event: Event) -> Option<State> {
         let mut state = before.clone();
-        let (own, faults) = (&mut state.invocations[index], &mut state.faults);
+        let own = &mut state.invocations[index];
+        let faults = &mut state.faults;
         let in_flight = std::array::from_fn(|parent| self.edits(before, index, parent));
         match (event, own.position) {
             (Event::Request, _) => {

@@ -31,7 +31,8 @@ struct History {
 pub(crate) fn check(scene: &Scene) -> Vec<String> {
     let plans = scene.plans();
     let world = &mut scene.scheduler.lock().world;
-    let (ownership, reached) = (&world.things.ownership, &mut world.things.reached);
+    let ownership = &world.things.ownership;
+    let reached = &mut world.things.reached;
     let found: Vec<_> = ownership.objects.iter().filter(|(_, object)| !object.reported).collect();
     if found.is_empty() {
         return Vec::new();

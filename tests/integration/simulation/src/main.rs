@@ -18,7 +18,8 @@ fn main() -> std::io::Result<()> {
     };
     let traced = number(1).is_none();
     let begun = Instant::now();
-    let (mut failed, mut steps) = (0, 0);
+    let mut failed = 0;
+    let mut steps = 0;
     let mut situations = BTreeMap::new();
     let last = number(1).unwrap_or(first);
     for seed in first..=last {
@@ -37,7 +38,8 @@ fn main() -> std::io::Result<()> {
         }
     }
     situations.iter().for_each(|(situation, seeds)| println!("{seeds:>6} reach {situation:?}"));
-    let (count, took) = (last - first + 1, begun.elapsed().as_secs_f64());
+    let count = last - first + 1;
+    let took = begun.elapsed().as_secs_f64();
     println!("{failed} of {count} fail; {steps} steps, {took:.1} s");
     Ok(())
 }

@@ -74,7 +74,8 @@ pub struct Ownership {
 
 impl Ownership {
     pub(crate) fn created(&mut self, thing: &Thing, created: Duration) {
-        let (maker, is_named) = (thing.made_by, thing.ty == NAMED);
+        let maker = thing.made_by;
+        let is_named = thing.ty == NAMED;
         let object = Provenance { maker, created, is_named, ..Provenance::default() };
         self.objects.insert(thing.facts.id.clone(), object);
     }

@@ -40,7 +40,8 @@ impl Clock for SimulatedClock {
         self.scheduler.elapsed(self.process)
     }
     fn sleep(&self, duration: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
-        let (scheduler, process) = (self.scheduler.clone(), self.process);
+        let scheduler = self.scheduler.clone();
+        let process = self.process;
         Box::pin(async move { scheduler.sleep(process, duration).await })
     }
 }

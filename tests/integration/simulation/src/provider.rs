@@ -300,7 +300,8 @@ impl Provider for SimulatedProvider {
             let prior = &request.prior_state;
             let differs = |name: &str| prior.attribute(name) != attributes.get(name).cloned();
             let unknown = || Value::unknown_not_null(Type::String);
-            let (created, replaced) = (prior.is_null(), !prior.is_null() && differs("place"));
+            let created = prior.is_null();
+            let replaced = !prior.is_null() && differs("place");
             let updated = ["value", "label", "link"].into_iter().any(differs);
             if replaced {
                 requires_replace.push(Path::attribute("place"));
@@ -351,10 +352,13 @@ impl Provider for SimulatedProvider {
             (Some(prior), None) => format!("DELETE {} ({})", prior.id, prior.label),
             (None, None) => "nothing".to_owned(),
         };
-        let (null, ty, private) =
-            (self.null(&request.ty), request.ty.clone(), request.planned_private.clone());
-        let (deletes, prior) = (change.planned.is_none(), request.prior_state.clone());
-        let (process, hides_creation_time) = (self.process, self.hides_creation_time);
+        let null = self.null(&request.ty);
+        let ty = request.ty.clone();
+        let private = request.planned_private.clone();
+        let deletes = change.planned.is_none();
+        let prior = request.prior_state.clone();
+        let process = self.process;
+        let hides_creation_time = self.hides_creation_time;
         if creates {
             self.scheduler.lock().world.invocation(process).create_sent.notify_one();
         }
@@ -427,7 +431,8 @@ impl Provider for SimulatedProvider {
         let may_be_empty = token.is_some() || imports_nothing;
         let name = label.clone().unwrap_or_default();
         let intent = self.plan.zip(self.creates().get(&name).map(|create| create.facts.clone()));
-        let (ty, id) = (request.ty.to_string(), request.id.to_string());
+        let ty = request.ty.to_string();
+        let id = request.id.to_string();
         let what = format!("import {id}{}", label.as_deref().unwrap_or_default());
         let found = self
             .read_cloud(what, move |world| {

@@ -70,7 +70,9 @@ pub(crate) struct Typed<E, T, P, A> {
 
 impl<E, T, P, A> Typed<E, T, P, A> {
     pub(crate) fn new(perform: P, answer: A, lost: T, sender: oneshot::Sender<T>) -> Self {
-        let (answer, lost, sender) = (Some(answer), Some(lost), Some(sender));
+        let answer = Some(answer);
+        let lost = Some(lost);
+        let sender = Some(sender);
         Self { perform, answer, effect: None, lost, sender }
     }
 }

@@ -207,7 +207,8 @@ impl Scene {
         let label = |value: &Value| {
             value.attribute("label").and_then(|label| label.as_str().map(str::to_owned))
         };
-        let (mut labels, mut changes) = (BTreeMap::new(), BTreeSet::new());
+        let mut labels = BTreeMap::new();
+        let mut changes = BTreeSet::new();
         for change in &outcome.saved.plan.changes.resources {
             let is_member = outcome.saved.write_set.contains_key(&change.address);
             for value in [&change.before, &change.after] {
@@ -234,7 +235,8 @@ impl Scene {
         let interrupted = may_fail.then(|| Interrupts::rolled(dice, self.focus)).flatten();
         let slice = slice.filter(|_| may_fail);
         let run = RunId::from_stored(format!("run-{}-{:04x}", made.number, dice.below(65536)));
-        let (scene, plan) = (self.clone(), made.clone());
+        let scene = self.clone();
+        let plan = made.clone();
         let work = move |process| async move {
             scene.apply_in(process, plan, run, slice, interrupted).await
         };
@@ -359,8 +361,10 @@ impl Scene {
             let name = format!("apply {}.{attempt}", made.number);
             let invoked = match dice.happens(150) {
                 true => {
-                    let (mut left, mut right) = (dice.fork(), dice.fork());
-                    let (one, other) = (format!("{name}a"), format!("{name}b"));
+                    let mut left = dice.fork();
+                    let mut right = dice.fork();
+                    let one = format!("{name}a");
+                    let other = format!("{name}b");
                     let twin = async {
                         let after = right.time(seconds(10));
                         self.scheduler.sleep(OUTSIDE, after).await;

@@ -436,7 +436,8 @@ impl Inner {
             Stage::Sent | Stage::Answered => {
                 request.stage = Stage::Answered;
                 request.not_before = slow.unwrap_or(self.world.now);
-                let (process, kind) = (request.process, request.kind);
+                let process = request.process;
+                let kind = request.kind;
                 let announced = std::mem::take(&mut self.world.storage.announced);
                 let at_call = kind == Kind::Call || (kind == Kind::Write && announced);
                 let may_fail = self.processes.get(&process).is_some_and(|p| p.may_fail);
@@ -559,7 +560,8 @@ impl Inner {
         let time = self.dice.time(self.world.longest_suspension);
         let now = self.world.now;
         let until = now + time;
-        let (name, seconds) = (self.name(victim), time.as_secs());
+        let name = self.name(victim);
+        let seconds = time.as_secs();
         self.trace.note(now, format_args!("{name} is suspended for {seconds} s"));
         if let Some(process) = self.processes.get_mut(&victim) {
             process.frozen_for += until.saturating_sub(process.frozen_until.max(now));

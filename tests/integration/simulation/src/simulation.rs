@@ -74,7 +74,9 @@ impl Simulation {
             parallelism: 1 + dice.below(4),
         };
         let time = |seconds: i64| Duration::from_secs(seconds.unsigned_abs());
-        let (lease, margin, skew) = (time(terms.lease), time(terms.margin), time(terms.skew));
+        let lease = time(terms.lease);
+        let margin = time(terms.margin);
+        let skew = time(terms.skew);
         let mut world = World::new(&mut dice, &faults, &Times { lease, margin, skew });
         if focus == Focus::Names {
             world.vary_named_type(self.breakage);

@@ -49,7 +49,8 @@ fn words(body: &[u8]) -> String {
     let text = |name: &str| json[name].as_str().unwrap_or_default().to_owned();
     let mut words = match (&json["phase"], &json["kind"], &json["under_way"]) {
         (serde_json::Value::String(phase), _, _) => {
-            let (attempt, until) = (&json["attempt"], &json["lease_until"]);
+            let attempt = &json["attempt"];
+            let until = &json["lease_until"];
             let released = if json["released"] == true { " released" } else { "" };
             format!("{phase} attempt {attempt} until {until}{released}")
         }
@@ -65,7 +66,8 @@ fn words(body: &[u8]) -> String {
         _ => json["value"].to_string(),
     };
     if let Some(claim) = json.get("claim") {
-        let (state, action) = (&claim["state"], &claim["action"]);
+        let state = &claim["state"];
+        let action = &claim["action"];
         let transaction = claim["transaction"].as_str().unwrap_or_default();
         words.push_str(&format!(" claim of {transaction:.6}: {action} {state}"));
         if claim["failed"] == true {
@@ -104,7 +106,8 @@ impl RecordStore for SimulatedStore {
         };
         let what = format!("put {key} from {expected}: {words}");
         let lost = StoreError::Unanswered { key: key.clone(), source: None };
-        let (key, expected) = (key.clone(), expected.clone());
+        let key = key.clone();
+        let expected = expected.clone();
         let put = move |world: &mut crate::world::World| {
             let put = world.storage.put(&key, &body, &expected, world.now);
             let words = match &put {
@@ -123,7 +126,8 @@ impl RecordStore for SimulatedStore {
     async fn delete(&self, key: &Key, expected: &Version) -> Result<(), StoreError> {
         let what = format!("delete {key} from {expected}");
         let lost = StoreError::Unanswered { key: key.clone(), source: None };
-        let (key, expected) = (key.clone(), expected.clone());
+        let key = key.clone();
+        let expected = expected.clone();
         let delete = move |world: &mut crate::world::World| {
             let deleted = world.storage.delete(&key, &expected, world.now);
             let words = if deleted.is_ok() { "done" } else { "conflict" };

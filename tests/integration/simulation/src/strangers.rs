@@ -66,7 +66,8 @@ impl Strangers {
     }
 
     fn schedule(&mut self, planned: &Facts, at: Duration) {
-        let (mut facts, theirs) = (planned.clone(), Some("theirs".to_owned()));
+        let mut facts = planned.clone();
+        let theirs = Some("theirs".to_owned());
         match self.dice.below(9) {
             0 | 1 => facts.value = theirs,
             2 => facts.place = theirs,

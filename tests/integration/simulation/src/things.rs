@@ -118,7 +118,8 @@ impl Things {
     fn add(&mut self, mut thing: Thing, now: Duration) -> Facts {
         self.ids += 1;
         let created = self.ownership.named_type.reports_creation_time.then_some(now);
-        let (id, stamp) = (format!("t{}", self.ids), self.stamp());
+        let id = format!("t{}", self.ids);
+        let stamp = self.stamp();
         let facts = Facts { id, stamp, hits: 0, created, ..thing.facts };
         thing.facts = facts.clone();
         self.ownership.created(&thing, now);
@@ -175,7 +176,9 @@ impl Things {
             Extent::Slowly(until) => Some((until, None)),
             _ => None,
         };
-        let (made_by, token, ty) = (change.plan, change.token.clone(), change.ty.clone());
+        let made_by = change.plan;
+        let token = change.token.clone();
+        let ty = change.ty.clone();
         let id = self.add(Thing { ty, facts, unfinished, made_by, token }, now).id;
         if let Some(plan) = change.plan {
             let key = (plan, planned.label.clone());
@@ -214,7 +217,8 @@ impl Things {
             return Outcome { id: Some(id), refused: Some("the name is taken") };
         }
         let made_by = thing.made_by;
-        let (old, before) = (thing.facts.stamp.clone(), thing.facts.value.clone());
+        let old = thing.facts.stamp.clone();
+        let before = thing.facts.value.clone();
         self.check_state(change, prior, &old, "changes");
         self.check_link(planned);
         // A plan may update an object more than once only to finish an adopted create.
@@ -291,7 +295,8 @@ impl Things {
     /// Checks that the caller's prior state includes the last change that any provider made to the object.
     fn check_state(&mut self, change: &Change, prior: &Facts, stamp: &str, what: &str) {
         if prior.stamp != stamp {
-            let (plan, id) = (change.plan, &prior.id);
+            let plan = change.plan;
+            let id = &prior.id;
             let known = &prior.stamp;
             self.violated(format!(
                 "SameState: plan {plan:?} {what} {id} as of {known}, and it is {stamp}: somebody has changed it since"

@@ -57,7 +57,8 @@ impl World {
             Some(Breakage::TakeOverLiveLease) => (times.margin, times.lease * 8),
             _ => (times.margin, times.skew),
         };
-        let (tokens, dice) = (dice.happens(400), dice.fork());
+        let tokens = dice.happens(400);
+        let dice = dice.fork();
         Self {
             now: Duration::ZERO,
             things: Things::default(),
@@ -99,7 +100,9 @@ impl World {
 
     /// Stops injecting faults.
     pub fn heal(&mut self) {
-        (self.call_fails, self.call_fails_without_id, self.call_slow) = (0, 0, 0);
+        self.call_fails = 0;
+        self.call_fails_without_id = 0;
+        self.call_slow = 0;
         self.strangers.stop();
     }
 
@@ -140,7 +143,8 @@ impl World {
                 let value = format!("by hand {}", self.dice.below(1000));
                 let words = format!("{id} has the value {value:?}");
                 let thing = self.things.all.get_mut(&id)?;
-                (thing.facts.value, thing.unfinished) = (Some(value), None);
+                thing.facts.value = Some(value);
+                thing.unfinished = None;
                 words
             }
             _ => {

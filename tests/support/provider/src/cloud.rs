@@ -96,7 +96,8 @@ impl ArgumentLog {
     }
 
     pub(crate) fn add(&self, call: &str, arguments: &Value, ty: &Type) -> io::Result<()> {
-        let (provider, arguments) = (&self.provider, json(arguments, ty));
+        let provider = &self.provider;
+        let arguments = json(arguments, ty);
         let line =
             format!("{{\"call\":\"{call}\",\"provider\":{provider},\"arguments\":{arguments}}}\n");
         let path = self.world.folder().join(RECEIVED);

@@ -328,7 +328,8 @@ pub(crate) fn data_schema() -> Schema {
 
 fn with_time(attribute: &Value) -> Value {
     let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-    let (now, second) = (now.as_nanos().to_string(), now.as_secs().to_string());
+    let second = now.as_secs().to_string();
+    let now = now.as_nanos().to_string();
     attribute.map_children(&mut |_, tag| match tag.as_str() {
         Some(text) => Value::string(text.replace("{now}", &now).replace("{second}", &second)),
         None => tag.clone(),

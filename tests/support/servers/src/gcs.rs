@@ -64,7 +64,8 @@ impl Bucket {
 
     /// Lists with the delimiter `/`, in one page.
     fn list(&self, prefix: &str) -> Answer {
-        let (mut items, mut prefixes) = (Vec::new(), BTreeSet::new());
+        let mut items = Vec::new();
+        let mut prefixes = BTreeSet::new();
         for rest in self.objects.keys().filter_map(|name| name.strip_prefix(prefix)) {
             if let Some((folder, _)) = rest.split_once('/') {
                 prefixes.insert(format!("{prefix}{folder}/"));

@@ -65,7 +65,8 @@ impl ProxyServer {
             runtime.unwrap().block_on(async move {
                 let listener = TcpListener::from_std(listener).unwrap();
                 while let Ok((stream, _)) = listener.accept().await {
-                    let (acceptor, shared) = (acceptor.clone(), Arc::clone(&shared));
+                    let acceptor = acceptor.clone();
+                    let shared = Arc::clone(&shared);
                     tokio::spawn(async move {
                         match acceptor {
                             None => lead(stream, &shared).await,

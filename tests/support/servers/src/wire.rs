@@ -75,7 +75,8 @@ fn serve_on(
         runtime.block_on(async move {
             let listener = TcpListener::from_std(listener).unwrap();
             while let Ok((stream, _)) = listener.accept().await {
-                let (answer, acceptor) = (Arc::clone(&answer), acceptor.clone());
+                let answer = Arc::clone(&answer);
+                let acceptor = acceptor.clone();
                 tokio::spawn(async move {
                     let service = service_fn(|request| respond(Arc::clone(&answer), request));
                     let builder = hyper::server::conn::http1::Builder::new();

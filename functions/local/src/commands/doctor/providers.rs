@@ -86,7 +86,8 @@ pub(super) async fn check(
             }
             None => target.command(&estate),
         };
-        let (platform, mirror) = (&target.platform, shell_word(&mirror));
+        let platform = &target.platform;
+        let mirror = shell_word(&mirror);
         let upload = format!("{program} providers mirror -platform={platform} {mirror}");
         match availability(target, &sources, &provider, version).await {
             Ok(Some(place)) => findings.pass(AREA, format!("{shown} is {place}.")),

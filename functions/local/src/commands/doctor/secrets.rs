@@ -45,7 +45,8 @@ pub(super) async fn check(session: &Session, target: &Target, findings: &mut Fin
     if parameters.is_empty() {
         return;
     }
-    let (sdk, https) = (session.store_environment().aws(None).await, session.https(TIMEOUT));
+    let sdk = session.store_environment().aws(None).await;
+    let https = session.https(TIMEOUT);
     for name in parameters {
         match read_parameter(&sdk, &https, name).await {
             Ok(_) => findings.pass(

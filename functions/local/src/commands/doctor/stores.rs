@@ -35,7 +35,8 @@ pub(super) async fn check_states(
         let Some(deployed) = target.deployment.estates.get(name).filter(|_| is_here) else {
             continue;
         };
-        let (dialect, sources) = (target.project.language.dialect, target.sources.clone());
+        let dialect = target.project.language.dialect;
+        let sources = target.sources.clone();
         let estate = &EstateSurvey::read_into(sources, &target.root, table, dialect);
         let project = (target.root.as_path(), &target.project);
         let backend_config = deployed.backend_config.clone();

@@ -43,7 +43,8 @@ impl Checked {
     pub(super) fn failed(session: &Session, estate: &str) -> Checked {
         let code = Some("plan".to_owned());
         let check = DriftLook { code, ..new_check(session, DriftOutcome::NotChecked) };
-        let (target, estate) = (String::new(), estate.to_owned());
+        let target = String::new();
+        let estate = estate.to_owned();
         Checked {
             target,
             apply_command: String::new(),
@@ -64,7 +65,8 @@ impl Checked {
         let addresses: BTreeSet<&str> = urgent.map(|finding| finding.address.as_str()).collect();
         drift.retain(|change| addresses.contains(change.address.as_str()));
         if !addresses.is_empty() {
-            (check.outcome, check.objects) = (DriftOutcome::Drifted, addresses.len());
+            check.outcome = DriftOutcome::Drifted;
+            check.objects = addresses.len();
         }
         EstateDrift { findings, ..EstateDrift::new(&estate, vec![(check, drift)]) }
     }
@@ -90,7 +92,8 @@ pub(super) async fn run(session: &Session) -> Result<u8, Failure> {
 
 /// The summary of a check that ends now.
 fn new_check(session: &Session, outcome: DriftOutcome) -> DriftLook {
-    let (run, at) = (RunId::new(&*session.random).to_string(), session.clock.seconds());
+    let run = RunId::new(&*session.random).to_string();
+    let at = session.clock.seconds();
     DriftLook { run, at, outcome, objects: 0, code: None, link: None }
 }
 

@@ -42,7 +42,8 @@ fn add_state_file(explanations: &mut Explanations, state: &Value) {
             .unwrap_or_default()
     };
     for resource in list(state, "resources") {
-        let (mode, ty) = (resource.attribute("mode"), resource.attribute("type"));
+        let mode = resource.attribute("mode");
+        let ty = resource.attribute("type");
         let is_managed = mode.is_some_and(|mode| mode.as_str() == Some("managed"));
         let Some(ty) = ty.as_ref().and_then(Value::as_str).filter(|_| is_managed) else { continue };
         for record in

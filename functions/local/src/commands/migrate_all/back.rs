@@ -17,7 +17,9 @@ pub(super) async fn run(all: &mut Estates<'_>, entries: &[Entry<'_>]) -> Result<
     let session = all.session;
     let dependencies = dependencies::of_project(all.root, all.project);
     let stray = Box::pin(stray_records(session, all.root, all.project)).await;
-    let (total, mut returned, mut failed) = (entries.len(), 0, Vec::new());
+    let total = entries.len();
+    let mut returned = 0;
+    let mut failed = Vec::new();
     // The estates that have failed, and all that are downstream of them.
     let mut kept = BTreeSet::<&str>::new();
     for (number, entry) in (1..).zip(upstream_first(entries, &dependencies)) {

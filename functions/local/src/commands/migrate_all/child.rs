@@ -122,7 +122,8 @@ async fn identify(session: &Session, workspace: &WorkspaceName) -> Result<Worksp
 
 async fn other_workspaces(session: &Session) -> Result<Vec<Workspace>, Failure> {
     let with_state = Box::pin(session.terraform_state()?.other_workspaces()).await;
-    let (mut names, located) = (with_state.names().clone(), session.default_project()?);
+    let mut names = with_state.names().clone();
+    let located = session.default_project()?;
     let default = WorkspaceName::default();
     if located.table().workspace.is_none()
         && let Some((estate, _)) = session.workspace_estate(&default, Opening::Existing).await?
@@ -131,7 +132,8 @@ async fn other_workspaces(session: &Session) -> Result<Vec<Workspace>, Failure> 
         names.insert(default.to_string());
     }
     names.remove(session.workspace.as_str());
-    let (backend, mut others) = (session.estate_backend()?, Vec::new());
+    let backend = session.estate_backend()?;
+    let mut others = Vec::new();
     for name in names {
         let workspace = WorkspaceName::new(&name).ok();
         let records = match &workspace {

@@ -119,7 +119,8 @@ impl Estates<'_> {
         };
         let file = NamedTempFile::new().map_err(unusable)?;
         command.arg(format!("-{}={}", parent_channel::FLAG, file.path().display()));
-        let (output, mut result) = (output_of(command).await, None);
+        let output = output_of(command).await;
+        let mut result = None;
         for message in parent_channel::receive::<T>(file.path()).map_err(unusable)? {
             match message {
                 Message::Warning { summary, detail } => self.warnings.add(estate, summary, detail),
@@ -136,7 +137,8 @@ impl Estates<'_> {
 
     async fn is_sealed(&self, table: &EstateTable) -> bool {
         let workspace = table.workspace.clone().unwrap_or_default();
-        let (project, estate) = ((self.root, self.project), (&*table.name, &workspace));
+        let project = (self.root, self.project);
+        let estate = (&*table.name, &workspace);
         let default = self.root.join(&table.directory).join(STORE);
         let Some(location) = unmigrated_state::location(project, estate, &default) else {
             return false;
@@ -168,8 +170,8 @@ impl Estates<'_> {
 
     /// The start of a command for an estate, whichever estate or workspace the user has selected.
     fn command(&self, table: &EstateTable, workspace: Option<&str>) -> Command {
-        let (plumb, directory) =
-            (&self.session.environment.program, self.root.join(&table.directory));
+        let plumb = &self.session.environment.program;
+        let directory = self.root.join(&table.directory);
         let mut command;
         if table.terragrunt {
             command = Command::new("terragrunt");

@@ -18,7 +18,9 @@ pub(super) async fn run(all: &mut Estates<'_>, entries: &[Entry<'_>]) -> Result<
     }
     let (returned, pending): (Vec<&Entry<'_>>, Vec<&Entry<'_>>) =
         entries.iter().partition(|it| it.own.records == Records::Returned);
-    let (total, mut migrated, mut failed) = (pending.len(), 0, Vec::new());
+    let total = pending.len();
+    let mut migrated = 0;
+    let mut failed = Vec::new();
     for (number, entry) in (1..).zip(pending) {
         let name = entry.table.name.as_str();
         session.reporter.print(&format!("[{number}/{total}] Migrating {name}\n"));

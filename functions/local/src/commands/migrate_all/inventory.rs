@@ -38,8 +38,12 @@ impl<'a> StateKey<'a> {
 }
 
 pub(super) async fn take<'a>(all: &mut Estates<'a>) -> Vec<Entry<'a>> {
-    let (session, root, project) = (all.session, all.root, all.project);
-    let (total, mut entries, mut listed) = (project.estates.len(), Vec::new(), BTreeSet::new());
+    let session = all.session;
+    let root = all.root;
+    let project = all.project;
+    let total = project.estates.len();
+    let mut entries = Vec::new();
+    let mut listed = BTreeSet::new();
     for (number, (name, table)) in (1..).zip(&project.estates) {
         session.reporter.print(&format!("[{number}/{total}] Initializing {name}\n"));
         let mut failure = all.initialize(table).await.err();
@@ -54,7 +58,8 @@ pub(super) async fn take<'a>(all: &mut Estates<'a>) -> Vec<Entry<'a>> {
                 failure = failure.or(Some(failed));
                 // Another estate must not get this one's state meanwhile.
                 let workspace = table.workspace.clone().unwrap_or_default();
-                let (name, digest) = (workspace.to_string(), digest(&workspace));
+                let name = workspace.to_string();
+                let digest = digest(&workspace);
                 let own = Workspace { name, digest, records: Records::Unknown };
                 Workspaces { own, others: Vec::new() }
             }

@@ -59,7 +59,8 @@ async fn migrate_all(
         let detail = format!("-{name} applies to one estate, so it cannot be used with -all.");
         return Err(UsageError::other("Incompatible options", detail).into());
     }
-    let (goes_back, transfers) = (flags.switch("back", false), flags.switch("transfer", false));
+    let goes_back = flags.switch("back", false);
+    let transfers = flags.switch("transfer", false);
     if goes_back && transfers {
         let detail = "-transfer cannot be used with -back. Transfer the records first.";
         return Err(UsageError::other("Incompatible options", detail).into());

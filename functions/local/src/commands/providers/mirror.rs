@@ -55,7 +55,8 @@ async fn fill(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let installers: Vec<(Platform, Installer)> = platforms
         .into_iter()
         .map(|platform| {
-            let (config, network) = (config.clone(), Some(network.clone()));
+            let config = config.clone();
+            let network = Some(network.clone());
             let installer =
                 session.directory.installer(config, directory.clone(), platform.clone(), network);
             (platform, installer)

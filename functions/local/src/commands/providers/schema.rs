@@ -53,7 +53,8 @@ async fn schemas(
         source.configuration.provider_requirements().into_keys().collect();
     wanted.extend(recorded(session).await?);
     let providers = session.providers(&locks)?;
-    let (mut schemas, mut diagnostics) = (BTreeMap::new(), Diagnostics::new());
+    let mut schemas = BTreeMap::new();
+    let mut diagnostics = Diagnostics::new();
     for provider in wanted {
         match providers.schema(&provider).await {
             Ok(response) => {

@@ -23,7 +23,8 @@ pub(in crate::commands) async fn apply(session: &Session, flags: &Flags) -> Resu
         );
         return Err(UsageError::other("Option not supported with -remote", detail).into());
     }
-    let (id, api) = (run_of(flags)?, api(session, flags).await?);
+    let id = run_of(flags)?;
+    let api = api(session, flags).await?;
     let run = RemoteRun::find(session, &api, id).await?;
     let id = &run.id;
     let found = api.get_run(&run.path()).await.map_err(refused)?;

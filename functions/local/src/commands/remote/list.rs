@@ -42,7 +42,9 @@ impl DeployedRuns {
 }
 
 fn listed(run: &RunView) -> ListedRun {
-    let (counts, headline, status) = (run.counts(), headline(run), run.plain_status());
+    let counts = run.counts();
+    let headline = headline(run);
+    let status = run.plain_status();
     // Scripts search this table for a status as one word.
     let space = if stdout().is_terminal() { " " } else { "_" };
     let (label, reason) = status.split_at(status.find(" (").unwrap_or(status.len()));

@@ -30,7 +30,8 @@ pub(in crate::commands) async fn logs(
 }
 
 async fn print(session: &Session, flags: &Flags) -> Result<u8, Failure> {
-    let (id, api) = (run_of(flags)?, api(session, flags).await?);
+    let id = run_of(flags)?;
+    let api = api(session, flags).await?;
     let run = RemoteRun::find(session, &api, id).await?;
     if flags.switch("follow", false) {
         return follow(session, flags, &api, &run, "").await;
@@ -48,9 +49,12 @@ pub(super) async fn follow(
     run: &RemoteRun,
     shown: &str,
 ) -> Result<u8, Failure> {
-    let (path, mut shown) = (run.path(), shown.to_owned());
-    let (mut last, mut pause) = (Value::Null, SHORTEST_PAUSE);
-    let (mut last_status, mut is_waiting) = (String::new(), false);
+    let path = run.path();
+    let mut shown = shown.to_owned();
+    let mut last = Value::Null;
+    let mut pause = SHORTEST_PAUSE;
+    let mut last_status = String::new();
+    let mut is_waiting = false;
     loop {
         match read_again(api, &path, &shown).await {
             Err(error) => {
@@ -73,8 +77,11 @@ pub(super) async fn follow(
                 if status.is_final() {
                     return Ok(u8::from(!status.is_success()));
                 }
-                (last_status, is_waiting) = (status_line, status == Status::WaitingForApproval);
-                (last, shown, pause) = (found, text, SHORTEST_PAUSE);
+                last_status = status_line;
+                is_waiting = status == Status::WaitingForApproval;
+                last = found;
+                shown = text;
+                pause = SHORTEST_PAUSE;
             }
         }
         session.clock.sleep(pause).await;

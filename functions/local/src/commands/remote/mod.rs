@@ -94,7 +94,8 @@ async fn decided(
     flags: &Flags,
     run_decision: RunDecision,
 ) -> Result<u8, Failure> {
-    let (id, api) = (run_of(flags)?, api(session, flags).await?);
+    let id = run_of(flags)?;
+    let api = api(session, flags).await?;
     let run = RemoteRun::find(session, &api, id).await?;
     let body = match run_decision {
         RunDecision::Cancel | RunDecision::Stop => json!({"estate": run.estate}),
@@ -189,7 +190,8 @@ async fn confirm_plan(
 
 /// `runs show -remote`: shows one run on the deployment.
 pub(super) async fn one(session: &Session, flags: &Flags) -> Result<u8, Failure> {
-    let (id, api) = (run_of(flags)?, api(session, flags).await?);
+    let id = run_of(flags)?;
+    let api = api(session, flags).await?;
     let path = RemoteRun::find(session, &api, id).await?.path();
     if flags.switch("html", false) {
         let page = api.page(&path).await.map_err(refused)?;
@@ -260,7 +262,8 @@ fn estate(session: &Session) -> Result<EstateName, Failure> {
 
 /// The deployment that flags or the environment name, or else the `plumb serve` that is running for this repository.
 pub(super) async fn api(session: &Session, flags: &Flags) -> Result<RemoteApi, Failure> {
-    let (environment, local) = (&session.environment, LocalServer::find(session));
+    let environment = &session.environment;
+    let local = LocalServer::find(session);
     let address = flags.value("remote").or_else(|| environment.get(REMOTE_VARIABLE));
     let Some(address) = address.or(local.as_ref().map(|server| server.url.as_str())) else {
         // An invalid plumb.toml hides the server.

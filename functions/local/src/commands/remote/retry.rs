@@ -21,7 +21,8 @@ pub(in crate::commands) async fn retry(
 }
 
 async fn start(session: &Session, flags: &Flags) -> Result<u8, Failure> {
-    let (earlier, api) = (run_of(flags)?, api(session, flags).await?);
+    let earlier = run_of(flags)?;
+    let api = api(session, flags).await?;
     let RemoteRun { id: earlier, estate } = RemoteRun::find(session, &api, earlier).await?;
     let body = json!({"estate": estate});
     let started = post(&api, &format!("/runs/{earlier}/retry"), &body).await?;

@@ -32,7 +32,8 @@ pub(in crate::commands) async fn rollout(
 async fn run(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let approves = flags.switch("approve", false);
     check_flags(session, flags, approves)?;
-    let (commit, api) = (commit(session, flags)?, api(session, flags).await?);
+    let commit = commit(session, flags)?;
+    let api = api(session, flags).await?;
     let path = format!("/rollouts/{commit}{}", estate_query(session)?);
     let found = api.get(&path).await.map_err(refused)?;
     if approves {
@@ -102,7 +103,8 @@ fn table(rollout: &RolloutView) -> String {
 }
 
 fn row(estate: &RolloutEstate) -> [String; 6] {
-    let (run, early) = (estate.run.as_ref(), estate.early_plan.as_ref());
+    let run = estate.run.as_ref();
+    let early = estate.early_plan.as_ref();
     let own = run.and_then(|it| it.counts());
     let planned_early = early.and_then(|it| it.counts());
     let status = run.map_or_else(|| "no run".to_owned(), |run| run.plain_status());
@@ -134,7 +136,9 @@ async fn approve(
     api: &RemoteApi,
     rollout: &RolloutView,
 ) -> Result<u8, Failure> {
-    let (mut plans, mut names, mut skipped) = (Vec::new(), Vec::new(), String::new());
+    let mut plans = Vec::new();
+    let mut names = Vec::new();
+    let mut skipped = String::new();
     for estate in &rollout.estates {
         let name = &estate.estate;
         let mut skip = |why: &str| skipped.push_str(&line(&format!("{name} is left out: {why}.")));
@@ -194,7 +198,8 @@ async fn send_approvals(
     commit: &str,
     mut batches: Batches,
 ) -> Result<u8, Failure> {
-    let (path, mut is_any_refused) = (format!("/rollouts/{commit}/approve"), false);
+    let path = format!("/rollouts/{commit}/approve");
+    let mut is_any_refused = false;
     while let Some(body) = batches.next_request() {
         let RolloutApproved { approved, refused } = parse(&post(api, &path, &body).await?)?;
         for plan in approved {

@@ -28,7 +28,8 @@ impl RemoteRun {
         api: &RemoteApi,
         name: String,
     ) -> Result<RemoteRun, Failure> {
-        let (query, mut unknown_run) = (estate_query(session)?, None);
+        let query = estate_query(session)?;
+        let mut unknown_run = None;
         if is_run_prefix(&name) {
             match api.get(&format!("/runs/{name}{query}")).await {
                 Ok(found) => {

@@ -106,7 +106,8 @@ fn options(flags: &Flags) -> Result<Map<String, Value>, UsageError> {
         };
         options.entry("variables").or_insert(json!({}))[name] = json!(value);
     }
-    let (id, run) = (flags.value("id"), flags.value("run"));
+    let id = flags.value("id");
+    let run = flags.value("run");
     let unresolved: Vec<_> = flags.all(&["adopt", "dismiss"]).collect();
     match unresolved[..] {
         [] if id.is_none() && run.is_none() => {}

@@ -38,7 +38,8 @@ fn results(found: &SearchResults) -> String {
     let width = |column: fn(&ResourceNames) -> &str| {
         found.resources.iter().map(|it| column(it).chars().count()).max().unwrap_or_default()
     };
-    let (estates, addresses) = (width(|it| &it.estate), width(|it| &it.address));
+    let estates = width(|it| &it.estate);
+    let addresses = width(|it| &it.address);
     let lines =
         found.resources.iter().map(|ResourceNames { estate, address, id, arn, removed }| {
             let name = arn.as_deref().or(id.as_deref()).unwrap_or_default();

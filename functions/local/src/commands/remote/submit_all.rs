@@ -74,7 +74,8 @@ pub(super) async fn submit(session: &Session, flags: &Flags) -> Result<u8, Failu
     }
     let pacing = at_once.map(Pacing::new);
     let mut batch = Batch { session, api: &api, pacing, stages: BTreeMap::new() };
-    let (mut runs, mut not_started) = (Vec::new(), Vec::new());
+    let mut runs = Vec::new();
+    let mut not_started = Vec::new();
     for (EstateView { name, .. }, request) in estates.iter().zip(requests) {
         match batch.start(name, upstream.get(name), &request).await {
             Ok(id) => {

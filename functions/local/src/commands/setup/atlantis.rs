@@ -130,7 +130,8 @@ impl Atlantis {
             }
             for (environment, names) in claims {
                 let [written] = names[..] else { continue };
-                let (old, new) = (directory.estate(environment.as_deref()), plain_name(written));
+                let old = directory.estate(environment.as_deref());
+                let new = plain_name(written);
                 let was_here = |name: &str| {
                     former.estates.get(name).map(|it| normalize(&it.directory) == directory.path)
                 };

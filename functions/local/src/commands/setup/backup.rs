@@ -20,7 +20,8 @@ pub(super) fn keep(root: &Path, path: &Path, new_text: &str) -> Result<Option<St
             return Err(Failure::error("Failed to back up deployment.toml", detail));
         }
     };
-    let (mut copy, mut number) = (path.with_extension("toml.backup"), 1);
+    let mut copy = path.with_extension("toml.backup");
+    let mut number = 1;
     while copy.symlink_metadata().is_ok() {
         number += 1;
         copy = path.with_extension(format!("toml.backup{number}"));

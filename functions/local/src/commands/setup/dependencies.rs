@@ -50,7 +50,8 @@ pub(super) fn find(estates: &BTreeMap<String, EstateSurvey>) -> (Dependencies, N
 
 /// The `depends_on` of each estate, and the further dependencies that its files show.
 pub(crate) fn of_project(root: &Path, project: &Project) -> Dependencies {
-    let (mut declared, mut estates) = (Dependencies::new(), BTreeMap::new());
+    let mut declared = Dependencies::new();
+    let mut estates = BTreeMap::new();
     for (name, table) in &project.estates {
         declared.insert(name.clone(), table.depends_on.iter().cloned().collect());
         estates.insert(name.clone(), EstateSurvey::read(root, table, project.language.dialect));
@@ -158,7 +159,8 @@ fn state_id(backend: &BackendSettings, workspace: &str, directory: &Path) -> Sta
 
 /// Whether `from` is `to` or depends on it.
 fn reaches(dependencies: &Dependencies, from: &str, to: &str) -> bool {
-    let (mut pending, mut seen) = (vec![from], BTreeSet::from([from]));
+    let mut pending = vec![from];
+    let mut seen = BTreeSet::from([from]);
     while let Some(estate) = pending.pop() {
         let upstream = dependencies.get(estate).into_iter().flatten().map(String::as_str);
         pending.extend(upstream.filter(|upstream| seen.insert(upstream)));

@@ -72,7 +72,8 @@ impl Directory {
 
     /// The known estates, as `plumb.toml` will define them. Those that it would refuse become guesses.
     pub(super) fn define(&mut self) -> Vec<EstateTable> {
-        let (mut tables, mut problems) = (Vec::new(), BTreeMap::new());
+        let mut tables = Vec::new();
+        let mut problems = BTreeMap::new();
         for (name, settings) in self.estates().filter(|(_, it)| it.doubt.is_none()) {
             match Project::parse(&self.table(&name, settings, &BTreeSet::new()), [], None) {
                 Ok(project) => tables.extend(project.estates.into_values()),

@@ -142,7 +142,8 @@ pub(super) async fn directories(
         || Environments { plain: Some(EstateSettings::default()), ..Environments::default() };
     let mut all: BTreeMap<PathBuf, Environments> =
         found.units.keys().map(|path| (path.clone(), alone())).collect();
-    let (mut failed, mut first_error) = (Vec::new(), None);
+    let mut failed = Vec::new();
+    let mut first_error = None;
     for (directory, module) in &found.roots {
         let listed_workspaces = match backends {
             Some(backends) => workspaces(backends, &block(module)).await.unwrap_or_else(|error| {

@@ -78,7 +78,8 @@ impl<'a> LeftBehind<'a> {
         let suffix = workspace.filter(|it| *it != DEFAULT_WORKSPACE).map(|it| format!("-{it}"));
         let module = names::short(&normalize(&like.directory));
         let wanted = names::plain_name(&(module + &suffix.unwrap_or_default()));
-        let (mut name, mut number) = (wanted.clone(), 1);
+        let mut name = wanted.clone();
+        let mut number = 1;
         while !self.names.insert(name.clone()) {
             number += 1;
             name = format!("{wanted}-{number}");
@@ -180,7 +181,8 @@ impl<'a> LeftBehind<'a> {
     pub(crate) fn add_shared_modules(&mut self, modules: &[UnlistedModule]) {
         for UnlistedModule { table, backend, is_root } in modules {
             if *is_root && backend.kind != BackendSettings::LOCAL {
-                let (advice, directory) = (self.new_estate(table, None), shown(&table.directory));
+                let advice = self.new_estate(table, None);
+                let directory = shown(&table.directory);
                 let state = format!("Any state in the {} backend of {directory}", backend.kind);
                 self.advice.insert(state, advice);
             }

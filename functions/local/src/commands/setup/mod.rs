@@ -105,7 +105,8 @@ async fn set_up(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         true => None,
         false => {
             let is_local = bucket.is_none();
-            let (surveys, config) = (layout.estates.values(), session.cli_config()?);
+            let surveys = layout.estates.values();
+            let config = session.cli_config()?;
             let estates = DeployedEstates {
                 tables: layout.project.estates.values().collect(),
                 surveys: &layout.estates,

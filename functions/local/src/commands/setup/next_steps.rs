@@ -163,7 +163,8 @@ impl NextSteps<'_> {
                 self.layout.surveyed().filter(|(table, _)| table.depends_on.is_empty());
             let first = independent.min_by_key(|(_, estate)| lacks_settings(estate));
             let submit = first.map(|(table, _)| {
-                let (name, branch) = (shell_word(&table.name), shell_word(self.branch));
+                let name = shell_word(&table.name);
+                let branch = shell_word(self.branch);
                 format!("plumb -estate={name} submit -apply {branch}")
             });
             let title = "Start the server, and submit a run in another terminal. If that fails, \"plumb doctor\" finds the cause:";

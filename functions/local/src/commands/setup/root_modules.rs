@@ -53,7 +53,8 @@ pub(super) fn find(root: &Path, files: &[&str]) -> Found {
             .map(|(path, _)| *path)
             .collect()
     };
-    let (configured, of_terragrunt) = (with(is_module_file), with(terragrunt::is_configuration));
+    let configured = with(is_module_file);
+    let of_terragrunt = with(terragrunt::is_configuration);
     let uses_terragrunt = !of_terragrunt.is_empty();
     let mut units = terragrunt::find(root, of_terragrunt);
     let modules: Vec<(&Path, Module)> =

@@ -26,7 +26,8 @@ pub(super) fn choose(
     let mut ordered: Vec<_> =
         directories.iter().map(|(path, found)| (path, found, kept(path, found))).collect();
     ordered.sort_by_key(|(_, _, kept)| kept.is_none());
-    let (mut taken, mut bases) = (BTreeSet::new(), BTreeMap::new());
+    let mut taken = BTreeSet::new();
+    let mut bases = BTreeMap::new();
     for (path, found, kept) in ordered {
         let estates = |base: &str| -> Vec<String> {
             found.all().map(|(environment, _)| estate(base, environment)).collect()

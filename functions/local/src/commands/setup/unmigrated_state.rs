@@ -185,7 +185,8 @@ pub(crate) fn location(
     (estate, workspace): (&str, &WorkspaceName),
     default: &Path,
 ) -> Option<Location> {
-    let (store, artifacts) = (project.store.clone(), project.artifacts.clone());
+    let store = project.store.clone();
+    let artifacts = project.artifacts.clone();
     let project = Arc::new(Project { store, artifacts, ..Project::default() });
     let name = workspace.estate(&EstateName::new(estate).ok()?, &project).ok()?;
     Some(Location::in_project(project, root.to_owned(), default.to_owned(), name))

@@ -100,7 +100,8 @@ impl TestObserver for Observer {
             stream.test_diagnostics(place, &leftovers.diagnostics, sources);
             return;
         }
-        let (place, width) = (place(file, run), self.reporter.text.width);
+        let place = place(file, run);
+        let width = self.reporter.text.width;
         if leftovers.diagnostics.has_errors() {
             crate::reporter::to_stderr(&destroying_failed(&place, width));
         }

@@ -130,7 +130,8 @@ fn plumb_toml_is_decoded() {
 #[test]
 fn deployment_toml_is_decoded() {
     let project = "[store.dir]\npath = \".plumb\"\n[estates.a]\ndirectory = \".\"\n";
-    let (scene, text) = (Scene::new(&[("plumb.toml", project)]), "\"Köln\" = 1\n");
+    let scene = Scene::new(&[("plumb.toml", project)]);
+    let text = "\"Köln\" = 1\n";
     let serve = ["serve", "-listen=127.0.0.1:0"];
     for content in unicode(text) {
         scene.write(".plumb/serve/deployment.toml", &content);

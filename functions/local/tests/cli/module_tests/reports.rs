@@ -192,7 +192,8 @@ fn verbose_messages_have_plans_and_states_without_what_is_sensitive() {
     assert!(!ran.stdout.contains("canary"), "{}", ran.stdout);
     let messages = ran.messages();
     let told = |kind: &str| messages.iter().find(|m| m["type"] == kind).unwrap()[kind].clone();
-    let (state, plan) = (told("test_state"), told("test_plan"));
+    let state = told("test_state");
+    let plan = told("test_plan");
     let shown = serde_json::json!(["open", null]);
     assert_eq!(state["root_module"]["resources"][0]["values"]["triggers_replace"], shown);
     assert_eq!(state["outputs"]["o"]["sensitive"], true);

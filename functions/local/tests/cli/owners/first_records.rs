@@ -61,7 +61,8 @@ fn migrating_all_estates_refuses_the_second_copy_of_a_state() {
 #[test]
 fn migrating_all_estates_takes_no_more_requests_for_later_ones() {
     let requests = |count: usize| {
-        let (server, scene) = (BucketServer::start(), Scene::new(&[]));
+        let server = BucketServer::start();
+        let scene = Scene::new(&[]);
         let mut tables = bucket(&server, "").split("[estates").next().unwrap().to_owned();
         for name in (0..count).map(|number| format!("e{number}")) {
             tables += &project(&[(name.as_str(), name.as_str(), "state")]);
@@ -80,7 +81,8 @@ fn migrating_all_estates_takes_no_more_requests_for_later_ones() {
 #[test]
 fn states_on_different_servers_may_have_the_same_name() {
     let main = |backend: &Backend| {
-        let ((kind, common), (setting, value)) = (backend.common(), backend.setting(0));
+        let (kind, common) = backend.common();
+        let (setting, value) = backend.setting(0);
         format!(
             "terraform {{\nbackend {kind:?} {{\n{common}{setting} = {value:?}\n}}\n}}\n{OUTPUT}"
         )

@@ -28,7 +28,8 @@ fn the_pointer_comes_after_the_checks_and_before_the_first_change() {
     let main = r#"resource "terraform_data" "a" {
       provisioner "local-exec" { command = "grep plumbline_records terraform.tfstate" }
     }"#;
-    let (scene, other) = (Scene::new(&[("main.tf", main)]), Scene::new(&[("main.tf", main)]));
+    let scene = Scene::new(&[("main.tf", main)]);
+    let other = Scene::new(&[("main.tf", main)]);
     scene.succeed(&["plan", "-out=plan"]);
     other.write("plan", &scene.read("plan"));
     assert_ne!(other.run(&["apply", "plan"]).code, 0);
@@ -82,7 +83,8 @@ fn a_first_apply_stops_while_terraform_holds_the_lock() {
 
 #[test]
 fn only_a_pointer_whose_records_are_gone_is_replaced() {
-    let (scene, clone) = (Scene::new(&[("main.tf", OUTPUT)]), Scene::new(&[("main.tf", OUTPUT)]));
+    let scene = Scene::new(&[("main.tf", OUTPUT)]);
+    let clone = Scene::new(&[("main.tf", OUTPUT)]);
     scene.succeed(&APPLY);
     clone.write("terraform.tfstate", &scene.read("terraform.tfstate"));
     clone.run(&["init", "-new-estate"]).assert_refused("was handed over");
@@ -107,7 +109,8 @@ fn a_backup_restores_records_that_are_lost() {
 
 #[test]
 fn a_reader_finds_records_without_a_pointer_in_the_same_few_requests() {
-    let (team, store) = (without_state(), BucketServer::start());
+    let team = without_state();
+    let store = BucketServer::start();
     deny(&team, "PUT");
     let scene = Scene::new(&[("net/main.tf", &team.main_tf())]);
     let reader = String::from_utf8(team.reader().read("main.tf")).unwrap();

@@ -28,7 +28,8 @@ output "password" {{ value = data.terraform_remote_state.up.outputs.password }}
         upstream.path().join("up.json")
     ));
     let serving = laptop.serve();
-    let (remote, token) = (format!("-remote=http://{}", serving.address), laptop.token("grace"));
+    let remote = format!("-remote=http://{}", serving.address);
+    let token = laptop.token("grace");
     let run = serving.pushed(&super::sha("b"));
     let waiting = serving.reaches(&run, &token, "waiting_for_approval");
     let digest = format!("-digest={}", waiting["plan_digest"].as_str().unwrap());

@@ -10,7 +10,8 @@ use test_servers::{Page, Visit};
 fn a_browser_decides_on_the_runs_page_and_from_nowhere_else() {
     let laptop = Laptop::new(CONFIGURATION);
     let serving = laptop.serve();
-    let (grace, ada) = (laptop.token("grace"), laptop.token("ada"));
+    let grace = laptop.token("grace");
+    let ada = laptop.token("ada");
     let run = serving.pushed(&sha("b"));
     let waiting = serving.reaches(&run, &grace, "waiting_for_approval");
     let page = format!("/runs/{run}?estate=network");
@@ -21,7 +22,8 @@ fn a_browser_decides_on_the_runs_page_and_from_nowhere_else() {
     assert!(refusal.contains("your token as the password"), "{refusal}");
     assert!(head.starts_with("HTTP/1.1 401 ") && head.contains("www-authenticate: Basic"));
     let password = |token: &str| format!("Basic {}", STANDARD.encode(format!("me:{token}")));
-    let (grace_asks, ada_asks) = (password(&grace), password(&ada));
+    let grace_asks = password(&grace);
+    let ada_asks = password(&ada);
     let of_grace = ("authorization", &*grace_asks);
     let (head, shown) = serving.exchange("GET", &page, &[html, of_grace], "");
     assert!(head.starts_with("HTTP/1.1 200 "), "{head}");

@@ -31,7 +31,8 @@ fn plumb_is_its_client() {
 
 /// Collects the API's requests until `count` of them have this path.
 fn visits_until(api: &Site, path: &str, count: usize) -> Vec<Visit> {
-    let (mut visits, end) = (Vec::<Visit>::new(), Instant::now() + Duration::from_secs(120));
+    let mut visits = Vec::<Visit>::new();
+    let end = Instant::now() + Duration::from_secs(120);
     while visits.iter().filter(|visit| visit.path.starts_with(path)).count() < count {
         assert!(Instant::now() < end, "{visits:?}");
         std::thread::sleep(Duration::from_millis(10));
@@ -42,7 +43,8 @@ fn visits_until(api: &Site, path: &str, count: usize) -> Vec<Visit> {
 
 #[test]
 fn a_throttled_request_is_sent_again_under_its_name_until_the_wait_would_be_too_long() {
-    let (laptop, api) = (Laptop::new(CONFIGURATION), Site::start_plain());
+    let laptop = Laptop::new(CONFIGURATION);
+    let api = Site::start_plain();
     api.put("/runs", Page::status(429));
     let remote = api.url("");
     let environment = [("PLUMB_TOKEN", "token"), ("PLUMB_REMOTE", remote.as_str())];
@@ -64,7 +66,8 @@ fn a_throttled_request_is_sent_again_under_its_name_until_the_wait_would_be_too_
 
 #[test]
 fn submit_all_keeps_as_many_runs_at_work_as_the_deployment_has_room_for() {
-    let (scene, api) = (Scene::new(&[]), Site::start_plain());
+    let scene = Scene::new(&[]);
+    let api = Site::start_plain();
     let estates: Vec<_> = (0..7)
         .map(|it| json!({"name": format!("e{it}"), "repository": "r", "branch": "b", "behind": 0}))
         .collect();
@@ -73,7 +76,8 @@ fn submit_all_keeps_as_many_runs_at_work_as_the_deployment_has_room_for() {
         for field in ["run", "estate", "mode", "author"] {
             run[field] = json!("plan");
         }
-        (run["has_changes"], run["requested"]) = (json!(false), json!(0));
+        run["has_changes"] = json!(false);
+        run["requested"] = json!(0);
         put("/runs/r1", run);
     };
     let submit = || {

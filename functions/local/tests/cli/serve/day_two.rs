@@ -158,7 +158,8 @@ fn leave_doubt(team: &Team, name: &str, transaction: &str) {
     let path = format!(".plumb/records/app/r/i/terraform_5fdata.{name}.record");
     let mut body: Value = serde_json::from_slice(&team.laptop.scene.read(&path)).unwrap();
     body.as_object_mut().unwrap().remove("object");
-    (body["kind"], body["revision"]) = (json!("shell"), json!(""));
+    body["kind"] = json!("shell");
+    body["revision"] = json!("");
     body["doubt"] = json!({"transaction": transaction, "object": "current", "since": 1});
     team.laptop.scene.write(&path, body.to_string().as_bytes());
 }
@@ -231,7 +232,8 @@ fn a_new_estate_with_a_backend_is_declared_as_its_run_advises() {
 
 #[test]
 fn a_new_estate_is_not_applied_over_a_state_that_terraform_wrote_while_it_waited() {
-    let (team, state) = (Team::new(&[("app", "", "")]), test_servers::HttpBackend::start());
+    let team = Team::new(&[("app", "", "")]);
+    let state = test_servers::HttpBackend::start();
     let backend =
         format!("terraform {{\n  backend \"http\" {{ address = {:?} }}\n}}\n", state.address());
     team.commit(&[("app", &format!("{backend}{CONFIGURATION}"))]);
@@ -245,8 +247,8 @@ fn a_new_estate_is_not_applied_over_a_state_that_terraform_wrote_while_it_waited
 
 #[test]
 fn a_partial_backend_is_checked_with_the_key_that_the_migration_recorded() {
-    let (team, state) =
-        (Team::new(&[("app", "", "")]), crate::handover::team::Team::s3("default", ""));
+    let team = Team::new(&[("app", "", "")]);
+    let state = crate::handover::team::Team::s3("default", "");
     team.commit(&[("app", &state.main_tf().replace("key = \"net\"", ""))]);
     let saved = br#"{"backend":{"type":"s3","config":{"key":"net"}}}"#;
     team.laptop.scene.write("app/.terraform/terraform.tfstate", saved);

@@ -43,7 +43,8 @@ fn four_commands_and_no_handwritten_file_lead_to_the_first_applied_run() {
 
 #[test]
 fn the_token_goes_only_to_the_server_that_is_running() {
-    let (scene, other) = (repository(&CHAIN), Site::start_plain());
+    let scene = repository(&CHAIN);
+    let other = Site::start_plain();
     as_ada(&scene, &["setup", "-commit"]);
     let serving = serve(&scene);
     let remote = format!("-remote={}", other.url(""));

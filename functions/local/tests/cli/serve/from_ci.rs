@@ -39,7 +39,8 @@ fn a_bundle_is_followed_and_the_exit_code_says_how_its_run_ended() {
 fn apply_with_remote_applies_the_plan_of_a_run_whether_that_waits_or_has_ended() {
     let laptop = Laptop::new("");
     let serving = laptop.serve();
-    let (remote, token) = (format!("-remote=http://{}", serving.address), laptop.token("grace"));
+    let remote = format!("-remote=http://{}", serving.address);
+    let token = laptop.token("grace");
     let grace = |arguments: &[&str]| laptop.client(&serving, "grace", arguments);
     for (input, ends) in [("first", "applied"), ("second", "cancelled")] {
         pack(&laptop, &CONFIGURATION.replace('x', input));

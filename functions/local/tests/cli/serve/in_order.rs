@@ -35,7 +35,8 @@ fn a_first_push_and_later_ones_are_applied_in_order() {
         ("service", "depends_on = [\"database\"]", ""),
     ]);
     // Nothing declares that database depends on network, and no plan has read it yet.
-    let (database, service) = (reader("db", "network"), reader("one", "database"));
+    let database = reader("db", "network");
+    let service = reader("one", "database");
     team.push(&[("network", &network("old", "a")), ("database", &database), ("service", &service)]);
     assert_says(&team.run_where("database", waits_for("network")), "Waiting for run");
     for estate in ["network", "database", "service"] {
@@ -114,7 +115,8 @@ fn the_approver_of_a_destroy_sees_the_estates_downstream() {
     team.push(&[("network", &network("old", ""))]);
     team.apply("network");
     team.succeed("olga", "network", &["submit", "-apply", "-destroy"]);
-    let (run, warning) = (team.waiting("network"), "downstream of this one: database, service.");
+    let run = team.waiting("network");
+    let warning = "downstream of this one: database, service.";
     assert_says(&run, warning);
     let page =
         team.succeed("grace", "network", &["runs", "show", "-html", run["run"].as_str().unwrap()]);

@@ -9,7 +9,8 @@ fn a_run_waits_across_the_end_of_the_process() {
     let laptop = Laptop::new(CONFIGURATION);
     let serving = laptop.serve();
     let token = laptop.token("grace");
-    let (first, second) = (serving.pushed(&sha("b")), sha("c"));
+    let first = serving.pushed(&sha("b"));
+    let second = sha("c");
     serving.says("waiting for approval");
     let waiting = serving.reaches(&first, &token, "waiting_for_approval");
     serving.kill();
@@ -53,7 +54,8 @@ fn a_run_whose_execution_was_not_begun_is_begun_by_the_next_process() {
 
 /// More provisioners than run at once, each of which waits for a file. Nothing depends on them, so an apply may pause between them.
 fn slow(folder: &Path) -> String {
-    let (begun, go) = (folder.join("begun"), folder.join("go"));
+    let begun = folder.join("begun");
+    let go = folder.join("go");
     format!(
         r#"
 resource "terraform_data" "first" {{
@@ -130,7 +132,8 @@ fn an_apply_is_followed_stopped_and_retried() {
     let folder = tempfile::tempdir().unwrap();
     let laptop = Laptop::new(&slow(folder.path()));
     let serving = laptop.serve();
-    let (token, remote) = (laptop.token("grace"), format!("-remote=http://{}", serving.address));
+    let token = laptop.token("grace");
+    let remote = format!("-remote=http://{}", serving.address);
     let plumb = |arguments: &[&str]| laptop.client(&serving, "grace", arguments);
     let run = serving.pushed(&sha("b"));
     serving.approve(&run, &token, &serving.reaches(&run, &token, "waiting_for_approval"));

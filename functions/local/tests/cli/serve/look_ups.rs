@@ -67,7 +67,8 @@ removed {
             .join(" ")
     };
     let hash = |run: &Value| run["commit"]["sha"].as_str().unwrap()[..7].to_owned();
-    let (old, new) = (hash(&first), hash(&second));
+    let old = hash(&first);
+    let new = hash(&second);
     assert_eq!(row(id(&first)), format!("Change ada applied {old} 2 to add"));
     assert_eq!(row(" recorded"), format!("- grace applied {old} 2 recorded"));
     let waiting = format!("Change ada waiting_for_approval {new} 1 to forget, 1 to move");

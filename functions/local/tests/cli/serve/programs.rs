@@ -80,7 +80,8 @@ checks.size.run = "if grep -q '\"input\":99' $PLUMB_PLAN_JSON; then echo too lar
 #[test]
 fn a_preparation_runs_once_without_credentials_and_its_files_are_applied() {
     let folder = Scene::new(&[]);
-    let (out, first) = (folder.path().display(), tool(&folder, "hello"));
+    let out = folder.path().display();
+    let first = tool(&folder, "hello");
     let deployed = format!(
         r#"environment.API_TOKEN = {{ secret = "token" }}
 {first}

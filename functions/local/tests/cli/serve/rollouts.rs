@@ -154,7 +154,9 @@ fn retrying_a_stage_estate_by_estate_does_not_repeat_the_next_stage_each_time() 
 fn a_revert_in_one_stage_is_noticed_on_a_merged_branch() {
     let stages = "[[stages]]\nname = 'staging'\nestates = ['app']\n[[stages]]\nname = 'production'\nestates = ['live']";
     let thing = |input: &str| format!("resource \"terraform_data\" \"a\" {{ input = {input:?} }}");
-    let (closed, open, tagged) = (thing("closed"), thing("open"), thing("closed and tagged"));
+    let closed = thing("closed");
+    let open = thing("open");
+    let tagged = thing("closed and tagged");
     let team = Team::new(&[("app", "", ""), ("live", "", stages)]);
     team.push(&[("app", &closed), ("live", &closed)]);
     team.apply("app");

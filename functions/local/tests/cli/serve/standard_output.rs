@@ -135,7 +135,8 @@ impl Checklist<'_> {
 #[test]
 fn every_command_that_prints_data_prints_nothing_else() {
     let team = Team::new(&[("app", "", "")]);
-    let (scene, path) = (&team.laptop.scene, ".plumb/serve/deployment.toml");
+    let scene = &team.laptop.scene;
+    let path = ".plumb/serve/deployment.toml";
     let settings = String::from_utf8(scene.read(path)).unwrap();
     scene.write(path, settings.replace("\"apply\"", "\"approver\"").as_bytes());
     scene.write("app/terraform.tfvars", b"undeclared = 1\n");

@@ -88,7 +88,8 @@ impl Team {
     }
 
     pub(super) fn push(&self, estates: &[(&str, &str)]) {
-        let (before, after) = (self.git(&["rev-parse", "HEAD"]), self.commit(estates));
+        let before = self.git(&["rev-parse", "HEAD"]);
+        let after = self.commit(estates);
         let files: Vec<String> =
             estates.iter().map(|(name, _)| format!("{name}/main.tf")).collect();
         let body = json!({
@@ -110,7 +111,8 @@ impl Team {
 
     /// Runs `plumb` as a client of the server.
     pub(super) fn plumb(&self, who: &str, estate: &str, arguments: &[&str]) -> Ran {
-        let (remote, token) = (format!("http://{}", self.serving.address), self.laptop.token(who));
+        let remote = format!("http://{}", self.serving.address);
+        let token = self.laptop.token(who);
         let environment = [("PLUMB_TOKEN", token.as_str()), ("PLUMB_REMOTE", remote.as_str())];
         let directory = format!("-chdir={estate}");
         self.laptop.scene.run_with(&[&[directory.as_str()], arguments].concat(), &environment, "")

@@ -25,14 +25,17 @@ fn write(scene: &Scene, name: &str, text: &str) {
 /// Adds estates, and returns the names of all. Checks that text was only inserted, that no estate
 /// changed, that the files agree, and that a second run changes nothing.
 fn add_with(scene: &Scene, options: &[&str]) -> Vec<String> {
-    let (before, declared, deployed) = (files(scene), project(scene), deployment(scene));
+    let before = files(scene);
+    let declared = project(scene);
+    let deployed = deployment(scene);
     as_ada(scene, &[&["setup", "-add"][..], options].concat());
     let after = files(scene);
     for (old, new) in before.iter().zip(&after) {
         let mut rest = new.chars();
         assert!(old.chars().all(|c| rest.any(|it| it == c)), "{old}\n{new}");
     }
-    let (project, deployment) = (project(scene), deployment(scene));
+    let project = project(scene);
+    let deployment = deployment(scene);
     assert!(declared.estates.iter().all(|(name, it)| project.estates[name] == *it));
     assert!(deployed.estates.iter().all(|(name, it)| deployment.estates[name] == *it));
     assert!(project.estates.keys().eq(deployment.estates.keys()), "{after:?}");

@@ -139,7 +139,8 @@ fn a_backend_that_cannot_be_listed_does_not_stop_the_rest() {
 fn root_modules_that_share_a_backend_get_only_the_workspaces_that_they_have_files_for() {
     let team = Team::s3("blue", "");
     team.bucket().put("env:/green/net", state("green"));
-    let (main, value) = (team.main_tf(), "v = 1\n");
+    let main = team.main_tf();
+    let value = "v = 1\n";
     let scene = repository(&[
         ("a/main.tf", &main),
         ("a/blue.tfvars", value),

@@ -12,7 +12,8 @@ const BACK: [&str; 3] = ["migrate", "-all", "-back"];
 
 /// A repository whose estates each have a name, further settings and a local state.
 fn with_estates(estates: &[(&str, &str)]) -> Scene {
-    let (scene, mut tables) = (repository(&[("README", "")]), STORE.to_owned());
+    let scene = repository(&[("README", "")]);
+    let mut tables = STORE.to_owned();
     for (name, settings) in estates {
         tables += &format!("[estates.{name}]\ndirectory = '{name}'\n{settings}\n");
         scene.write(&format!("{name}/main.tf"), b"");
@@ -72,7 +73,8 @@ fn the_printed_lines_take_along_the_states_that_were_left_behind() {
     scene.write("a/terraform.tfstate.d/unused/terraform.tfstate", EMPTY.as_bytes());
     scene.write("b/main.tf", b"");
     scene.write("b/terraform.tfstate", state("b").as_bytes());
-    let (of_setup, printed) = (as_ada(&scene, &["setup"]).stdout, as_ada(&scene, &ALL).stdout);
+    let of_setup = as_ada(&scene, &["setup"]).stdout;
+    let printed = as_ada(&scene, &ALL).stdout;
     for output in [&of_setup, &printed] {
         assert_has(output, &["\"dev\" next to a", "\"default\" in b"]);
         assert!(!output.contains("unused"), "{output}");

@@ -317,7 +317,8 @@ impl Story {
     /// Adds an estate with the current one's key, which is meant to have objects of its own.
     fn copy(&mut self, directory: String) -> Verdict {
         self.establish(if self.has_private_records() { Known::State } else { Known::Nothing })?;
-        let (original, source) = (self.current, self.directory());
+        let original = self.current;
+        let source = self.directory();
         let Estate { repository, key, .. } = *self.estate();
         let name = format!("copy{}", self.step());
         self.current = self.estates.len();
@@ -356,7 +357,8 @@ impl Story {
     fn add_repository(&mut self) -> Verdict {
         self.establish(Known::Repository)?;
         let Estate { name, directory, key: taken, .. } = self.estate().clone();
-        let (repository, store) = (self.repositories.len(), self.repository().store);
+        let repository = self.repositories.len();
+        let store = self.repository().store;
         let key = self.dice.pick(&[taken, self.step()]);
         self.repositories.push(Repository { name: format!("other{}", self.step()), store });
         self.current = self.estates.len();

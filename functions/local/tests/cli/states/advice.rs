@@ -62,7 +62,8 @@ fn phrases(text: &str) -> Vec<(usize, Meaning)> {
 
 /// The commands in a sentence, each with its offset, up to the first alternative.
 fn commands(sentence: &str) -> Vec<(usize, &str)> {
-    let (mut found, mut offset) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut offset = 0;
     for part in sentence.split(['"', '`']) {
         if offset > 0 && (part.starts_with("plumb ") || part.starts_with("terraform state ")) {
             found.push((offset, part));

@@ -167,7 +167,8 @@ impl Backend {
 
     /// The name of the file or object in which Terraform keeps a state.
     pub(super) fn object(&self, address: &Address) -> String {
-        let (name, workspace) = (self.setting(address.key).1, address.workspace);
+        let name = self.setting(address.key).1;
+        let workspace = address.workspace;
         match self {
             Backend::Gcs(_) => format!("{name}/{workspace}.tfstate"),
             _ if workspace == "default" => name,
@@ -188,7 +189,8 @@ impl Backend {
     }
 
     pub(super) fn put(&self, address: &Address, state: &Value) {
-        let (name, file) = (self.object(address), state.to_string());
+        let name = self.object(address);
+        let file = state.to_string();
         match self {
             Backend::S3(server) => server.put(&name, file),
             Backend::Gcs(server) => server.put(&name, file),

@@ -89,7 +89,8 @@ impl Story {
     }
 
     pub(super) fn rename_directory(&mut self) -> Verdict {
-        let (old, new) = (self.estate().directory.clone(), format!("moved{}", self.step()));
+        let old = self.estate().directory.clone();
+        let new = format!("moved{}", self.step());
         self.note(format!("git mv {old} {new}"));
         std::fs::rename(self.directory(), self.root().join(&new)).unwrap();
         for index in self.members() {
@@ -108,7 +109,8 @@ impl Story {
     pub(super) fn mistype_key(&mut self) -> Verdict {
         self.catch_up()?;
         self.succeed(&["init"])?;
-        let (key, [who, count]) = (self.estate().key, self.variables());
+        let key = self.estate().key;
+        let [who, count] = self.variables();
         self.estate_mut().key = self.step();
         self.edit();
         for command in [&["apply", "-auto-approve", &who, &count][..], &["output"]] {
@@ -123,7 +125,8 @@ impl Story {
     /// Copies the state to a new key, as `terraform init -migrate-state` does.
     pub(super) fn move_state(&mut self) -> Verdict {
         self.establish(Known::State)?;
-        let (old, store) = (self.address(), self.repository().store);
+        let old = self.address();
+        let store = self.repository().store;
         let from = self.source_option(store);
         self.estate_mut().key = self.step();
         self.change(Former::Key(old.key));

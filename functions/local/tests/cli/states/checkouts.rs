@@ -45,7 +45,8 @@ impl Story {
     }
 
     pub(super) fn create_repository(&mut self) {
-        let (root, url) = (self.root(), self.url());
+        let root = self.root();
+        let url = self.url();
         let states = if self.ignores_states { "*.tfstate\n" } else { "" };
         let ignored = format!(".terraform/\n*.plumb/\n*.backup\n{states}");
         self.note(format!("git init {}  # ignores {ignored:?}", root.display()));
@@ -103,7 +104,8 @@ impl Story {
         self.commit();
         let home = self.root();
         self.checkout = checkout;
-        let (root, source) = (self.root(), format!("file://{}", home.display()));
+        let root = self.root();
+        let source = format!("file://{}", home.display());
         let target = root.to_str().unwrap();
         self.note(format!("git commit; cd {target}"));
         match checkout {

@@ -20,7 +20,8 @@ pub(super) struct Service {
 
 impl Story {
     pub(super) fn can_use_service(&self) -> bool {
-        let (estate, repository) = (self.estate(), self.repository());
+        let estate = self.estate();
+        let repository = self.repository();
         matches!(self.backend, Backend::S3(_) | Backend::Gcs(_) | Backend::Http(_))
             && self.tables != Tables::Absent
             && [&repository.name, &estate.name, &estate.directory] == ["infra", "net", "net"]
@@ -28,7 +29,8 @@ impl Story {
     }
 
     fn start_service(&self) -> Service {
-        let (store, key) = (self.repository().store, self.estate().key);
+        let store = self.repository().store;
+        let key = self.estate().key;
         let table = match store {
             Store::Unset | Store::InCheckout => "[store.dir]\npath = \".plumb\"\n".to_owned(),
             _ => self.store_table(),

@@ -124,7 +124,8 @@ pub(super) struct Story {
 impl Story {
     pub(super) fn new(seed: u64) -> Story {
         use Store::{Bucket, Directory, InCheckout, Unset};
-        let (dice, scene) = (Dice(Cell::new(seed)), Scene::new(&[]));
+        let dice = Dice(Cell::new(seed));
+        let scene = Scene::new(&[]);
         let backend = match seed % 20 {
             0 | 5 | 10 | 15 => Backend::S3(BucketServer::start()),
             1 | 6 | 11 | 16 => Backend::Gcs(GcsServer::start()),

@@ -43,7 +43,8 @@ impl Story {
     /// first. Otherwise any object that the state lacks is created again.
     pub(super) fn terraform_apply(&mut self) -> Verdict {
         self.note(format!("terraform apply {}", self.variables().join(" ")));
-        let (who, last) = (self.current, self.cloud.count(self.current));
+        let who = self.current;
+        let last = self.cloud.count(self.current);
         let trigger = json!({ "type": "string", "value": who.to_string() });
         let found = self.instances("object");
         require(

@@ -89,7 +89,8 @@ impl Story {
         if self.dice.one_in(3) {
             self.work(&["init"])?;
         }
-        let ([who, count], before) = (self.variables(), self.cloud.count(self.current));
+        let [who, count] = self.variables();
+        let before = self.cloud.count(self.current);
         self.work(&["apply", "-auto-approve", &who, &count])?;
         require(self.cloud.count(self.current) == before + 1, Fault::WrongObjects)?;
         require(!self.said("was not checked"), Fault::WrongMessage)?;

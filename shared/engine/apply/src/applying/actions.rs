@@ -307,8 +307,10 @@ async fn configured(
         return None;
     };
     let config = {
-        let (walk, declared) = (walk.clone(), declared.clone());
-        let (address, data) = (address.clone(), expansion.data(&address.key));
+        let walk = walk.clone();
+        let declared = declared.clone();
+        let data = expansion.data(&address.key);
+        let address = address.clone();
         evaluating(move || declared.configuration(&walk.context, &address, &data)).await?
     };
     if !config.is_wholly_known() {

@@ -95,7 +95,8 @@ impl Target {
             None => return self.put_off(plan),
             Some(Err(_)) if cut_short => return self.put_off(plan),
             Some(Err(e)) => {
-                let (text, in_flight) = (e.to_string(), e.leaves_doubt());
+                let text = e.to_string();
+                let in_flight = e.leaves_doubt();
                 self.report_failure(CallFailure::Call(e));
                 if in_flight {
                     return self.leave_in_flight(plan, text);

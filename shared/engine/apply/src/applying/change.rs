@@ -151,7 +151,8 @@ impl Target {
             }
         };
         environment.hook(|h| h.post_read(&this.address, Ok(&value)));
-        let (files, directory) = (&*environment.files, &environment.working_directory);
+        let files = &*environment.files;
+        let directory = &environment.working_directory;
         let written = |block| written::private_data(block, &config, &value, files, directory);
         let private = this.block().map(written).unwrap_or_default();
         if !this.record(&Object { private, ..read_object(value.clone(), change) }, Step::Done).await
@@ -439,7 +440,8 @@ impl Target {
         let token =
             token.or_else(|| request_token::is_known(schemas).then(|| request_token::new(random)));
         let replaced = (change.action == Action::CreateThenDelete).then_some(&change.before);
-        let (config, facts) = (&plan.config, &self.walk.facts);
+        let config = &plan.config;
+        let facts = &self.walk.facts;
         let new = NewObject { config, planned: &plan.planned, replaced, facts };
         let search = match token.is_none() && update.reaches_outside {
             true => Some(settling.search_for(&new).await?),

@@ -47,11 +47,13 @@ pub(super) fn unchecked(plan: &Plan) -> Unchecked {
 pub(super) fn check_unchanged(walk: &ApplyWalk, resource: &ConfigResource) -> Walked {
     let context = &walk.context;
     let Some(block) = context.configuration.resource(resource) else { return Walked::Done };
-    let (before, after) = (&block.lifecycle.preconditions, &block.lifecycle.postconditions);
+    let before = &block.lifecycle.preconditions;
+    let after = &block.lifecycle.postconditions;
     let mut hold = true;
     for address in walk.unchecked(resource) {
         let Some(expansion) = context.working.expansion(&address.containing()) else { continue };
-        let (module, data) = (&address.module, expansion.data(&address.key));
+        let module = &address.module;
+        let data = expansion.data(&address.key);
         let this = context.working.instance(address);
         let precondition = CheckedObject::ResourcePrecondition(address);
         let postcondition = CheckedObject::ResourcePostcondition(address);

@@ -43,7 +43,8 @@ async fn write_all(walk: &ApplyWalk, records: Records<'_>) {
 /// The instances that a partial plan left out, with updated dependencies. Otherwise they
 /// would name a moved resource by its old address, and would not keep it from being deleted.
 fn records_after_moves(walk: &ApplyWalk) -> Records<'_> {
-    let (plan, mut records) = (&walk.plan, Records::new());
+    let plan = &walk.plan;
+    let mut records = Records::new();
     if !plan.is_partial()
         || plan.moves.is_empty()
         || plan.moves.keys().any(|now| walk.is_unmoved(now))
@@ -63,7 +64,8 @@ fn records_after_moves(walk: &ApplyWalk) -> Records<'_> {
 }
 
 fn refreshed_records(walk: &ApplyWalk) -> Records<'_> {
-    let (plan, mut records) = (&walk.plan, Records::new());
+    let plan = &walk.plan;
+    let mut records = Records::new();
     let needed = (plan.mode == PlanMode::Destroy).then(|| dependencies_of_survivors(walk));
     let is_dropped = |address: &ResourceInstance| {
         address.resource.mode == ResourceMode::Data
@@ -80,7 +82,8 @@ fn refreshed_records(walk: &ApplyWalk) -> Records<'_> {
         }
     }
     for (address, refreshed) in &walk.plan.refreshed {
-        let (change, is_touched) = (walk.change(address), walk.records.is_touched(address));
+        let change = walk.change(address);
+        let is_touched = walk.records.is_touched(address);
         // A move, an import or the deletion of a deposed object writes the record without its
         // configured settings, so those are still written here.
         let stays = change.is_some_and(|change| change.action == Action::NoOp);

@@ -108,7 +108,8 @@ pub(super) fn configured_differently<'a>(
     if blocks.is_empty() {
         return blocks;
     }
-    let (configuration, mut graph) = (&*walk.context.configuration, Graph::new());
+    let configuration = &*walk.context.configuration;
+    let mut graph = Graph::new();
     let mut edges = ConfigurationEdges { configuration, graph: &mut graph };
     edges.add_named_values();
     for block in &blocks {

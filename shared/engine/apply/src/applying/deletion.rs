@@ -175,8 +175,10 @@ impl Deletion<'_> {
         provider.reaches_outside() && has_remote_effects(&self.change.provider.provider)
     }
     fn settling<'s>(&'s self, provider: &'s dyn Provider, schema: &'s TypedSchema) -> Settling<'s> {
-        let (context, prior) = (&*self.walk.context, &*self.walk.plan.prior);
-        let (configured, address) = (&self.change.provider, self.address);
+        let context = &*self.walk.context;
+        let prior = &*self.walk.plan.prior;
+        let configured = &self.change.provider;
+        let address = self.address;
         Settling { context, provider, schema, configured, address, prior }
     }
     fn hooked(&self) -> HookObject<'_> {
@@ -230,7 +232,8 @@ impl Deletion<'_> {
                 return Subject::Nothing;
             }
         };
-        let (address, intent) = (self.address, Intent::Delete(self.deposed));
+        let address = self.address;
+        let intent = Intent::Delete(self.deposed);
         if again && self.walk.has_drifted(address, intent, schema, &object, now.as_ref()) {
             return Subject::Nothing;
         }
@@ -255,7 +258,8 @@ impl Deletion<'_> {
 
     /// Records that an earlier call has deleted the object.
     async fn accept(&self, schema: &TypedSchema) -> bool {
-        let (object, null) = (self.hooked(), schema.null());
+        let object = self.hooked();
+        let null = schema.null();
         let hooks = &self.walk.context.environment;
         hooks.hook(|h| h.pre_apply(&object, Action::Delete, &self.change.before, &null));
         let removed = self.remove_record().await;
@@ -274,7 +278,8 @@ impl Deletion<'_> {
         object: Object,
         planned: &PlannedCall,
     ) -> bool {
-        let (walk, context) = (self.walk, &self.walk.context);
+        let walk = self.walk;
+        let context = &self.walk.context;
         let mut announced = Call {
             reaches_outside: self.is_remote(provider) || self.provisioners(recorded).is_some(),
             ..Call::new(self.deposed.into(), ClaimedAction::Delete)
@@ -297,7 +302,8 @@ impl Deletion<'_> {
                 return false;
             }
         }
-        let (hooked, null) = (self.hooked(), schema.null());
+        let hooked = self.hooked();
+        let null = schema.null();
         context.environment.hook(|h| h.pre_apply(&hooked, Action::Delete, &object.value, &null));
         let stopwatch = walk.stopwatch(planned);
         if let Err(unprovisioned) = self.provision(recorded, &object).await {

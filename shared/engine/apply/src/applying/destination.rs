@@ -115,7 +115,8 @@ pub(super) fn planned_destination(
     address: &ProviderConfigAddress,
     account: Option<&Coordinate>,
 ) -> BTreeMap<String, String> {
-    let (pool, provider) = (&context.pool, &address.provider);
+    let pool = &context.pool;
+    let provider = &address.provider;
     let Some((config, schemas)) = pool.configuration(address).zip(pool.schema(provider)) else {
         return BTreeMap::new();
     };
@@ -150,7 +151,8 @@ async fn other_default(settling: &Settling<'_>, then: &PlannedObject) -> Option<
 }
 
 async fn describe(settling: &Settling<'_>) -> Described {
-    let (pool, provider) = (&settling.context.pool, &settling.configured.provider);
+    let pool = &settling.context.pool;
+    let provider = &settling.configured.provider;
     let (Some(config), Some(schemas)) =
         (pool.configuration(settling.configured), pool.schema(provider))
     else {
@@ -164,7 +166,8 @@ async fn describe(settling: &Settling<'_>) -> Described {
     if &*provider.ty != "aws" || !schemas.data_sources.contains_key(aws::CALLER_IDENTITY) {
         return Ok(destination);
     }
-    let (context, address) = (settling.context, settling.configured);
+    let context = settling.context;
+    let address = settling.configured;
     let lookup = AccountLookup { context, provider: settling.provider, address, config: &config };
     let failed = |failure| match failure {
         LookupFailure::Call(failure) => settling.diagnostics(failure),

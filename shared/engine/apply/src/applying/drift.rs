@@ -101,7 +101,8 @@ impl ApplyWalk {
             value: configurable_attributes(&schema.block, &object.value),
             ..object.clone()
         };
-        let (planned, now) = (configurable(planned), now.map(configurable));
+        let planned = configurable(planned);
+        let now = now.map(configurable);
         let verdicts = subject.objects(deposed, Some(&planned), now.as_ref(), values);
         let mut rejects = verdicts.iter().filter(|verdict| verdict.is_reject()).peekable();
         let has_drifted = rejects.peek().is_some();

@@ -205,7 +205,8 @@ fn add_keyed(graph: &mut Graph<Vertex>, plan: &Plan, evaluated: Evaluated<'_>) {
         Evaluated::Only(_) => staying.map(keyed).collect(),
     };
     for address in changing.filter(|address| !staying.contains(&keyed(address))) {
-        let (id, change) = (graph.add(keyed(address)), graph.add(Vertex::Change(address.clone())));
+        let id = graph.add(keyed(address));
+        let change = graph.add(Vertex::Change(address.clone()));
         graph.connect(id, change);
     }
 }

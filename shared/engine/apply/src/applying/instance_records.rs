@@ -62,7 +62,8 @@ impl InstanceRecords {
     ) -> Result<InstanceState, RecordError> {
         let mut state = InstanceState::default();
         let Some(found) = self.plan.refreshed.get(address) else { return Ok(state) };
-        let (ty, provider) = (&address.resource.ty, &found.provider.provider);
+        let ty = &address.resource.ty;
+        let provider = &found.provider.provider;
         let Some(schema) = self.plan.schemas.get(provider, address.resource.mode, ty) else {
             return Ok(state);
         };

@@ -35,7 +35,8 @@ pub(super) async fn check(
 ) -> Result<(), RecordError> {
     let [planned, key] = [&change.after, object].map(|it| key_of(&walk.context, change, it));
     let Some(key) = key.filter(|key| Some(key) != planned.as_ref()) else { return Ok(()) };
-    let (address, late) = (&change.address, &walk.late_keys);
+    let address = &change.address;
+    let late = &walk.late_keys;
     let read = || async { walk.recorder.records_now().await.map(|now| now.state) };
     let now = late.records.get_or_try_init(read).await.map_err(|error| RecordError {
         summary: format!("The create of {address} was not started"),
@@ -62,7 +63,8 @@ pub(super) async fn check(
 
 /// The keys that other runs have recorded since the plan was made.
 fn recorded_by_others(walk: &ApplyWalk, now: &State, group: &Group) -> ObjectKeys {
-    let (provider, attributes) = (group.provider.clone(), group.attributes.clone());
+    let provider = group.provider.clone();
+    let attributes = group.attributes.clone();
     let mut keys = ObjectKeys { provider, attributes, instances: BTreeMap::new() };
     let others = now.instances.iter().filter(|(address, instance)| {
         (address.resource.mode, &address.resource.ty) == (ResourceMode::Managed, &group.ty)

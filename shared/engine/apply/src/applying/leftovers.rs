@@ -77,7 +77,8 @@ impl Creates {
 
     pub(super) fn send<'a>(&'a self, ty: &'a Arc<str>) -> Sent<'a> {
         let unanswered = Arc::new(AsyncMutex::new(()));
-        let (waiting, locked) = (Arc::downgrade(&unanswered), unanswered.try_lock_owned().ok());
+        let waiting = Arc::downgrade(&unanswered);
+        let locked = unanswered.try_lock_owned().ok();
         self.with(ty, |own| {
             own.in_flight.retain(|other| other.strong_count() > 0);
             own.in_flight.push(waiting);
@@ -127,7 +128,8 @@ impl Creates {
         }
         // A complete listing proves that an object is new, whatever the clocks say.
         let not_before = claim.started.filter(|_| !before.is_complete);
-        let (mut objects, mut has_all) = (Vec::new(), true);
+        let mut objects = Vec::new();
+        let mut has_all = true;
         let read_all = async {
             for identity in new.into_values() {
                 let read = settling.read_listed(identity).await;
@@ -151,7 +153,8 @@ impl Creates {
 }
 
 async fn identities(settling: &Settling<'_>, config: &Value) -> Identities {
-    let (mut listed, mut has_all) = (BTreeMap::new(), true);
+    let mut listed = BTreeMap::new();
+    let mut has_all = true;
     let take = |object: ListedObject| {
         let keyed = object.identity.and_then(|it| Some((identity_text(&it)?, it)));
         has_all &= keyed.is_some();

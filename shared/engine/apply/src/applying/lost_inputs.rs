@@ -74,7 +74,8 @@ impl LostInputs {
             _ => None,
         });
         lost.awaited = changes.collect();
-        let (dependents, mut used) = (graph.dependents(), HashMap::default());
+        let dependents = graph.dependents();
+        let mut used = HashMap::default();
         let mut is_used = |source: Vertex| {
             let has_users = |source: &Vertex| {
                 !remaining_users(graph, &dependents, remaining, source).is_empty()
@@ -147,12 +148,13 @@ impl Target {
     /// Reads a data source again if a file that it wrote in an earlier invocation is missing. Returns `false` after reporting a
     /// file that differs.
     async fn restore_files(self: &Arc<Self>, private: &[u8]) -> bool {
-        let (written, files) =
-            (WrittenFile::of_private_data(private), &*self.walk.context.environment.files);
+        let written = WrittenFile::of_private_data(private);
+        let files = &*self.walk.context.environment.files;
         let is_rebuilt = written.iter().any(|file| file.needs_building(files));
         if is_rebuilt {
             let Some(config) = self.configuration().await else { return false };
-            let (provider, address) = (&*self.provider, &self.address);
+            let provider = &*self.provider;
+            let address = &self.address;
             match read_data_source(provider, &self.schema, address, &config, Deferral::Refused)
                 .await
             {

@@ -125,7 +125,8 @@ impl Members {
     /// Notes that a call's result is unknown. No further call is started for the instance.
     pub(crate) fn leave_in_flight(&self, address: &ResourceInstance) {
         if let Some(remaining) = self.remaining().get_mut(address) {
-            (remaining.failed, remaining.in_flight) = (true, true);
+            remaining.failed = true;
+            remaining.in_flight = true;
         }
     }
 

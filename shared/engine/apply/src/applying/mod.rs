@@ -353,8 +353,9 @@ pub(crate) async fn apply(
     });
     let members = Members::new(options.resumed, parts);
     let records = InstanceRecords::new(plan.clone(), members.resumed());
-    let (mut pausing, mut lost, mut next_to_deletes) =
-        (None, LostInputs::default(), NextToDeletes::default());
+    let mut pausing = None;
+    let mut lost = LostInputs::default();
+    let mut next_to_deletes = NextToDeletes::default();
     if schedule.has_deadline() || members.resumed().is_some() {
         let planned = PlannedCalls::new(&context.configuration, &plan);
         let remaining =

@@ -33,15 +33,17 @@ pub(crate) fn record_object_keys(context: &EvalContext, plan: &Plan) {
     let mut inputs = write(&recording.result);
     let Some(inputs) = inputs.as_mut() else { return };
     let Some(assumptions) = &mut inputs.assumptions else { return };
-    let (mut groups, mut destinations) = (BTreeMap::<_, BTreeMap<_, _>>::new(), BTreeMap::new());
+    let mut groups = BTreeMap::<_, BTreeMap<_, _>>::new();
+    let mut destinations = BTreeMap::new();
     for change in plan.effective_changes() {
         let Some(key) = key_of(context, change, &change.after) else { continue };
         let is_new = change.action.creates() || plan.imports.contains_key(&change.address);
         if !is_new && key_of(context, change, &change.before).as_ref() == Some(&key) {
             continue;
         }
-        let (address, provider, ty) =
-            (&change.address, &change.provider, &*change.address.resource.ty);
+        let address = &change.address;
+        let provider = &change.provider;
+        let ty = &*change.address.resource.ty;
         let destination = destinations.entry(provider).or_insert_with(|| {
             planned_destination(context, provider, inputs.accounts.get(&provider.to_string()))
         });
@@ -67,7 +69,8 @@ pub(super) fn key_of(
     change: &ResourceInstanceChange,
     object: &Value,
 ) -> Option<Key> {
-    let (resource, provider) = (&change.address.resource, &change.provider.provider);
+    let resource = &change.address.resource;
+    let provider = &change.provider.provider;
     if object.is_null() || resource.mode != ResourceMode::Managed || !has_remote_effects(provider) {
         return None;
     }

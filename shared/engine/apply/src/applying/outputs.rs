@@ -203,12 +203,14 @@ fn affected_outputs(
     now: &State,
     parents: &[(ResourceInstance, Value)],
 ) -> BTreeSet<Arc<str>> {
-    let (configuration, mut graph) = (&*walk.context.configuration, Graph::new());
+    let configuration = &*walk.context.configuration;
+    let mut graph = Graph::new();
     ConfigurationEdges { configuration, graph: &mut graph }.add_named_values();
     let changes = walk.plan.changes.resources.iter().filter(|change| is_change(change));
     let changed = changes.map(|change| &change.address).chain(parents.iter().map(|(at, _)| at));
     let mut read = Vec::from_iter(walk.plan.drift.iter().map(|change| &change.address));
-    let (mut unclear, mut unverified) = (Vec::new(), Vec::new());
+    let mut unclear = Vec::new();
+    let mut unverified = Vec::new();
     for address in walk.plan.refreshed.keys() {
         let Some(result) = compare(walk, address, now) else { continue };
         match result.newest {
@@ -383,7 +385,8 @@ impl Again {
 
     /// Combines a resource's instances from this run's results and other runs' changes.
     fn finish(&self, resource: &ConfigResource) -> Walked {
-        let (before, working) = (&self.walk.context.working, &self.context.working);
+        let before = &self.walk.context.working;
+        let working = &self.context.working;
         if resource.resource.mode == ResourceMode::Ephemeral {
             // Reuse the earlier value instead of opening it again, since outputs store nothing
             // ephemeral.

@@ -73,7 +73,8 @@ impl Pausing {
         for id in graph.ids().filter(|id| makes_calls(*id)) {
             vertices_left[groups.index_of(id)] += 1;
         }
-        let (decisions, has_ended) = (vec![None; groups.groups.len()], vec![false; graph.len()]);
+        let decisions = vec![None; groups.groups.len()];
+        let has_ended = vec![false; graph.len()];
         let state = State { decisions, vertices_left, has_ended, ..State::default() };
         Pausing {
             schedule,
@@ -109,7 +110,8 @@ impl Pausing {
     ) -> Admission {
         let Some(id) = self.ids.get(vertex) else { return Admission::Now };
         let index = self.groups.index_of(*id);
-        let (group, mut state) = (&self.groups.groups[index], self.state());
+        let group = &self.groups.groups[index];
+        let mut state = self.state();
         let admission = match (state.decisions[index], &group.estimate, call) {
             // Only calls that overran their estimates can have used up the time.
             (Some(Admission::Now), _, Some(call)) => self.schedule.admit_promised(call, now),
@@ -144,8 +146,8 @@ impl Pausing {
 
     /// Notes that a vertex has ended. If it failed, so have all that depend on it, because the walk skips them.
     pub(super) fn ended(&self, vertex: &Vertex, walked: Walked) {
-        let (mut pending, mut state) =
-            (Vec::from_iter(self.ids.get(vertex).copied()), self.state());
+        let mut pending = Vec::from_iter(self.ids.get(vertex).copied());
+        let mut state = self.state();
         while let Some(id) = pending.pop() {
             if std::mem::replace(&mut state.has_ended[id.index()], true) {
                 continue;

@@ -31,7 +31,8 @@ impl TimeBudget {
     /// The budget of a running invocation.
     pub fn until(deadline: Deadline, started: Timestamp, parallelism: usize) -> TimeBudget {
         let until = |end: Timestamp| end.duration_since(started).try_into().unwrap_or_default();
-        let (call, calls) = (until(deadline.calls_end()), until(deadline.starts_end()));
+        let call = until(deadline.calls_end());
+        let calls = until(deadline.starts_end());
         TimeBudget { call, calls, parallelism, may_pause: true }
     }
 
@@ -58,8 +59,8 @@ impl TimeBudget {
         estimator: &Estimator,
         limits: &[CallLimit],
     ) -> Vec<LongCall> {
-        let (graph, calls) =
-            (rehearse(configuration, plan, targets), PlannedCalls::new(configuration, plan));
+        let graph = rehearse(configuration, plan, targets);
+        let calls = PlannedCalls::new(configuration, plan);
         let estimated = |id: VertexId| -> Vec<(Estimate, PlannedCall)> {
             let all = calls.all(graph.vertex(id)).into_iter();
             all.map(|call| (estimator.estimate(&call), call)).collect()
@@ -68,9 +69,11 @@ impl TimeBudget {
             let (estimate, call) = estimated(id).into_iter().max_by_key(|(it, _)| it.duration)?;
             Some(LongCall::new(&call, estimate))
         };
-        let (mut long, mut costs) = (Vec::new(), Costs::new(self.parallelism, limits));
+        let mut long = Vec::new();
+        let mut costs = Costs::new(self.parallelism, limits);
         for id in graph.ids() {
-            let (vertex, mut duration) = (graph.vertex(id), Duration::ZERO);
+            let vertex = graph.vertex(id);
+            let mut duration = Duration::ZERO;
             for (estimate, call) in estimated(id) {
                 duration = duration.saturating_add(estimate.duration);
                 long.extend(

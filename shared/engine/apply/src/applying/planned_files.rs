@@ -29,7 +29,8 @@ pub(super) async fn restore(
 ) -> HashSet<Vertex> {
     let mut refused = HashSet::default();
     let Some(recorded) = &context.inputs.planned else { return refused };
-    let (dependents, mut users) = (graph.dependents(), BTreeMap::new());
+    let dependents = graph.dependents();
+    let mut users = BTreeMap::new();
     for (address, _) in recorded.written_files().filter(|(_, file)| file.reaches_change) {
         let find =
             || remaining_users(graph, &dependents, remaining, &Vertex::Resource(address.config()));

@@ -72,7 +72,8 @@ impl ApplyWalk {
         on: &Arc<Provisioned>,
         provisioner: &Arc<Provisioner>,
     ) -> Result<(), Unprovisioned> {
-        let (kind, address) = (&*provisioner.kind, &on.address);
+        let kind = &*provisioner.kind;
+        let address = &on.address;
         let Some(config) = self.arguments(on, provisioner).await else {
             return Err(Unprovisioned::Failed("invalid provisioner configuration".into()));
         };
@@ -137,7 +138,9 @@ impl ApplyWalk {
         on: &Arc<Provisioned>,
         provisioner: &Arc<Provisioner>,
     ) -> Option<Value> {
-        let (walk, on, provisioner) = (self.clone(), on.clone(), provisioner.clone());
+        let walk = self.clone();
+        let on = on.clone();
+        let provisioner = provisioner.clone();
         let config = evaluating(move || {
             let schema = schema(&provisioner.kind)?;
             let this = Some(on.object.clone());

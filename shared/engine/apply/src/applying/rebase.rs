@@ -34,7 +34,8 @@ impl<'a> Rebase<'a> {
         ignored: &[Path],
         fresh: &'a Object,
     ) -> Option<Rebase<'a>> {
-        let (old, new) = (change.before.unmark_deep(), fresh.value.unmark_deep());
+        let old = change.before.unmark_deep();
+        let new = fresh.value.unmark_deep();
         let has_changed =
             |path: &&Path| ignore_changes(&new, &old, std::slice::from_ref(*path)) != old;
         let ignored: Vec<Path> = ignored.iter().filter(has_changed).cloned().collect();

@@ -30,9 +30,11 @@ pub(super) async fn remaining<'a>(
     records: &InstanceRecords,
     recorder: &dyn Recorder,
 ) -> Vec<Remaining<'a>> {
-    let (mut all, mut failed) = (Vec::new(), Vec::new());
+    let mut all = Vec::new();
+    let mut failed = Vec::new();
     for id in graph.ids() {
-        let (vertex, mut own) = (graph.vertex(id), Remaining::default());
+        let vertex = graph.vertex(id);
+        let mut own = Remaining::default();
         for invocation in planned.invocations(vertex) {
             let standing = recorder.invocation(&invocation.id()).await;
             own.has_begun |= standing.is_some();
@@ -77,7 +79,8 @@ pub(super) fn remaining_users(
     source: &Vertex,
 ) -> Vec<VertexId> {
     let mut pending = Vec::from_iter(graph.id(source));
-    let (mut seen, mut users) = (HashSet::default(), Vec::new());
+    let mut seen = HashSet::default();
+    let mut users = Vec::new();
     while let Some(id) = pending.pop() {
         for dependent in dependents[id.index()].iter().copied().filter(|id| seen.insert(*id)) {
             match graph.vertex(dependent) {

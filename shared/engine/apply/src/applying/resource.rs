@@ -27,7 +27,9 @@ pub(crate) async fn expand(walk: Arc<ApplyWalk>, resource: ConfigResource) -> Wa
         let expansion = match walk.is_changed(&resource) {
             false => Some(planned_expansion(&walk, &resource, module)),
             true => {
-                let (walk, resource, module) = (walk.clone(), resource.clone(), module.clone());
+                let walk = walk.clone();
+                let resource = resource.clone();
+                let module = module.clone();
                 evaluating(move || {
                     let block = walk.context.configuration.resource(&resource)?;
                     let data = RepetitionData::default();

@@ -84,7 +84,8 @@ impl ApplyWalk {
         verb: &str,
         consequence: &str,
     ) {
-        let (address, ty) = (&change.address, &change.address.resource.ty);
+        let address = &change.address;
+        let ty = &change.address.resource.ty;
         let detail = match self.context.stop.is_handing_over() {
             true => format!(
                 "The {verb} of {address} was stopped because the server was shutting down. {consequence}"
@@ -118,7 +119,8 @@ impl Target {
         claim: &Claim,
         call: &PlannedCall,
     ) -> Option<Work> {
-        let (walk, settling) = (&self.walk, self.settling(change));
+        let walk = &self.walk;
+        let settling = self.settling(change);
         let creates = claim.action == ClaimedAction::Create;
         // A call that crashed its provider would probably do so again.
         let may_repeat = walk.pass != Pass::Recovery;
@@ -172,12 +174,14 @@ impl Target {
         claim: &Claim,
         call: &PlannedCall,
     ) -> Option<Work> {
-        let (walk, is_recovery) = (&self.walk, self.walk.pass == Pass::Recovery);
+        let walk = &self.walk;
+        let is_recovery = self.walk.pass == Pass::Recovery;
         if !has_remote_effects(&change.provider.provider) {
             self.restore(true).await;
             return None;
         }
-        let (intent, estimator) = (claim.intent(), walk.schedule.estimator());
+        let intent = claim.intent();
+        let estimator = walk.schedule.estimator();
         let mut estimate = estimator.estimate_for_adoption(call);
         if let Some(claimed) = intent.estimate.filter(|own| *own > estimate.duration.as_secs()) {
             estimate = estimator.estimate_as_claimed(&self.address.resource.ty, claimed);
@@ -260,7 +264,8 @@ impl Target {
         finishing: &Finishing,
         call: &PlannedCall,
     ) -> Option<Object> {
-        let (walk, claim) = (&self.walk, create.claim);
+        let walk = &self.walk;
+        let claim = create.claim;
         self.admit(call).then_some(())?;
         let intent = CreateIntent { started: create.started(), ..claim.intent() };
         let details = CallDetails { create: Some(intent), ..claim.details() };
@@ -323,7 +328,8 @@ impl Target {
         };
         let object = self.object(change, found, status);
         self.record(&object, self.walk.members.step(&self.address, false)).await;
-        let (address, consequence) = (&self.address, consequence(change));
+        let address = &self.address;
+        let consequence = consequence(change);
         self.fail(
             INTERRUPTED,
             format!("The {verb} of {address} ended without a result, because Plumbline or the provider was stopped. {consequence}"),

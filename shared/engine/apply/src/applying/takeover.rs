@@ -78,7 +78,8 @@ impl Takeover<'_> {
             Ok(held) => held,
             Err(reason) => return Settled::NotNow(reason).into(),
         };
-        let (context, needs) = (settling.context, self.estimate.duration);
+        let context = settling.context;
+        let needs = self.estimate.duration;
         let end = context.environment.clock.now().checked_add(needs);
         let has_time = self.deadline.is_none_or(|d| end.is_ok_and(|end| end <= d.calls_end()));
         if !has_time
@@ -147,7 +148,8 @@ async fn take_turns(
     turns: &Turns,
     finishing: &Finishing,
 ) -> Result<HeldTurns, String> {
-    let (context, parents) = (settling.context, settling.turns_to_finish(finishing));
+    let context = settling.context;
+    let parents = settling.turns_to_finish(finishing);
     loop {
         let taken = match turns.try_take(&parents).await.map_err(|error| error.to_string())? {
             Ok(held) => return Ok(held),
@@ -233,7 +235,8 @@ pub(crate) async fn settle(
             false => Settled::InDoubt.into(),
         };
     };
-    let (provider, configured) = (&*provider, provider_address);
+    let provider = &*provider;
+    let configured = provider_address;
     let prior = takeover.reservation.map_or(&*plan.prior, Reservation::records);
     let settling = Settling { context, provider, schema, configured, address, prior };
     match (Destinations::default().check(&settling, claim).await, claim.action) {

@@ -145,7 +145,8 @@ impl Target {
         let this = self.clone();
         let config = evaluating(move || {
             let block = this.block()?;
-            let (context, module) = (&this.walk.context, &this.address.module);
+            let context = &this.walk.context;
+            let module = &this.address.module;
             let rules = &block.lifecycle.preconditions;
             let object = CheckedObject::ResourcePrecondition(&this.address);
             if !check_rules(context, module, &this.data, None, object, rules) {
@@ -196,7 +197,8 @@ impl Target {
             _ => None,
         };
         // Values that were unknown while planning have not been validated yet. The plan has reported the warnings.
-        let (ty, unmarked) = (&self.address.resource.ty, config.unmark_deep());
+        let ty = &self.address.resource.ty;
+        let unmarked = config.unmark_deep();
         let valid = accepted(self.provider.validate_resource_config(ty, &unmarked, true).await);
         valid.map_err(|failure| self.report_failure(failure)).ok()?;
         let ignore = &self.block()?.lifecycle.ignore_changes;

@@ -42,11 +42,13 @@ impl Selection {
             vertex => vertex.makes_calls(),
         });
         let (done, skipped): (Vec<_>, Vec<_>) = work.partition(|id| needed[id.index()]);
-        let (after_done, after_skipped) = (graph.depending(done), graph.depending(skipped));
+        let after_done = graph.depending(done);
+        let after_skipped = graph.depending(skipped);
         let after_removed = graph.depending(modules_with_leftovers(&graph, configuration, plan));
         let mut selection = Selection::default();
         for id in graph.ids() {
-            let (vertex, at) = (graph.vertex(id), id.index());
+            let vertex = graph.vertex(id);
+            let at = id.index();
             let is_output = matches!(vertex, Vertex::Output(module, _) if module.is_root());
             if after_skipped[at] {
                 selection.skipped.insert(vertex.clone());

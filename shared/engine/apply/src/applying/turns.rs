@@ -52,7 +52,8 @@ fn needed(change: &ResourceInstanceChange, part: Part<'_>, values: &Value) -> BT
         Part::Change if change.action.creates() => (None, Some(values)),
         Part::Change => (Some(&change.before), Some(values)),
     };
-    let (provider, ty) = (&change.provider.provider, &*change.address.resource.ty);
+    let provider = &change.provider.provider;
+    let ty = &*change.address.resource.ty;
     Edit { provider, ty, before, after }.turns()
 }
 
@@ -110,7 +111,8 @@ impl ApplyWalk {
         permit: &VisitPermit,
     ) -> bool {
         let Some(turns) = &self.turns.turns else { return true };
-        let (address, mut shown) = (&change.address, None);
+        let address = &change.address;
+        let mut shown = None;
         loop {
             let taken = match turns.try_take(&parents).await {
                 Ok(Ok(held)) => {

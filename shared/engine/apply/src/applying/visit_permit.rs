@@ -52,7 +52,8 @@ impl ApplyWalk {
         };
         let permit = match change.filter(may_call) {
             Some(change) => {
-                let (provider, ty) = (&change.provider.provider, &change.address.resource.ty);
+                let provider = &change.provider.provider;
+                let ty = &change.address.resource.ty;
                 self.context.permit_to_call(provider, ty).await?
             }
             None => self.context.permit().await?,
@@ -72,7 +73,8 @@ impl ApplyWalk {
         if !wait.await {
             return false;
         }
-        let (provider, ty) = (&change.provider.provider, &change.address.resource.ty);
+        let provider = &change.provider.provider;
+        let ty = &change.address.resource.ty;
         let Some(next) = self.context.permit_to_call(provider, ty).await else { return false };
         permit.replace(Some(next));
         true

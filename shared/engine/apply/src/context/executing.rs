@@ -53,7 +53,8 @@ impl Context {
     ) -> (Applied, Diagnostics) {
         let impure = Some(Arc::new(executing.impure_values().await));
         let attempts_without_progress = executing.attempts_without_progress().await;
-        let (validated, with_files) = (self.validated.clone(), self.with_files.clone());
+        let validated = self.validated.clone();
+        let with_files = self.with_files.clone();
         let invocation = Invocation {
             schedule: schedule.clone(),
             impure,
@@ -110,10 +111,13 @@ impl Context {
         pass: Pass,
     ) -> (Option<Applied>, Diagnostics) {
         let _busy = self.busy.lock().await;
-        let (pool, deadline) = (self.pool(), options.deadline);
-        let (changing, schedule) = (self.for_changes(), invocation.schedule.clone());
+        let pool = self.pool();
+        let deadline = options.deadline;
+        let changing = self.for_changes();
+        let schedule = invocation.schedule.clone();
         let context = changing.planned(configuration, &plan, Operation::Apply, &pool);
-        let (reported, inputs) = (context.diagnostics.clone(), self.provider_inputs);
+        let reported = context.diagnostics.clone();
+        let inputs = self.provider_inputs;
         let work = applying::apply(context, plan, recorder, options, invocation, pass, inputs);
         let applied = changing.supervise_until(&pool, deadline, work).await;
         schedule.walk_ended(self.stop.cause(), self.environment.clock.now());

@@ -120,12 +120,14 @@ impl Context {
         };
         let Some(imported) = &read.current else { return Diagnostics::new() };
         let _busy = self.busy.lock().await;
-        let (pool, unobserved) = (self.pool(), self.unobserved());
+        let pool = self.pool();
+        let unobserved = self.unobserved();
         let now = Some(self.environment.clock.now());
         let context = unobserved.evaluation(configuration, Operation::Plan, variables, now, &pool);
         let work = async {
             let reading = planner::with_providers(context, plan, [&read.provider].into()).await;
-            let (context, configured) = (&*reading.walk.context, &read.provider);
+            let context = &*reading.walk.context;
+            let configured = &read.provider;
             let provider = running_for(context, configured, &address.module.path());
             let schemas = pool.schema(&configured.provider);
             let schema = schemas.as_ref().and_then(|all| all.resources.get(&address.resource.ty));
@@ -138,7 +140,8 @@ impl Context {
                 let error = Diagnostic::error("The object cannot be recorded", detail);
                 return Err(context.take_diagnostics().into_iter().chain([error]).collect());
             };
-            let (provider, prior) = (&*provider, &*plan.prior);
+            let provider = &*provider;
+            let prior = &*plan.prior;
             let settling = Settling { context, provider, schema, configured, address, prior };
             complete_adopted(&settling, imported, config).await
         };

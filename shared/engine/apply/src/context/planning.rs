@@ -65,7 +65,8 @@ impl Context {
                 && !is_empty
                 && !diagnostics.has_errors()
             {
-                let (variables, options) = (variables.clone(), options.clone());
+                let variables = variables.clone();
+                let options = options.clone();
                 match self.rehearsed(configuration, variables, previous.clone(), options, now).await
                 {
                     Ok(found) => rehearsed = found,
@@ -182,7 +183,8 @@ impl Context {
         now: Timestamp,
     ) -> Result<Rehearsed, Diagnostics> {
         let pool = self.pool();
-        let (unobserved, operation) = (self.unobserved(), Operation::Plan);
+        let unobserved = self.unobserved();
+        let operation = Operation::Plan;
         let context = unobserved.evaluation(configuration, operation, variables, Some(now), &pool);
         let rehearsed = planner::rehearse(context, options, previous).await;
         pool.close().await;

@@ -38,7 +38,8 @@ impl Context {
                 saved.plan.variables.insert(name.clone(), value);
             }
         }
-        let (saved, pool) = (Arc::new(saved), self.pool());
+        let saved = Arc::new(saved);
+        let pool = self.pool();
         let recorded = saved.inputs().map(Arc::new);
         let new_context = || {
             let mut context = self.planned(configuration, &saved.plan, Operation::Plan, &pool);
@@ -63,7 +64,8 @@ impl Context {
         addresses: &BTreeSet<ResourceInstance>,
     ) -> (BTreeMap<ResourceInstance, RefreshedInstance>, Diagnostics) {
         let _busy = self.busy.lock().await;
-        let (mut found, mut diagnostics) = (BTreeMap::new(), Diagnostics::new());
+        let mut found = BTreeMap::new();
+        let mut diagnostics = Diagnostics::new();
         for addresses in planner::by_providers(plan, addresses, self.environment.parallelism) {
             let pool = self.pool();
             let context = self.planned(configuration, plan, Operation::Plan, &pool);

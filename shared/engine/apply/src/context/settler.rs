@@ -100,7 +100,8 @@ impl Context {
             return settled.into();
         }
         if has_remote_effects(&provider.provider) {
-            let (environment, quiet) = (&self.environment, takeover.not_before());
+            let environment = &self.environment;
+            let quiet = takeover.not_before();
             let waiting = InFlightCalls::until(&in_flight.address, environment.clock.now(), quiet);
             let stopping = self.stop.reached(StopLevel::Draining);
             if !waiting.outlast(environment, takeover.deadline, stopping).await {

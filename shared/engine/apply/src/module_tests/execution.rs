@@ -154,7 +154,8 @@ impl Execution<'_> {
         }
         let environment = &self.tester.environment;
         let doubles = doubles(environment, &under_test, &configuration, &self.file.file, self.run);
-        let (configuration, doubles) = (Arc::new(configuration), Arc::new(doubles));
+        let configuration = Arc::new(configuration);
+        let doubles = Arc::new(doubles);
         Ok((Prepared { configuration, variables, doubles }, diagnostics))
     }
 

@@ -44,7 +44,8 @@ impl Expectations {
 
     /// Compares the diagnostics of a run's last operation with the expected failures.
     pub(super) fn judge(mut self, diagnostics: Diagnostics) -> Judgement {
-        let (mut remaining, mut met) = (Diagnostics::new(), Diagnostics::new());
+        let mut remaining = Diagnostics::new();
+        let mut met = Diagnostics::new();
         for diagnostic in diagnostics {
             let Some(condition) = &diagnostic.condition else {
                 remaining.push(diagnostic);

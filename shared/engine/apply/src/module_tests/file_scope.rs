@@ -31,7 +31,8 @@ pub(super) fn evaluate_mocks(
     environment: &Environment,
     configuration: &Configuration,
 ) -> Diagnostics {
-    let (outputs, variables) = (&BTreeMap::new(), &BTreeMap::new());
+    let outputs = &BTreeMap::new();
+    let variables = &BTreeMap::new();
     let scope = TestFileScope { environment, configuration, runs: &[], outputs, variables };
     let mut errors = Diagnostics::new();
     for values in file.mock_values_mut() {

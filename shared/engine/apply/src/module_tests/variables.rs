@@ -57,7 +57,8 @@ impl Valuation<'_> {
         let mut external = resolved.values;
         let untyped = |value| InputValue { value, source: ValueSource::Caller };
         external.extend(others.into_iter().map(|(name, value)| (name, untyped(value))));
-        let (pending, failed) = (BTreeSet::new(), BTreeSet::new());
+        let pending = BTreeSet::new();
+        let failed = BTreeSet::new();
         let mut search = Search { external, pending, failed, diagnostics };
 
         let mut found = Variables::new();

@@ -67,8 +67,8 @@ fn a_service_that_throttles_gets_fewer_requests_than_at_a_fixed_parallelism() {
         });
         cloud.state().throttled
     };
-    let (fixed, adaptive) =
-        (throttled(RefreshConcurrency::Fixed), throttled(RefreshConcurrency::Adaptive));
+    let fixed = throttled(RefreshConcurrency::Fixed);
+    let adaptive = throttled(RefreshConcurrency::Adaptive);
     assert!(2 * adaptive < fixed, "{adaptive} of {fixed}");
 }
 
@@ -164,7 +164,8 @@ fn changes_that_fail_before_their_call_do_not_use_up_a_rate() {
         let estate = cloud.estate(CallLimits { limits: vec![limit], ..CallLimits::default() });
         let (configuration, plan, _) = cloud.run(estate.plan_in(&files, &[], PlanMode::Normal));
         cloud.state().invalid.extend((0..30).map(|at| format!("{ROLE}-{at}")));
-        let (context, records) = (estate.context(memory(&files)), estate.records.clone());
+        let context = estate.context(memory(&files));
+        let records = estate.records.clone();
         let options = ApplyOptions { resumed, ..ApplyOptions::default() };
         let (_, errors) =
             cloud.run(context.apply(&configuration, Arc::new(plan), records, options));

@@ -60,7 +60,8 @@ impl Provider for Unchanging {
         &self,
         request: ReadResourceRequest,
     ) -> Result<Response<ReadResourceResponse>, ProviderError> {
-        let (state, private) = (request.current, request.private);
+        let state = request.current;
+        let private = request.private;
         Ok(Response::ok(ReadResourceResponse { state, private, deferred: None, identity: None }))
     }
 
@@ -109,10 +110,12 @@ async fn is_skipped(ty: &'static str) -> bool {
     for instance in state.instances.values_mut() {
         Arc::make_mut(instance).version = Some(records::Version::new("1"));
     }
-    let (context, state) = (estate.context(memory(&files)), Arc::new(state));
+    let context = estate.context(memory(&files));
+    let state = Arc::new(state);
     let scope = RefreshScope::Changed { max_age: Duration::from_secs(60) };
     let plan = |index| {
-        let (variables, options) = (Variables::default(), PlanOptions::default());
+        let variables = Variables::default();
+        let options = PlanOptions::default();
         context.plan_observing(&configuration, variables, state.clone(), options, scope, index)
     };
     let first = Box::pin(plan(CleanIndex::default())).await;

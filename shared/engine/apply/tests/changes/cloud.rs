@@ -201,7 +201,8 @@ impl Provider for Running {
         request: ReadResourceRequest,
     ) -> Result<Response<ReadResourceResponse>, ProviderError> {
         let name = self.1.call(Kind::Refresh, &request.ty, &request.current).await;
-        let (cloud, mut diagnostics) = (self.1.state(), Vec::new());
+        let cloud = self.1.state();
+        let mut diagnostics = Vec::new();
         let mut state = request.current;
         if cloud.denied.contains(&name) {
             diagnostics.push(ProviderDiagnostic::error("Access denied", name));

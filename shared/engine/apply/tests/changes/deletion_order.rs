@@ -26,7 +26,8 @@ fn waits(graph: &OperationGraph, later: &str, earlier: &str) -> bool {
     let [later, earlier] = [later, earlier].map(|name| {
         graph.steps.iter().position(|step| step.name == format!("terraform_data.{name}")).unwrap()
     });
-    let (mut pending, mut seen) = (vec![later], BTreeSet::new());
+    let mut pending = vec![later];
+    let mut seen = BTreeSet::new();
     while let Some(at) = pending.pop() {
         pending.extend(graph.steps[at].after.iter().filter(|on| seen.insert(**on)));
     }

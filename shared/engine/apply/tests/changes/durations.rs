@@ -80,7 +80,8 @@ impl Change {
         let object = |attributes: &Option<Attributes>| {
             attributes.clone().map_or(template.before.clone(), Value::object)
         };
-        (change.before, change.after) = (object(&self.before), object(&self.after));
+        change.before = object(&self.before);
+        change.after = object(&self.after);
         change.private = self.private.as_bytes().into();
         change
     }
@@ -275,7 +276,8 @@ async fn a_delete_depends_on_the_old_object() {
 #[tokio::test]
 async fn a_network_is_slow_to_delete_if_the_plan_takes_a_function_out_of_a_vpc() {
     let function = "aws_lambda_function";
-    let (attached, detached) = (blocks("vpc_config", 1), blocks("vpc_config", 0));
+    let attached = blocks("vpc_config", 1);
+    let detached = blocks("vpc_config", 0);
     let attach = Change {
         before: Some(vec![detached.clone()]),
         ..create(function, std::slice::from_ref(&attached))

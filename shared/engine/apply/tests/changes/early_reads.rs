@@ -156,7 +156,8 @@ fn text(blocks: &[Block], edited: bool) -> String {
     let name = |at: usize| format!("{}{at}", if edit(at) == Edit::Renamed { "new" } else { "r" });
     let mut text = "data \"aws_lookup\" \"it\" { name = \"a\" }\ndata \"tunnel_lookup\" \"it\" { name = \"t\" }\n".to_owned();
     for (at, Block { ty, count, refers_to, uses_lookup, .. }) in blocks.iter().enumerate() {
-        let (mut count, mut value) = (*count, String::new());
+        let mut count = *count;
+        let mut value = String::new();
         match edit(at) {
             Edit::None => {}
             Edit::Value => value += "edited",
@@ -203,7 +204,8 @@ async fn observe(
     blocks: &[Block],
     request: Request,
 ) -> Observed {
-    let (before, after) = (text(blocks, false), text(blocks, true));
+    let before = text(blocks, false);
+    let after = text(blocks, true);
     estate.apply(&before).await;
     let mut state = estate.state();
     // An instance without a version is never skipped.
@@ -215,7 +217,8 @@ async fn observe(
         let files = [("main.tf", text)];
         let not_refreshing = PlanOptions { refresh: false, ..PlanOptions::default() };
         let (configuration, ..) = estate.plan_with(&files, &[], not_refreshing).await;
-        let (context, variables) = (estate.context(memory(&files)), Variables::default());
+        let context = estate.context(memory(&files));
+        let variables = Variables::default();
         Box::pin(context.plan_observing(
             &configuration,
             variables,
@@ -226,7 +229,8 @@ async fn observe(
         ))
         .await
     };
-    let (mut options, mut scope) = (PlanOptions::default(), RefreshScope::All);
+    let mut options = PlanOptions::default();
+    let mut scope = RefreshScope::All;
     let mut index = CleanIndex::default();
     let first_of = |at: usize| {
         let at = at % blocks.len();
@@ -244,7 +248,8 @@ async fn observe(
     }
     for (at, block) in blocks.iter().enumerate() {
         for (key, (tenths, fate)) in block.objects.iter().enumerate() {
-            let (mut cloud, name) = (cloud.state(), format!("{at}-{key}"));
+            let mut cloud = cloud.state();
+            let name = format!("{at}-{key}");
             cloud.latencies.insert(name.clone(), LATENCY * *tenths);
             match fate {
                 0 => cloud.denied.insert(name),

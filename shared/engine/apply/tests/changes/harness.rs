@@ -200,7 +200,8 @@ impl TestEstate {
         configuration: &Arc<Configuration>,
         plan: Plan,
     ) -> (Applied, Diagnostics) {
-        let (context, records) = (self.context(memory(files)), self.records.clone());
+        let context = self.context(memory(files));
+        let records = self.records.clone();
         context.apply(configuration, Arc::new(plan), records, ApplyOptions::default()).await
     }
 

@@ -118,7 +118,8 @@ async fn replacement_in_both_orders() {
             (1, 1, 1)
         );
         let a = "terraform_data.a".parse().unwrap();
-        let (old, new) = (&before.instances[&a], &estate.state().instances[&a]);
+        let old = &before.instances[&a];
+        let new = &estate.state().instances[&a];
         assert_ne!(old.current, new.current);
         assert!(new.deposed.is_empty());
         assert!(estate.plan(&changed).await.changes.is_empty());

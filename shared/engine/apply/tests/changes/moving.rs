@@ -339,7 +339,8 @@ async fn an_object_of_another_type_is_converted_by_its_new_provider() {
 #[tokio::test]
 async fn a_destroy_accepts_the_move_of_an_instance_whose_sibling_stays_behind() {
     for moved in ["", "moved {\nfrom = terraform_data.a[0]\nto = terraform_data.a\n}"] {
-        let (estate, text) = (TestEstate::new(), block("a", "") + moved);
+        let estate = TestEstate::new();
+        let text = block("a", "") + moved;
         estate.apply(&block("a", "count = 2")).await;
         let (_, applied, _) = estate.apply_in(&[("main.tf", &text)], &[], PlanMode::Destroy).await;
         assert_eq!(applied.summary.destroy, 2, "{moved}");

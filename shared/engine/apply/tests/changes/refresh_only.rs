@@ -34,7 +34,8 @@ async fn a_destroy_shows_the_removal_of_an_output_that_was_recorded_as_null() {
         output "constant" { value = 1 }
         output "none" { value = null }
     "#;
-    let (estate, files) = (TestEstate::new(), [("main.tf", text)]);
+    let estate = TestEstate::new();
+    let files = [("main.tf", text)];
     estate.apply_in(&files, &[], PlanMode::RefreshOnly).await;
     assert!(estate.state().outputs["id"].value.is_null());
     let (_, plan, _) = estate.plan_in(&files, &[], PlanMode::Destroy).await;
@@ -47,7 +48,8 @@ async fn a_destroy_shows_the_removal_of_an_output_that_was_recorded_as_null() {
 async fn a_targeted_apply_keeps_an_output_that_was_recorded_as_null() {
     let outputs = "output \"id\" { value = terraform_data.a.id }\noutput \"one\" { value = 1 }";
     let text = block("a", "") + &block("b", "") + outputs;
-    let (estate, files) = (TestEstate::new(), [("main.tf", &*text)]);
+    let estate = TestEstate::new();
+    let files = [("main.tf", &*text)];
     estate.apply_in(&files, &[], PlanMode::RefreshOnly).await;
     let targets = vec!["terraform_data.b".parse().unwrap()];
     estate.apply_with(&files, &[], PlanOptions { targets, ..PlanOptions::default() }).await;

@@ -177,7 +177,8 @@ async fn a_dependency_that_a_move_renames_causes_no_cycle() {
         "resource \"terraform_data\" \"a\" {\n lifecycle { create_before_destroy = true }\n}",
         r#"resource "terraform_data" "user" { input = terraform_data.new.id }"#,
     ] {
-        let (estate, after) = (TestEstate::new(), format!("{moved}{rest}"));
+        let estate = TestEstate::new();
+        let after = format!("{moved}{rest}");
         estate.apply(before).await;
         estate.apply(&after).await;
         assert!(actions(&estate.plan(&after).await).is_empty(), "{rest}");

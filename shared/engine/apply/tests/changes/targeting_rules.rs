@@ -51,7 +51,8 @@ async fn a_dependency_is_changed_only_if_a_target_waits_for_it() {
     ] {
         let estate = created(&[("main.tf", &(block("a", "count = 2") + &user))]).await;
         let text = block("a", arguments) + &user;
-        let (files, options) = ([("main.tf", &*text)], only("terraform_data.user"));
+        let files = [("main.tf", &*text)];
+        let options = only("terraform_data.user");
         assert_eq!(actions(&planned(&estate, &files, options.clone()).await).len(), shown);
         assert_eq!(applied(&estate, &files, options).await, expected, "{arguments}");
     }
@@ -85,7 +86,8 @@ async fn a_skipped_change_does_not_count_against_a_deadline() {
     let options = only("terraform_data.user");
     let (configuration, plan, _) =
         TestEstate::new().plan_with(&[("main.tf", &text)], &[], options.clone()).await;
-    let (budget, estimator) = (TimeBudget::of_length(Duration::ZERO, 1), Estimator::default());
+    let budget = TimeBudget::of_length(Duration::ZERO, 1);
+    let estimator = Estimator::default();
     let long = budget.exceeded_by(&configuration, &plan, &options.targets, &estimator, &[]);
     assert!(long.iter().any(|call| call.address == "terraform_data.a[0]"), "{long:?}");
     assert!(long.iter().all(|call| call.address != "terraform_data.a[1]"), "{long:?}");
@@ -112,8 +114,8 @@ async fn a_removed_resource_is_a_part_of_its_module() {
     let root = CALL.replace("count", "depends_on = [terraform_data.first]\n count")
         + &block("first", "")
         + "output \"size\" { value = length(module.m) }";
-    let (files, target) =
-        ([("main.tf", &*root), ("m/main.tf", "")], "module.m[0].terraform_data.old");
+    let files = [("main.tf", &*root), ("m/main.tf", "")];
+    let target = "module.m[0].terraform_data.old";
     let plan = planned(&estate, &files, only(target)).await;
     assert!(actions(&plan).contains(&"terraform_data.first Create".into()));
     assert!(plan.changes.outputs.is_empty());

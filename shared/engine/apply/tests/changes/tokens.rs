@@ -44,7 +44,8 @@ impl Clock for MovedClock {
         *self.0.0.lock().unwrap()
     }
     fn sleep(&self, duration: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
-        let (shared, until) = (self.0.clone(), self.elapsed() + duration);
+        let shared = self.0.clone();
+        let until = self.elapsed() + duration;
         Box::pin(async move {
             loop {
                 let moved = shared.1.notified();
@@ -282,7 +283,8 @@ impl Provider for Running {
         &self,
         request: OpenEphemeralRequest,
     ) -> Result<Response<OpenEphemeralResponse>, ProviderError> {
-        let (name, fail_on) = (text(&request.config, "name"), text(&request.config, "fail_on"));
+        let name = text(&request.config, "name");
+        let fail_on = text(&request.config, "fail_on");
         self.world.log(format!("open {name}"));
         if fail_on == "open" {
             return Ok(refused("Open"));

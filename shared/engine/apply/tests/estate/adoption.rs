@@ -102,7 +102,8 @@ async fn of_several_strays_one_has_to_be_named() {
     let a = address("test_thing.a");
     scene.stray("one", "r1").await;
     scene.stray("two", "r2b").await;
-    let (prefix, config) = (RunId::from_stored("r"), Default::default());
+    let prefix = RunId::from_stored("r");
+    let config = Default::default();
     let ambiguous = scene.estate.dismiss(&a, Some(&prefix), &scene.by, &config).await;
     assert!(matches!(ambiguous, Err(AdoptionError::SeveralStrays { .. })), "{ambiguous:?}");
     let several = scene.estate.adopt_stray(&a, None, &scene.by).await;
@@ -116,7 +117,9 @@ async fn of_several_strays_one_has_to_be_named() {
 
 #[tokio::test]
 async fn strays_of_both_layouts_are_found_and_those_of_other_instances_stay() {
-    let (scene, a, run) = (scene(), address("test_thing.a"), RunId::from_stored("r2"));
+    let scene = scene();
+    let a = address("test_thing.a");
+    let run = RunId::from_stored("r2");
     scene.stray("released", "r1").await;
     for name in ["test_thing.a", "test_thing.b"] {
         let mut body = body(name, "r2");
@@ -207,7 +210,8 @@ async fn what_a_transaction_has_claimed_is_left_alone() {
 #[tokio::test]
 async fn a_kept_file_becomes_the_record_where_it_belongs() {
     let scene = scene();
-    let (a, b) = (address("test_thing.a"), address("test_thing.b"));
+    let a = address("test_thing.a");
+    let b = address("test_thing.b");
     let kept = body("kept", "r1").to_string();
     let other = scene.estate.adopt_file(&b, "kept.json", kept.as_bytes(), &scene.by).await;
     assert!(matches!(other, Err(AdoptionError::OtherFile { .. })), "{other:?}");
@@ -219,7 +223,8 @@ async fn a_kept_file_becomes_the_record_where_it_belongs() {
 
 #[tokio::test]
 async fn an_object_that_another_instance_records_is_neither_offered_nor_adopted() {
-    let (a, b) = (address("test_thing.a"), address("test_thing.b"));
+    let a = address("test_thing.a");
+    let b = address("test_thing.b");
     let candidate = |id: &str| {
         Candidate::found(Some(id.into()), String::new())
             .identified(ObjectId::of_stored(&object(id)))
@@ -229,7 +234,8 @@ async fn an_object_that_another_instance_records_is_neither_offered_nor_adopted(
     for (provider, is_same) in
         [(own.as_str(), true), ("provider[\"example.com/other/test\"]", false)]
     {
-        let (scene, mut neighbour) = (scene(), body("i-1", "r1"));
+        let scene = scene();
+        let mut neighbour = body("i-1", "r1");
         scene
             .record(&json!({
                 "format": 1, "address": "test_thing.a", "kind": "shell", "revision": "",

@@ -36,8 +36,10 @@ fn is_sealed<T: std::fmt::Debug>(answer: &Result<T, EstateError>) -> bool {
 
 #[tokio::test]
 async fn everything_is_copied_and_only_the_copy_is_open() {
-    let (old, new) = (filled().await, Arc::new(MemoryStore::new()));
-    let (from, to) = (estate_with(old.clone(), clock(), 2), estate_with(new.clone(), clock(), 3));
+    let old = filled().await;
+    let new = Arc::new(MemoryStore::new());
+    let from = estate_with(old.clone(), clock(), 2);
+    let to = estate_with(new.clone(), clock(), 3);
     let before = from.read_header().await.unwrap().unwrap();
     assert_eq!(from.copy_to(&to).await.unwrap(), Some(RECORDS.len()));
     assert_eq!(bodies(&old).await, bodies(&new).await);
@@ -57,7 +59,8 @@ async fn killed_after_any_write_the_same_call_goes_on() {
     // The source's seal, the target's header, each record, and unsealing the target.
     let writes = RECORDS.len() as u64 + 3;
     for last in 1..=writes {
-        let (old, new) = (filled().await, Arc::new(MemoryStore::new()));
+        let old = filled().await;
+        let new = Arc::new(MemoryStore::new());
         let killed = Arc::new(Notify::new());
         let dying = |store: Arc<MemoryStore>, at: u64| {
             let killed = killed.clone();
@@ -76,8 +79,8 @@ async fn killed_after_any_write_the_same_call_goes_on() {
             _ = from.copy_to(&to) => panic!("not killed at write {last}"),
             () = killed.notified() => {}
         }
-        let (from, to) =
-            (estate_with(old.clone(), clock(), 4), estate_with(new.clone(), clock(), 5));
+        let from = estate_with(old.clone(), clock(), 4);
+        let to = estate_with(new.clone(), clock(), 5);
         assert!(is_sealed(&from.read_header().await), "{last}");
         let opened = last == writes;
         assert_eq!(matches!(to.read_header().await, Ok(Some(_))), opened, "{last}");
@@ -89,7 +92,8 @@ async fn killed_after_any_write_the_same_call_goes_on() {
 
 #[tokio::test]
 async fn a_copy_that_was_never_finished_can_be_given_up() {
-    let (old, new) = (filled().await, Arc::new(MemoryStore::new()));
+    let old = filled().await;
+    let new = Arc::new(MemoryStore::new());
     new.put_if_absent(&key("elsewhere"), "x".into()).await.unwrap();
     let from = estate_with(old.clone(), clock(), 2);
     let to = estate_with(new.clone(), clock(), 3);
@@ -115,9 +119,10 @@ async fn a_copy_that_was_never_finished_can_be_given_up() {
 #[tokio::test]
 async fn a_target_that_was_only_initialized_is_replaced_even_if_the_copy_is_interrupted() {
     for delivered in 0..4 {
-        let (old, new) = (filled().await, Arc::new(MemoryStore::new()));
-        let (from, to) =
-            (estate_with(old.clone(), clock(), 2), estate_with(new.clone(), clock(), 3));
+        let old = filled().await;
+        let new = Arc::new(MemoryStore::new());
+        let from = estate_with(old.clone(), clock(), 2);
+        let to = estate_with(new.clone(), clock(), 3);
         let lineage = from.read_header().await.unwrap().unwrap().lineage;
         from.ensure_plan_key().await.unwrap();
         to.create_if_absent().await.unwrap();
@@ -137,8 +142,10 @@ async fn a_target_that_was_only_initialized_is_replaced_even_if_the_copy_is_inte
 
 #[tokio::test]
 async fn another_estate_is_never_written_over_and_a_changed_copy_is_noticed() {
-    let (old, new) = (filled().await, Arc::new(MemoryStore::new()));
-    let (from, to) = (estate_with(old.clone(), clock(), 2), estate_with(new.clone(), clock(), 3));
+    let old = filled().await;
+    let new = Arc::new(MemoryStore::new());
+    let from = estate_with(old.clone(), clock(), 2);
+    let to = estate_with(new.clone(), clock(), 3);
     to.create_if_absent().await.unwrap();
     new.put_if_absent(&key("r/i/theirs"), "x".into()).await.unwrap();
     assert!(matches!(from.copy_to(&to).await, Err(CopyError::Occupied { .. })));
@@ -163,8 +170,8 @@ async fn another_estate_is_never_written_over_and_a_changed_copy_is_noticed() {
 #[tokio::test]
 async fn an_estate_is_not_copied_onto_itself() {
     let store = filled().await;
-    let (one, same) =
-        (estate_with(store.clone(), clock(), 2), estate_with(store.clone(), clock(), 3));
+    let one = estate_with(store.clone(), clock(), 2);
+    let same = estate_with(store.clone(), clock(), 3);
     let refused = one.copy_to(&same).await;
     assert!(matches!(refused, Err(CopyError::BothOpen { .. })), "{refused:?}");
     let refused = one.abandon_copy_to(&same).await;
@@ -175,8 +182,10 @@ async fn an_estate_is_not_copied_onto_itself() {
 
 #[tokio::test]
 async fn a_copy_that_has_gone_on_to_a_third_place_is_neither_made_again_nor_given_up() {
-    let (old, new) = (filled().await, Arc::new(MemoryStore::new()));
-    let (from, to) = (estate_with(old.clone(), clock(), 2), estate_with(new.clone(), clock(), 3));
+    let old = filled().await;
+    let new = Arc::new(MemoryStore::new());
+    let from = estate_with(old.clone(), clock(), 2);
+    let to = estate_with(new.clone(), clock(), 3);
     from.copy_to(&to).await.unwrap();
     let lineage = to.read_header().await.unwrap().unwrap().lineage.0;
     let header = new.get(&key("estate")).await.unwrap().unwrap();
@@ -206,8 +215,10 @@ async fn an_estate_under_way_is_not_copied() {
 
 #[tokio::test]
 async fn records_that_have_changed_come_back() {
-    let (old, new) = (filled().await, Arc::new(MemoryStore::new()));
-    let (from, to) = (estate_with(old.clone(), clock(), 2), estate_with(new.clone(), clock(), 3));
+    let old = filled().await;
+    let new = Arc::new(MemoryStore::new());
+    let from = estate_with(old.clone(), clock(), 2);
+    let to = estate_with(new.clone(), clock(), 3);
     from.copy_to(&to).await.unwrap();
     for entry in new.list("state/prod/r/i/").await.unwrap() {
         new.delete(&entry.key, &entry.version).await.unwrap();

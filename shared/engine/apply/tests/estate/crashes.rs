@@ -46,7 +46,8 @@ async fn prepared(store: Arc<MemoryStore>, clock: Arc<TestClock>) {
 
 /// Runs a transaction that dies after write number `last`. Returns `false` if it ended before that write.
 async fn dies_after(last: u64, lose_answers: bool) -> bool {
-    let (below, clock) = (Arc::new(MemoryStore::new()), clock());
+    let below = Arc::new(MemoryStore::new());
+    let clock = clock();
     prepared(below.clone(), clock.clone()).await;
     let died = Arc::new(Notify::new());
     let observer = died.clone();

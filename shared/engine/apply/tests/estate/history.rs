@@ -43,7 +43,8 @@ async fn ids_at(estate: &Estate, name: &str) -> Result<Vec<String>, HistoryError
 #[tokio::test]
 async fn a_crash_after_any_write_loses_no_state_and_invents_none() {
     for last in 1.. {
-        let (store, clock) = (Arc::new(MemoryStore::new()), clock());
+        let store = Arc::new(MemoryStore::new());
+        let clock = clock();
         let estate = estate_with(store.clone(), clock.clone(), 1);
         apply(&estate, "first", &["a", "b"]).await;
         let died = Arc::new(Notify::new());
@@ -90,7 +91,8 @@ async fn runs_that_interleave_each_get_the_state_at_their_own_end() {
     slow.recorder().write(&address("test_thing.a"), &instance("end"), Step::Done).await.unwrap();
     let header = slow.commit().await.unwrap();
     let log = estate.history_log().await.unwrap();
-    let (quick, slow) = (log.state_at("quick").unwrap(), log.state_at("slow").unwrap());
+    let quick = log.state_at("quick").unwrap();
+    let slow = log.state_at("slow").unwrap();
     assert_eq!(ids(&quick.state), ["slow", "quick"]);
     assert_eq!(ids(&slow.state), ["end", "quick"]);
     assert_eq!((quick.concurrent.len(), slow.concurrent.len()), (1, 0));
@@ -126,7 +128,8 @@ async fn the_cost_follows_the_change_and_not_the_estate_or_the_history() {
 
 #[tokio::test]
 async fn replaced_values_expire_and_current_ones_do_not() {
-    let (store, clock) = (Arc::new(MemoryStore::new()), clock());
+    let store = Arc::new(MemoryStore::new());
+    let clock = clock();
     let estate = estate_with(store, clock.clone(), 1);
     apply(&estate, "day0", &["a", "b"]).await;
     estate.set_history_retention(10 * DAY).await.unwrap();

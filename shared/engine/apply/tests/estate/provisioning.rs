@@ -132,7 +132,8 @@ async fn provisioners_that_died_are_no_doubt_and_the_object_stays_tainted() {
     assert_eq!(next.claim(members, None).await.unwrap(), [], "its plan holds");
     next.put_off().await.unwrap();
     let after = scene.reading().await;
-    let (was, is) = (&before.records[&address(A)], &after.records[&address(A)]);
+    let was = &before.records[&address(A)];
+    let is = &after.records[&address(A)];
     assert_eq!((&is.doubt, &is.revision), (&None, &was.revision));
     assert_eq!(status(&after), Some(ObjectStatus::Tainted));
 

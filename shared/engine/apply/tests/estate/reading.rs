@@ -80,7 +80,8 @@ async fn tombstones_count_as_absent_and_are_swept_by_a_later_transaction() {
 async fn a_move_that_died_half_way_shows_the_object_once() {
     let store = Arc::new(MemoryStore::new());
     let estate = estate(store.clone());
-    let (a, b) = (address("test_thing.a"), address("test_thing.b"));
+    let a = address("test_thing.a");
+    let b = address("test_thing.b");
     let run = executing(&estate, "p1").await;
     run.recorder().write(&a, &instance("i-1"), Step::Done).await.unwrap();
     let key = estate.keys().instance(&a).unwrap();

@@ -41,7 +41,8 @@ async fn an_apply_costs_k_plus_two_for_each_call_plus_outputs_plus_ten_writes_at
         (&*names[1], ClaimedAction::DeleteThenCreate),
     ];
     let run = claiming(&estate, "p2", &replace).await;
-    let (first, second) = (address(&names[0]), address(&names[1]));
+    let first = address(&names[0]);
+    let second = address(&names[1]);
     let key = DeposedKey::new([0, 0, 0, 1]);
     let create = Call { put_aside: Some(key.clone()), ..call(ClaimedAction::Create) };
     run.recorder().begin(&first, &create).await.unwrap();
@@ -129,8 +130,8 @@ async fn what_a_refresh_records_first_stays_recorded() {
 #[tokio::test]
 async fn a_result_whose_record_was_lost_is_kept_beside_it() {
     let store = Arc::new(MemoryStore::new());
-    let (ours, theirs) =
-        (estate_with(store.clone(), clock(), 1), estate_with(store.clone(), clock(), 2));
+    let ours = estate_with(store.clone(), clock(), 1);
+    let theirs = estate_with(store.clone(), clock(), 2);
     let a = address("test_thing.a");
     let reading = ours.read().await.unwrap();
     let run = executing_from(&ours, "p1", reading).await;
@@ -166,8 +167,8 @@ async fn a_result_whose_record_was_lost_is_kept_beside_it() {
 #[tokio::test]
 async fn a_refresh_gives_way_to_whoever_wrote_meanwhile() {
     let store = Arc::new(MemoryStore::new());
-    let (ours, theirs) =
-        (estate_with(store.clone(), clock(), 1), estate_with(store.clone(), clock(), 2));
+    let ours = estate_with(store.clone(), clock(), 1);
+    let theirs = estate_with(store.clone(), clock(), 2);
     let a = address("test_thing.a");
     executing(&ours, "p0").await.recorder().write(&a, &instance("old"), Step::Done).await.unwrap();
     let run = executing(&ours, "p1").await;
@@ -320,9 +321,10 @@ async fn a_store_that_stays_away_spills_to_a_file() {
 #[tokio::test]
 async fn an_output_is_written_from_what_was_read_of_it() {
     let store = Arc::new(MemoryStore::new());
-    let (ours, theirs) =
-        (estate_with(store.clone(), clock(), 1), estate_with(store.clone(), clock(), 2));
-    let (run, other) = (executing(&ours, "p1").await, executing(&theirs, "p2").await);
+    let ours = estate_with(store.clone(), clock(), 1);
+    let theirs = estate_with(store.clone(), clock(), 2);
+    let run = executing(&ours, "p1").await;
+    let other = executing(&theirs, "p2").await;
     let outputs = |n: i64| BTreeMap::from([(Arc::from("o"), Value::number(n))]);
     let write = async |of: &Executing, n| {
         of.recorder().write_outputs(&BTreeMap::new(), &outputs(n)).await.unwrap()

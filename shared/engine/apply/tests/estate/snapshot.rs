@@ -128,10 +128,13 @@ async fn the_snapshot_outlives_the_artifacts() {
 
 #[tokio::test]
 async fn an_estate_that_arrives_without_an_apply_has_a_snapshot() {
-    let (source, migrated, pushed, copied) =
-        (Counted::new(), Counted::new(), Counted::new(), Counted::new());
+    let source = Counted::new();
+    let migrated = Counted::new();
+    let pushed = Counted::new();
+    let copied = Counted::new();
     apply(&source.estate(1), "p1", 0..20).await;
-    let (state, by) = (plan(&source.estate(2)).await.state, Principal::from_stored("ada"));
+    let state = plan(&source.estate(2)).await.state;
+    let by = Principal::from_stored("ada");
     migrated.estate(3).take_over(&state, "file", &by).await.unwrap();
     pushed.estate(4).push(&state, "file", &by, PushRules::Checked).await.unwrap();
     source.estate(5).copy_to(&copied.estate(6)).await.unwrap();
@@ -184,7 +187,8 @@ async fn a_snapshot_that_is_stale_by_more_than_a_tenth_is_written_anew() {
 
 #[tokio::test]
 async fn a_replaced_value_leaves_the_snapshot_when_it_leaves_the_history() {
-    let (store, clock) = (Arc::new(OneByOne(MemoryStore::new())), clock());
+    let store = Arc::new(OneByOne(MemoryStore::new()));
+    let clock = clock();
     let estate = estate_with(store, clock.clone(), 1);
     apply(&estate, "p1", 0..100).await;
     estate.set_history_retention(100).await.unwrap();
@@ -241,8 +245,8 @@ async fn a_store_that_reads_in_bulk_keeps_none() {
 
 /// Checks that looking back through the snapshots gives what the entries themselves give.
 async fn assert_same_as_the_entries(estate: &Estate) {
-    let (log, outline) =
-        (estate.history_log().await.unwrap(), estate.history_outline().await.unwrap());
+    let log = estate.history_log().await.unwrap();
+    let outline = estate.history_outline().await.unwrap();
     let points = log.points(&Selection::default());
     assert_eq!(format!("{:?}", outline.points(&Selection::default())), format!("{points:?}"));
     assert!(outline.damaged().eq(log.damaged()));
@@ -271,7 +275,8 @@ async fn looking_back_after_600_runs_takes_at_most_60_requests() {
     assert_eq!(estate.history().await.unwrap().len(), 608);
     assert_eq!(requests(), 16);
 
-    let (outline, mut one) = (estate.history_outline().await.unwrap(), Selection::default());
+    let outline = estate.history_outline().await.unwrap();
+    let mut one = Selection::default();
     one.add("test_thing.a[0]").unwrap();
     let points = outline.points(&Selection::default());
     assert_eq!((points.len(), outline.points(&one).len(), requests()), (608, 50, 14));
@@ -294,7 +299,8 @@ async fn looking_back_stays_cheap_after_postponed_runs_a_purge_and_a_copy() {
         counted.estate(9).history_outline().await.unwrap();
         counted.trips()
     }
-    let (source, copied) = (Counted::new(), Counted::new());
+    let source = Counted::new();
+    let copied = Counted::new();
     let estate = source.estate(1);
     for run in 1..=7 {
         let postponed = format!("w{run}");
@@ -315,7 +321,8 @@ async fn looking_back_stays_cheap_after_postponed_runs_a_purge_and_a_copy() {
 #[tokio::test]
 async fn the_snapshot_of_the_history_hides_no_change_to_an_entry() {
     let counted = Counted::new();
-    let (estate, store) = (counted.estate(1), &counted.records);
+    let estate = counted.estate(1);
+    let store = &counted.records;
     for run in 1..=10 {
         apply(&estate, &format!("p{run}"), [run % 3]).await;
     }

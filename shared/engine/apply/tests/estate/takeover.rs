@@ -252,7 +252,8 @@ async fn what_a_call_was_to_refer_to_counts_whoever_finds_it_in_flight() {
     assert!(refers(estate_with(store, clock(), 2)).await);
     // Second case: another transaction takes over, with and without a settler.
     for settler in [Some(&Changed as &dyn Settler), None] {
-        let (store, clock) = (Arc::new(MemoryStore::new()), clock());
+        let store = Arc::new(MemoryStore::new());
+        let clock = clock();
         let dead = in_flight(store.clone(), clock.clone()).await;
         let ours = estate_with(store, clock.clone(), 2);
         clock.0.store(NOW + 96, Ordering::Relaxed);
@@ -284,7 +285,8 @@ async fn what_is_left_and_nobody_can_go_on_with_is_taken_over_at_once() {
         ("unsaved", vec![], vec![NOW + skew + margin]),
         ("that of a file", vec![Some(RejectCode::Busy)], vec![]),
     ] {
-        let (store, clock) = (Arc::new(MemoryStore::new()), clock());
+        let store = Arc::new(MemoryStore::new());
+        let clock = clock();
         let theirs = estate_with(store.clone(), clock.clone(), 1);
         let ours = estate_with(store, clock, 2);
         let mut first = request("p1", "r1");
@@ -329,12 +331,14 @@ async fn a_claim_that_arrives_after_the_takeover_is_taken_back_by_who_meets_it()
 #[tokio::test]
 async fn a_move_that_died_half_way_is_settled_from_its_target() {
     for written in 0..=1 {
-        let (below, clock) = (Arc::new(MemoryStore::new()), clock());
+        let below = Arc::new(MemoryStore::new());
+        let clock = clock();
         let estate = estate_with(below.clone(), clock.clone(), 1);
         let run = executing(&estate, "p0").await;
         run.recorder().write(&address("test_thing.a"), &instance("i"), Step::Done).await.unwrap();
         run.commit().await.unwrap();
-        let (a, b) = (address("test_thing.a"), address("test_thing.b"));
+        let a = address("test_thing.a");
+        let b = address("test_thing.b");
         let both = [(A, ClaimedAction::Move), (B, ClaimedAction::Move)];
         let mut members = members_now(&estate, &both).await;
         members.get_mut(&a).unwrap().moves_to = Some(b.clone());

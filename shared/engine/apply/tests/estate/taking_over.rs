@@ -41,8 +41,8 @@ fn state() -> State {
 #[test]
 fn what_is_read_is_written_again() {
     let written = state_file::write(&state(), "1.11.4").unwrap();
-    let (before, after): (serde_json::Value, serde_json::Value) =
-        (serde_json::from_str(FILE).unwrap(), serde_json::from_slice(&written).unwrap());
+    let before: serde_json::Value = serde_json::from_str(FILE).unwrap();
+    let after: serde_json::Value = serde_json::from_slice(&written).unwrap();
     let mut before = before;
     // The writer includes the fields that are optional in a state file.
     for resource in before["resources"].as_array_mut().unwrap() {
@@ -96,7 +96,8 @@ async fn killed_after_any_write_the_estate_stays_closed_and_the_same_call_begins
             false => Answer::Deliver,
         });
         let estate = estate_with(Arc::new(dying), clock(), 1);
-        let (state, principal) = (state(), principal());
+        let state = state();
+        let principal = principal();
         tokio::select! {
             _ = estate.take_over(&state, "file", &principal) => panic!("not killed at write {last}"),
             () = killed.notified() => {}

@@ -215,7 +215,8 @@ async fn many_transactions_raise_the_serial_together() {
     let reading = estate_with(store.clone(), clock(), 1).read().await.unwrap();
     let tasks: Vec<_> = (0..8)
         .map(|n| {
-            let (store, reading) = (store.clone(), reading.clone());
+            let store = store.clone();
+            let reading = reading.clone();
             tokio::spawn(async move {
                 let estate = estate_with(store, clock(), 10 + n);
                 let begun = undecided(&estate, request(&format!("p{n}"), "r")).await;
@@ -255,7 +256,8 @@ impl Clock for Pacemaker {
 
 #[tokio::test]
 async fn a_heartbeat_renews_the_lease_for_as_long_as_its_process_lives() {
-    let (now, beats) = (Arc::new(AtomicI64::new(NOW)), Arc::new(Semaphore::new(0)));
+    let now = Arc::new(AtomicI64::new(NOW));
+    let beats = Arc::new(Semaphore::new(0));
     let clock = Arc::new(Pacemaker { now, beats });
     let store = Arc::new(MemoryStore::new());
     let name = EstateName::new("prod").unwrap();
@@ -305,7 +307,8 @@ async fn a_clock_that_is_not_the_stores_begins_nothing() {
 #[tokio::test]
 async fn a_lease_that_ends_while_a_call_is_announced_ends_the_call_too() {
     let clock = clock();
-    let (slow, moved) = (Arc::new(AtomicBool::new(false)), clock.clone());
+    let slow = Arc::new(AtomicBool::new(false));
+    let moved = clock.clone();
     let is_slow = slow.clone();
     let store = ObservedStore::new(MemoryStore::new(), move |_: &Write| {
         if is_slow.swap(false, Ordering::SeqCst) {

@@ -112,7 +112,8 @@ fn a_computed_attribute_that_is_newly_filled_is_reported() {
 #[test]
 fn what_is_gone_or_appeared_or_was_not_read_rejects() {
     let mut saved = plan();
-    let (a, key) = (address("test_thing.a"), DeposedKey::new([9; 4]));
+    let a = address("test_thing.a");
+    let key = DeposedKey::new([9; 4]);
     let mut world: Read = saved.plan.refreshed.clone();
     world.get_mut(&a).unwrap().current = None;
     let check = |saved: &SavedPlan, world: &Read| {

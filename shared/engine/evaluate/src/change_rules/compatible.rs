@@ -33,7 +33,8 @@ fn object(schema: &Block, planned: &Value, actual: &Value, path: &Path, out: &mu
     }
     for (name, nested) in &schema.blocks {
         let path = path.child(PathStep::Attribute(name.clone()));
-        let (planned, actual) = (attribute(planned, name), attribute(actual, name));
+        let planned = attribute(planned, name);
+        let actual = attribute(actual, name);
         nested_block(nested, &planned.unmark(), &actual.unmark(), &path, out);
     }
 }
@@ -115,7 +116,8 @@ fn count_changed(
     path: &Path,
     out: &mut Vec<Violation>,
 ) -> bool {
-    let (before, after) = (length(planned), length(actual));
+    let before = length(planned);
+    let after = length(actual);
     if before != after {
         out.push(Violation::new(path, format!("{what} changed from {before} to {after}")));
     }
@@ -129,7 +131,8 @@ fn set_elements(
     out: &mut Vec<Violation>,
     fits: impl Fn(&Value, &Value) -> bool,
 ) {
-    let (p, a) = (planned.as_slice().unwrap_or(&[]), actual.as_slice().unwrap_or(&[]));
+    let p = planned.as_slice().unwrap_or(&[]);
+    let a = actual.as_slice().unwrap_or(&[]);
     // Equal sets need no pairing, which would be quadratic.
     if p == a {
         return;

@@ -24,7 +24,8 @@ fn ignore(prior: &Value, config: &Value, path: &Path) -> Option<Value> {
         Some((PathStep::Key(_), map)) => &Path(map.to_vec()),
         _ => path,
     };
-    let (before, wanted) = (whole.get(prior)?, whole.get(config)?);
+    let before = whole.get(prior)?;
+    let wanted = whole.get(config)?;
     if before == wanted {
         return None;
     }

@@ -109,6 +109,7 @@ fn length(value: &Value) -> usize {
 pub fn changes_at(path: &Path, prior: &Value, planned: &Value) -> bool {
     let at =
         |object| path.get(object).filter(|value| !value.is_null()).map(|value| value.unmark_deep());
-    let (before, after) = (at(prior), at(planned));
+    let before = at(prior);
+    let after = at(planned);
     before != after || after.is_some_and(|after| !after.is_wholly_known())
 }

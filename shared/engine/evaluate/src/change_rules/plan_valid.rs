@@ -33,8 +33,9 @@ fn block(
     attributes(&schema.attributes, prior, config, planned, path, out);
     for (name, nested) in &schema.blocks {
         let path = path.child(PathStep::Attribute(name.clone()));
-        let (prior, config, planned) =
-            (attribute(prior, name), attribute(config, name), attribute(planned, name));
+        let prior = attribute(prior, name);
+        let config = attribute(config, name);
+        let planned = attribute(planned, name);
         if planned == config {
             continue;
         }
@@ -272,7 +273,8 @@ fn nested_attribute(
         return;
     }
     let counts_agree = |out: &mut Vec<Violation>| {
-        let (plan, config) = (length(planned), length(config));
+        let plan = length(planned);
+        let config = length(config);
         if plan != config {
             out.push(Violation::new(
                 path,

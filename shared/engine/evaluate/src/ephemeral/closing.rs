@@ -34,7 +34,8 @@ pub async fn close_left(ephemerals: &OpenEphemerals, environment: &Environment) 
 
 async fn close_one(context: &EvalContext, mut closing: Closing) {
     let block = context.configuration.resource(&closing.address.config());
-    let (body, place) = (block.map(|b| &*b.config), block.map(|b| b.span));
+    let body = block.map(|b| &*b.config);
+    let place = block.map(|b| b.span);
     let shown = closing.address.to_string();
     let warnings = std::mem::take(&mut closing.warnings);
     context.report(in_body(warnings, body, place, &shown));
@@ -51,7 +52,8 @@ async fn call(
     closing: &Closing,
     environment: &Environment,
 ) -> Result<Vec<ProviderDiagnostic>, CallFailure> {
-    let (address, step) = (&closing.address, EphemeralStep::Close);
+    let address = &closing.address;
+    let step = EphemeralStep::Close;
     environment.hook(|h| h.pre_ephemeral(address, step));
     let closed = closing.close().await;
     let error_summary = closed.as_ref().err().map(CallFailure::summary);

@@ -30,7 +30,8 @@ pub async fn open(context: &Arc<EvalContext>, resource: &ConfigResource) -> Walk
         };
         let absolute = resource.resource.absolute(module);
         for key in expansion.keys() {
-            let (data, address) = (expansion.data(&key), absolute.instance(key));
+            let data = expansion.data(&key);
+            let address = absolute.instance(key);
             match declared.for_instance(context, &address, &data).await {
                 Some(declared) => {
                     instances.push(Opening { context: context.clone(), declared, address, data })
@@ -103,7 +104,8 @@ impl Opening {
         evaluating(move || {
             let Opening { context, declared, address, data } = &*this;
             let block = declared.block()?;
-            let (reader, module) = (Reader::Instance(address.clone()), &address.module);
+            let reader = Reader::Instance(address.clone());
+            let module = &address.module;
             let rules = &block.lifecycle.preconditions;
             let object = CheckedObject::ResourcePrecondition(address);
             if !check_rules_for(&reader, context, module, data, None, object, rules) {
@@ -122,9 +124,11 @@ impl Opening {
         &self,
         config: Value,
     ) -> Result<(OpenEphemeralResponse, Vec<ProviderDiagnostic>), CallFailure> {
-        let (provider, ty) = (&self.declared.provider, self.address.resource.ty.clone());
+        let provider = &self.declared.provider;
+        let ty = self.address.resource.ty.clone();
         let ((), mut warnings) = accepted(provider.validate_ephemeral_config(&ty, &config).await)?;
-        let (environment, step) = (&self.context.environment, EphemeralStep::Open);
+        let environment = &self.context.environment;
+        let step = EphemeralStep::Open;
         environment.hook(|h| h.pre_ephemeral(&self.address, step));
         let request = OpenEphemeralRequest {
             ty,
@@ -180,7 +184,8 @@ impl Opening {
         evaluating(move || {
             let Opening { context, declared, address, data } = &*this;
             let Some(block) = declared.block() else { return false };
-            let (reader, module) = (Reader::Instance(address.clone()), &address.module);
+            let reader = Reader::Instance(address.clone());
+            let module = &address.module;
             let rules = &block.lifecycle.postconditions;
             let object = CheckedObject::ResourcePostcondition(address);
             check_rules_for(&reader, context, module, data, Some(&value), object, rules)

@@ -171,7 +171,8 @@ impl EvalContext {
         let (summary, what) = if extent.depth > DEEPEST_STORED {
             ("Value nested too deeply", format!("is nested more than {DEEPEST_STORED} levels deep"))
         } else if extent.bytes > Extent::MOST_WRITTEN {
-            let (bytes, digits) = (Extent::MOST_WRITTEN, values::Number::MOST_DIGITS);
+            let bytes = Extent::MOST_WRITTEN;
+            let digits = values::Number::MOST_DIGITS;
             let what = format!(
                 "takes more than {bytes} bytes or has a number with over {digits} digits (in YAML, \
                  quote a hash such as 1e23456)"
@@ -234,8 +235,8 @@ impl EvalContext {
                 Some(Box::new(RecordedFiles { files, digests, site: site(), is_repeated }))
             }
             Operation::Apply => {
-                let (planned, exempt) =
-                    (&self.inputs.planned.as_ref()?.files, &self.inputs.changed_files);
+                let planned = &self.inputs.planned.as_ref()?.files;
+                let exempt = &self.inputs.changed_files;
                 Some(Box::new(GuardedFiles { files, planned, exempt, site: site() }))
             }
             Operation::Validate | Operation::Inspect => None,

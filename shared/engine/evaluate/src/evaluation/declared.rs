@@ -78,8 +78,10 @@ impl Declared {
         if !context.configuration.has_provider_instances(&self.provider_address) {
             return Some(self.clone());
         }
-        let (this, context, address, data) =
-            (self.clone(), context.clone(), address.clone(), data.clone());
+        let this = self.clone();
+        let context = context.clone();
+        let address = address.clone();
+        let data = data.clone();
         evaluating(move || {
             let provider =
                 provider_instances::select(&context, &this.provider_address, &address, &data)?;
@@ -105,7 +107,9 @@ impl Declared {
         context: &Arc<EvalContext>,
         module: &ModuleInstance,
     ) -> Option<Expansion> {
-        let (declared, context, module) = (self.clone(), context.clone(), module.clone());
+        let declared = self.clone();
+        let context = context.clone();
+        let module = module.clone();
         evaluating(move || {
             let block = declared.block()?;
             let reader = Reader::Expansion(declared.resource.resource.absolute(&module));

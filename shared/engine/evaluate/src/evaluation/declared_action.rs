@@ -58,7 +58,9 @@ impl DeclaredAction {
         context: &Arc<EvalContext>,
         module: &ModuleInstance,
     ) -> Option<Expansion> {
-        let (declared, context, module) = (self.clone(), context.clone(), module.clone());
+        let declared = self.clone();
+        let context = context.clone();
+        let module = module.clone();
         evaluating(move || {
             let block = declared.block()?;
             let reader = Reader::ActionExpansion(declared.address.action.absolute(&module));
@@ -135,7 +137,8 @@ impl DeclaredAction {
         provider_diagnostics: Vec<ProviderDiagnostic>,
     ) -> bool {
         let block = self.block();
-        let (body, place) = (block.map(|b| &*b.config), block.map(|b| b.span));
+        let body = block.map(|b| &*b.config);
+        let place = block.map(|b| b.span);
         context.report(in_body(provider_diagnostics, body, place, &address.to_string()))
     }
 

@@ -74,7 +74,8 @@ impl EvalContext {
         repetition: &Repetition,
     ) -> Option<Expansion> {
         let validating = self.operation == Operation::Validate;
-        let (site, data) = (Site::Expansion(module, &vertex), RepetitionData::default());
+        let site = Site::Expansion(module, &vertex);
+        let data = RepetitionData::default();
         let (expansion, reads) = self.evaluate_at(site, module, &data, |e| {
             evaluate_expansion_in_parts(e, repetition, validating || self.deferrals.are_allowed())
         })?;

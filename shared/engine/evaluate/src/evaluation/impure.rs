@@ -93,7 +93,8 @@ impl<'a> SiteValues<'a> {
 
 impl Random for SiteValues<'_> {
     fn fill(&self, buffer: &mut [u8]) {
-        let (seed, site) = (self.seed(), self.site.to_string());
+        let seed = self.seed();
+        let site = self.site.to_string();
         for chunk in buffer.chunks_mut(Sha256::output_size()) {
             let number = self.blocks_drawn.fetch_add(1, Ordering::Relaxed);
             let hash = Sha256::new().chain_update(&seed).chain_update(number.to_be_bytes());

@@ -84,7 +84,8 @@ impl InputTracking {
 
     /// A digester that leaves out the directories that expressions have asked for.
     pub fn digester(&self, secrets: Secrets, environment: &Environment) -> Digester {
-        let (used, working) = (self.directories(), &*environment.working_directory);
+        let used = self.directories();
+        let working = &*environment.working_directory;
         let starting = used.starting.then(|| starting_directory(&*environment.files, working));
         let home = environment.home_directory.as_deref().filter(|_| used.home);
         Digester::new(secrets, used.working.then_some(working), starting, home)

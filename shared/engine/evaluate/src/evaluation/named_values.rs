@@ -143,7 +143,8 @@ fn argument(context: &EvalContext, module: &ModuleInstance, variable: &Variable)
         .at(argument.expression.span)]);
         return None;
     }
-    let (path, name) = (module.path(), &variable.name);
+    let path = module.path();
+    let name = &variable.name;
     let declared = context.configuration.sources.range(variable.span);
     if given.is_null() && !variable.nullable {
         if variable.default.is_some() {

@@ -35,8 +35,8 @@ pub async fn adjusted_provider(
 
 /// The evaluated arguments of a started provider instance. `None` if `context` does not have the instance, or after an error.
 pub fn instance_arguments(context: &EvalContext, address: &ProviderConfigAddress) -> Option<Value> {
-    let (block, module) =
-        (context.configuration.provider_config(address)?, module_of_provider(address));
+    let block = context.configuration.provider_config(address)?;
+    let module = module_of_provider(address);
     let mut data = RepetitionData::default();
     if let Some(for_each) = &block.for_each {
         let repetition = Repetition::ForEach(for_each.clone());

@@ -85,7 +85,8 @@ pub fn evaluate_meta(
     let schemas = context.pool.schema(provider)?;
     let schema = schemas.provider_meta.as_ref()?;
     // `provider_meta` contains only constants, so any scope will do.
-    let (scope, data) = (ModuleInstance::root(), RepetitionData::default());
+    let scope = ModuleInstance::root();
+    let data = RepetitionData::default();
     context.evaluate(&scope, &data, None, |e| e.body(&meta.config, &schema.block))
 }
 

@@ -10,7 +10,8 @@ pub struct ReportedDiagnostics(Arc<Mutex<Diagnostics>>);
 
 impl ReportedDiagnostics {
     pub(super) fn add(&self, diagnostics: impl IntoIterator<Item = Diagnostic>) -> bool {
-        let (mut all, mut errors) = (self.lock(), false);
+        let mut all = self.lock();
+        let mut errors = false;
         for diagnostic in diagnostics {
             errors |= diagnostic.is_error();
             all.push(diagnostic);

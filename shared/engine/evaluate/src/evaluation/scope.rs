@@ -102,7 +102,8 @@ impl<'a> ModuleScope<'a> {
 
     /// Like `check_attribute`, for `self`.
     fn check_own_attribute(&self, reference: &Reference) -> Option<Diagnostic> {
-        let (this, steps) = (self.this.as_ref()?, reference.remaining());
+        let this = self.this.as_ref()?;
+        let steps = reference.remaining();
         let [TraversalStep::Attribute { name, span }, ..] = steps else {
             // Indexing a block is an error under any schema, so an empty one will do.
             return unsupported_in_block(&Block::default(), steps);
@@ -121,7 +122,8 @@ impl<'a> ModuleScope<'a> {
         {
             return super::Expansion::of_keys([own.key.clone()]).collect(|_| this.clone());
         }
-        let (working, absolute) = (&self.context.working, resource.absolute(self.module));
+        let working = &self.context.working;
+        let absolute = resource.absolute(self.module);
         let unfinished = || match self.context.operation {
             Operation::Apply => working.resource_at(&absolute, key()?),
             Operation::Inspect => self.unplanned_resource(resource),

@@ -142,13 +142,15 @@ impl<V: Clone + Eq + Hash> Graph<V> {
             edges.extend(free.map(|id| (*id, on)));
         }
         if is_join(self.vertex(on)) {
-            let (mut pending, mut in_cycle) = (vec![from], HashSet::default());
+            let mut pending = vec![from];
+            let mut in_cycle = HashSet::default();
             while let Some(id) = pending.pop() {
                 if awaited[id.index()] && in_cycle.insert(id) {
                     pending.extend(&dependents[id.index()]);
                 }
             }
-            let (mut pending, mut seen) = (vec![on], HashSet::default());
+            let mut pending = vec![on];
+            let mut seen = HashSet::default();
             while let Some(id) = pending.pop() {
                 if !in_cycle.contains(&id) {
                     edges.push((from, id));
@@ -182,7 +184,8 @@ impl<V: Clone + Eq + Hash> Graph<V> {
 
     /// Marks the given vertices and their transitive dependents, by index.
     pub fn depending(&self, mut pending: Vec<VertexId>) -> Vec<bool> {
-        let (dependents, mut seen) = (self.dependents(), vec![false; self.len()]);
+        let dependents = self.dependents();
+        let mut seen = vec![false; self.len()];
         while let Some(id) = pending.pop() {
             if !std::mem::replace(&mut seen[id.index()], true) {
                 pending.extend(&dependents[id.index()]);
@@ -206,7 +209,8 @@ impl<V: Clone + Eq + Hash> Graph<V> {
 
     /// Like `reachable`, but as an iterator whose cost does not depend on the rest of the graph.
     pub fn reached(&self, from: impl IntoIterator<Item = VertexId>) -> impl Iterator<Item = &V> {
-        let (mut pending, mut seen) = (Vec::from_iter(from), HashSet::default());
+        let mut pending = Vec::from_iter(from);
+        let mut seen = HashSet::default();
         std::iter::from_fn(move || {
             let id = std::iter::from_fn(|| pending.pop()).find(|id| seen.insert(*id))?;
             pending.extend(self.dependencies(id));
@@ -320,7 +324,9 @@ mod tests {
     #[test]
     fn reachable_and_retained() {
         let mut g = Graph::new();
-        let (a, b, c) = (g.add("a"), g.add("b"), g.add("c"));
+        let a = g.add("a");
+        let b = g.add("b");
+        let c = g.add("c");
         g.connect(a, b);
         let keep = g.reachable([a]);
         assert_eq!(keep, [true, true, false]);
@@ -328,7 +334,8 @@ mod tests {
         let g = g.retain(&keep);
         assert_eq!(g.len(), 2);
         assert_eq!(g.id(&"c"), None);
-        let (a, b) = (g.id(&"a").unwrap(), g.id(&"b").unwrap());
+        let a = g.id(&"a").unwrap();
+        let b = g.id(&"b").unwrap();
         assert_eq!(g.dependencies(a).collect::<Vec<_>>(), [b]);
     }
 }

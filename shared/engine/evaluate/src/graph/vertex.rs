@@ -207,7 +207,8 @@ impl ConfigurationEdges<'_> {
     /// Adds the vertex for a module's completion. It does not wait for ephemeral resources, which
     /// are opened only for their users, or for the data sources of checks, which are read last.
     fn add_whole_module(&mut self, node: &ModuleNode) {
-        let (path, module) = (&node.path, &node.module);
+        let path = &node.path;
+        let module = &node.module;
         let resources = module
             .resources
             .values()
@@ -226,7 +227,8 @@ impl ConfigurationEdges<'_> {
     /// little as possible.
     pub fn complete_modules(&mut self) {
         for node in self.configuration.modules() {
-            let (path, module) = (&node.path, &node.module);
+            let path = &node.path;
+            let module = &node.module;
             let Some(id) = self.graph.id(&Vertex::WholeModule(path.clone())) else { continue };
             let checks = module.checks.iter().filter(|(_, check)| check.data.is_none());
             let parts = checks

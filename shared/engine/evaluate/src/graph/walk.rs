@@ -67,7 +67,8 @@ pub async fn walk<V, S, F>(
     S: Send + Sync + 'static,
     F: Future<Output = Walked> + Send + 'static,
 {
-    let (graph, shared): (Arc<Graph<V>>, _) = (graph.into(), shared.clone());
+    let graph: Arc<Graph<V>> = graph.into();
+    let shared = shared.clone();
     // Schedule in a task, because the caller may be on a thread outside the runtime, which every
     // finished visit would have to wake.
     let mut scheduling = JoinSet::new();
@@ -195,7 +196,10 @@ mod tests {
     #[tokio::test]
     async fn order_is_kept_and_dependents_of_failures_are_skipped() {
         let mut g = Graph::new();
-        let (a, b, c, d) = (g.add("a"), g.add("b"), g.add("c"), g.add("d"));
+        let a = g.add("a");
+        let b = g.add("b");
+        let c = g.add("c");
+        let d = g.add("d");
         g.connect(b, a);
         g.connect(c, b);
         g.connect(d, a);

@@ -40,7 +40,8 @@ impl Inspection {
     ) -> (Vec<RuleOutcome>, Diagnostics) {
         let mut outcomes = Vec::with_capacity(rules.len());
         let mut diagnostics = Diagnostics::new();
-        let (root, data) = (ModuleInstance::root(), RepetitionData::default());
+        let root = ModuleInstance::root();
+        let data = RepetitionData::default();
         for rule in rules {
             let scope = TestScope {
                 context: &self.context,

@@ -128,7 +128,8 @@ async fn recorded(context: &EvalContext, state: &State) -> BTreeMap<ResourceInst
         else {
             continue;
         };
-        let (mode, ty) = (address.resource.mode, &address.resource.ty);
+        let mode = address.resource.mode;
+        let ty = &address.resource.ty;
         let Some(schema) = resource_schema(&schemas, mode, ty) else { continue };
         match decode(&*running, schema, address, stored).await {
             Ok((object, warnings)) => {

@@ -85,7 +85,8 @@ impl PlanRequest<'_> {
     /// Sends the request. The response is not [checked](PlanAnswer::violations), and has no marks.
     pub async fn ask(self, deferral: Deferral) -> Result<PlanAnswer, CallFailure> {
         let effective = ignore_changes(self.prior, self.config, self.ignored);
-        let (prior, config) = (self.prior.unmark_deep(), effective.unmark_deep());
+        let prior = self.prior.unmark_deep();
+        let config = effective.unmark_deep();
         let request = PlanResourceRequest {
             ty: self.ty.clone(),
             proposed_new_state: proposed_new(&self.schema.block, &prior, &config),

@@ -53,13 +53,15 @@ impl LongCall {
 
     /// A read that did not succeed.
     pub(super) fn of_read(address: &ResourceInstance) -> LongCall {
-        let (address, ty) = (address.to_string(), address.resource.ty.to_string());
+        let ty = address.resource.ty.to_string();
+        let address = address.to_string();
         LongCall { address, ty, needs: SLOW, subject: Subject::Read, among: None }
     }
 
     /// Stands for the changes that could not start, if none of them can be named.
     pub(super) fn of_preparation() -> LongCall {
-        let (address, ty) = (String::new(), String::new());
+        let address = String::new();
+        let ty = String::new();
         LongCall { address, ty, needs: SLOW, subject: Subject::Preparation, among: None }
     }
 
@@ -143,7 +145,9 @@ impl fmt::Display for LongCall {
             f.write_str("; among these calls, ")?;
             own = *own_duration;
         }
-        let (address, verb, own) = (&self.address, kind.as_str(), format(own));
+        let address = &self.address;
+        let verb = kind.as_str();
+        let own = format(own);
         write!(f, "{address} may take {own} to {verb} ({source})")
     }
 }

@@ -103,7 +103,8 @@ impl RecordedDurations {
         took: Duration,
         interrupted: bool,
     ) {
-        let (samples, seconds) = (self.samples_mut(subject, kind), whole_seconds(took).max(1));
+        let samples = self.samples_mut(subject, kind);
+        let seconds = whole_seconds(took).max(1);
         for name in attributes {
             let sample = samples.entry(name.clone()).or_insert(Sample::Finished(0));
             *sample =

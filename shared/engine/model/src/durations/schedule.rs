@@ -236,7 +236,8 @@ impl CallSchedule {
         let interrupted = end == CallEnd::Interrupted;
         match &call.work {
             Work::Remote(work) => {
-                let (subject, observed) = (work.subject(&call.ty), &mut self.state().observed);
+                let subject = work.subject(&call.ty);
+                let observed = &mut self.state().observed;
                 observed.observe(subject, call.kind, &work.attributes, took, interrupted);
             }
             // An interrupted sleep runs again in the next invocation, unless that keeps failing.

@@ -78,7 +78,8 @@ fn derived_lines() -> impl Iterator<Item = &'static str> {
 
 fn derived_row(line: &str) -> Option<(&str, UsualDuration)> {
     let mut words = line.split_whitespace();
-    let (ty, mut row) = (words.next()?, UsualDuration::default());
+    let ty = words.next()?;
+    let mut row = UsualDuration::default();
     for column in [&mut row.create, &mut row.update, &mut row.delete] {
         *column = match words.next()? {
             "-" => None,

@@ -298,9 +298,12 @@ mod tests {
         let clock = TestClock::default();
         let end = Timestamp::from_second(100).unwrap();
         let deadline = Deadline::at(end);
-        let (stop, seen) = (Stop::new(), Mutex::new(Vec::new()));
+        let stop = Stop::new();
+        let seen = Mutex::new(Vec::new());
         let note = |level| {
-            let (stop, seen, clock) = (&stop, &seen, &clock);
+            let stop = &stop;
+            let seen = &seen;
+            let clock = &clock;
             async move {
                 stop.reached(level).await;
                 assert!(clock.now() >= deadline.when(level), "{level:?} came early");
@@ -322,7 +325,8 @@ mod tests {
 
     #[tokio::test]
     async fn changes_are_cancelled_one_interrupt_later_than_reads() {
-        let (stop, clock) = (Stop::new(), TestClock::default());
+        let stop = Stop::new();
+        let clock = TestClock::default();
         let changes = stop.for_changes();
         assert_eq!((stop.request(), changes.level()), (StopLevel::Graceful, StopLevel::Draining));
         assert_eq!((stop.request(), changes.level()), (StopLevel::Hard, StopLevel::Graceful));

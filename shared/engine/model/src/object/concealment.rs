@@ -14,7 +14,8 @@ const SHORTEST_PART: usize = 6;
 
 /// Encodes a value's marked paths as one list, for stored objects and saved plans.
 pub fn stored_paths(marked: impl IntoIterator<Item = (Path, Marks)>) -> Vec<Path> {
-    let (mut sensitive, mut concealed) = (Vec::new(), Vec::new());
+    let mut sensitive = Vec::new();
+    let mut concealed = Vec::new();
     for (path, marks) in marked {
         if marks.is_sensitive() {
             sensitive.push(path.clone());

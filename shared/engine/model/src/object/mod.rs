@@ -149,7 +149,10 @@ pub fn mark_change_for_display(ty: &str, before: &Value, after: &Value) -> (Valu
     let hide = |value, other| {
         concealment::mark_like(&concealment::as_sensitive(value), other, Marks::SENSITIVE)
     };
-    let (before, after) = (&hide(before, after), &hide(after, before));
+    let hidden_before = hide(before, after);
+    let hidden_after = hide(after, before);
+    let before = &hidden_before;
+    let after = &hidden_after;
     let output = Path::attribute("output");
     let had_output = || output.get(before).is_some_and(|output| !output.is_null());
     match (has_sensitive_input(ty, before) || has_sensitive_input(ty, after)) && had_output() {

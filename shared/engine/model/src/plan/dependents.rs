@@ -55,7 +55,8 @@ pub fn recorded_behind(
     state: &State,
     is_selected: impl Fn(&ResourceInstance, &InstanceState) -> bool,
 ) -> BTreeSet<&ConfigResource> {
-    let (mut pending, mut behind) = (Vec::new(), HashMap::<_, Vec<_>>::default());
+    let mut pending = Vec::new();
+    let mut behind = HashMap::<_, Vec<_>>::default();
     for (address, instance) in &state.instances {
         let objects = instance.current.iter().chain(instance.deposed.values());
         let dependencies = objects.flat_map(|object| object.dependencies.iter());

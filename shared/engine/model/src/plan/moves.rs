@@ -71,7 +71,8 @@ fn renamed_resources(
 ) -> HashMap<ConfigResource, BTreeSet<ConfigResource>> {
     let mut renamed = HashMap::<ConfigResource, BTreeSet<ConfigResource>>::default();
     for (now, origin) in moves {
-        let (now, origin) = (now.config(), origin.config());
+        let now = now.config();
+        let origin = origin.config();
         if now != origin {
             renamed.entry(origin).or_default().insert(now);
         }

@@ -199,7 +199,8 @@ impl EstateKeys {
     /// # Errors
     /// As [`EstateKeys::estate`].
     pub fn stray(&self, address: &ResourceInstance, run: &RunId) -> Result<Key, StoreError> {
-        let (address, run) = (encode(&address.to_string()), encode(run.as_str()));
+        let address = encode(&address.to_string());
+        let run = encode(run.as_str());
         Key::new(format!("{}/r/s/{address}/{run}", self.root))
     }
     /// The transaction of a plan.

@@ -103,7 +103,8 @@ fn is_decided(plan: &UnverifiedPlan, facts: &AuthenticityFacts<'_>) -> bool {
 
 fn single_use(plan: &SavedPlan, facts: &AuthenticityFacts<'_>) -> Option<Verdict> {
     let transaction = facts.transaction?;
-    let (run, principal) = (&transaction.run, &transaction.principal);
+    let run = &transaction.run;
+    let principal = &transaction.principal;
     match transaction.phase {
         Phase::Waiting => None,
         // An apply goes on to request the lease, which is more reliable than comparing clocks.

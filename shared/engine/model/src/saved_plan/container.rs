@@ -71,7 +71,8 @@ impl SavedPlan {
             .write_all(&content)
             .and_then(|()| encoder.finish())
             .map_err(|e| SavedPlanError::Unwritable { problem: e.to_string() })?;
-        let (engine, content_length) = (self.engine.to_string(), content.len() as u64);
+        let engine = self.engine.to_string();
+        let content_length = content.len() as u64;
         let limit = limit(compressed.len() as u64);
         if content_length > limit {
             return Err(SavedPlanError::TooLarge { declared: content_length, limit });

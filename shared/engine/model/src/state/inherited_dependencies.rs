@@ -30,7 +30,8 @@ pub fn heirs<'a>(
     if keeps_lists {
         return heirs;
     }
-    let (mut resources, mut outdated) = (Resources::default(), Vec::new());
+    let mut resources = Resources::default();
+    let mut outdated = Vec::new();
     for (address, old) in &before.instances {
         let now = changed.get(address).unwrap_or(&**old);
         let is_outdated = address.resource.mode == ResourceMode::Managed && !is_up_to_date(address);
@@ -86,7 +87,8 @@ struct Losses<'a> {
 impl<'a> Losses<'a> {
     fn of(resources: &'a Resources<'a>) -> Self {
         let mut dependents = HashMap::<&ConfigResource, Vec<&ConfigResource>>::default();
-        let (mut pending, mut affected) = (Vec::new(), HashSet::default());
+        let mut pending = Vec::new();
+        let mut affected = HashSet::default();
         for (name, resource) in resources.iter().filter(|(_, it)| it.may_lose) {
             for &dependency in &resource.before {
                 dependents.entry(dependency).or_default().push(name);
@@ -103,10 +105,12 @@ impl<'a> Losses<'a> {
     }
 
     fn add_to(&mut self, object: &mut StoredObject, own: &ConfigResource) {
-        let (resources, affected) = (self.resources, &self.affected);
+        let resources = self.resources;
+        let affected = &self.affected;
         let lost = self.known.entry(object.dependencies.clone()).or_insert_with(|| {
             let mut pending: Vec<&ConfigResource> = object.dependencies.iter().collect();
-            let (mut seen, mut lost) = (BTreeSet::new(), BTreeSet::<&'a ConfigResource>::new());
+            let mut seen = BTreeSet::new();
+            let mut lost = BTreeSet::<&'a ConfigResource>::new();
             while let Some(name) = pending.pop() {
                 if affected.contains(name)
                     && seen.insert(name)

@@ -55,7 +55,8 @@ pub struct RecordedObjects<'a>(HashMap<String, Vec<(&'a ResourceInstance, Object
 impl<'a> RecordedObjects<'a> {
     /// The objects of this instance's type.
     pub fn like(instance: &ResourceInstance, state: &'a State) -> RecordedObjects<'a> {
-        let (own, mut all) = (&instance.resource, HashMap::<_, Vec<_>>::default());
+        let own = &instance.resource;
+        let mut all = HashMap::<_, Vec<_>>::default();
         for (address, recorded) in &state.instances {
             if (address.resource.mode, &address.resource.ty) != (own.mode, &own.ty) {
                 continue;

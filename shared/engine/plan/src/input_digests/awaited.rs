@@ -13,7 +13,8 @@ pub(super) fn waiters(configuration: &Configuration) -> Waiters {
         let blocks = node.module.resources.values().filter(|block| may_write_files(block));
         blocks.map(|block| block.address.in_module(&node.path))
     });
-    let (sources, mut waiters) = (Vec::from_iter(sources), Waiters::new());
+    let sources = Vec::from_iter(sources);
+    let mut waiters = Waiters::new();
     if sources.is_empty() {
         return waiters;
     }
@@ -22,7 +23,8 @@ pub(super) fn waiters(configuration: &Configuration) -> Waiters {
     for source in sources {
         let start = graph.id(&Vertex::Resource(source.clone()));
         let mut pending = Vec::from_iter(start.map(|id| (id, false)));
-        let (found, mut seen) = (waiters.entry(source).or_default(), HashSet::default());
+        let found = waiters.entry(source).or_default();
+        let mut seen = HashSet::default();
         while let Some((on, waits)) = pending.pop() {
             for &id in &dependents[on.index()] {
                 let edge = (graph.vertex(id).clone(), graph.vertex(on).clone());
@@ -42,11 +44,13 @@ pub(super) fn waiters(configuration: &Configuration) -> Waiters {
 fn graph_with_explicit_edges(
     configuration: &Configuration,
 ) -> (Graph<Vertex>, HashSet<(Vertex, Vertex)>) {
-    let (mut graph, mut explicit) = (Graph::new(), HashSet::default());
+    let mut graph = Graph::new();
+    let mut explicit = HashSet::default();
     let mut edges = ConfigurationEdges { configuration, graph: &mut graph };
     edges.add_named_values();
     for node in configuration.modules() {
-        let (path, module) = (&node.path, &node.module);
+        let path = &node.path;
+        let module = &node.module;
         let mut lists = Vec::new();
         for block in module.resources.values() {
             let address = block.address.in_module(path);

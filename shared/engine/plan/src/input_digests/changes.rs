@@ -94,7 +94,8 @@ fn of_block(tracer: &Tracer<'_>, plan: &Plan, change: &ResourceInstanceChange) -
     if matches!(change.action, Action::NoOp | Action::Delete | Action::Forget) {
         return None;
     }
-    let (context, address) = (tracer.context, &change.address);
+    let context = tracer.context;
+    let address = &change.address;
     let block = context.configuration.resource(&address.config())?;
     let resource = &address.resource;
     let schema = plan.schemas.get(&change.provider.provider, resource.mode, &resource.ty)?;
@@ -110,7 +111,8 @@ fn of_block(tracer: &Tracer<'_>, plan: &Plan, change: &ResourceInstanceChange) -
 }
 
 fn of_invocation(tracer: &Tracer<'_>, plan: &Plan, invocation: &ActionInvocation) -> Option<Parts> {
-    let (context, address) = (tracer.context, &invocation.address);
+    let context = tracer.context;
+    let address = &invocation.address;
     let block = context.configuration.action(&address.config())?;
     let schema = plan.changes.actions.schema(invocation)?;
     let data = &data(context.working.action_expansion(&address.containing()), &address.key);

@@ -180,14 +180,16 @@ impl Definitions<'_> {
     }
 
     fn data_source(&self, module: &ModuleInstance, resource: &Resource) -> Option<Residual> {
-        let (configuration, absolute) = (&self.context.configuration, resource.absolute(module));
+        let configuration = &self.context.configuration;
+        let absolute = resource.absolute(module);
         let block = configuration.resource(&absolute.config())?;
         let provider = configuration.provider_for(&absolute.config())?;
         let schema = self.plan.schemas.get(&provider.provider, resource.mode, &resource.ty)?;
         let body = interpreted(&block.config, &schema.block);
         let expansion = self.context.working.expansion(&absolute)?;
         instances(&expansion, |key| {
-            let (each, data) = (Some(Part::DataForEach(resource.clone())), expansion.data(&key));
+            let each = Some(Part::DataForEach(resource.clone()));
+            let data = expansion.data(&key);
             let arguments = self.in_scope(module, each, &data, |it| it.body(&body, &|_| true));
             unknown(
                 &format!("{provider} {absolute}"),

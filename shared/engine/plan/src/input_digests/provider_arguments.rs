@@ -57,7 +57,8 @@ fn credential_source(
     let block = source.context.configuration.provider_config(address)?;
     let names = arguments.credentials.iter().filter_map(|path| path.split(['.', '[']).nth(1));
     let names: BTreeSet<_> = names.collect();
-    let (module, data) = (&module_of_provider(address), &RepetitionData::default());
+    let module = &module_of_provider(address);
+    let data = &RepetitionData::default();
     let place = Place::new(module, data, block.for_each.as_ref());
     let credentials =
         source.reduce(place, |it| it.body(&block.config, &|it| names.contains(it)))?;
@@ -68,7 +69,8 @@ fn instances(
     tracer: &Tracer<'_>,
     address: &ProviderConfigAddress,
 ) -> Option<Vec<(ProviderConfigAddress, ProviderArguments)>> {
-    let (context, module) = (tracer.context, &module_of_provider(address));
+    let context = tracer.context;
+    let module = &module_of_provider(address);
     let block = context.configuration.provider_config(address)?;
     let schemas = context.pool.schema(&address.provider)?;
     let schema = &schemas.provider.block;

@@ -307,7 +307,9 @@ struct TracingScope<'s, 'a> {
 
 impl TracingScope<'_, '_> {
     fn each_value(&self) -> Option<Pending> {
-        let (tracer, place, for_each) = (self.tracer, self.place, self.place.for_each?);
+        let tracer = self.tracer;
+        let place = self.place;
+        let for_each = self.place.for_each?;
         let outside = Place { for_each: None, ..place };
         let all = tracer.reduce(outside, |it| it.expression(for_each))?;
         match place.data.each_key.as_ref().and_then(Value::as_str).filter(|_| !tracer.is_source()) {
@@ -391,7 +393,8 @@ impl ResidualScope for TracingScope<'_, '_> {
     }
 
     fn pending(&self, reference: &Reference) -> Pending {
-        let (tracer, module) = (self.tracer, self.place.module);
+        let tracer = self.tracer;
+        let module = self.place.module;
         let followed = match &reference.subject {
             Subject::Variable(name) => {
                 Some(tracer.named(module, Named::Variable(name.clone())).pending)

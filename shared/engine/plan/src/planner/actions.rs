@@ -199,7 +199,9 @@ async fn holds(
     trigger: &ActionTrigger,
 ) -> Option<bool> {
     let Some(condition) = trigger.condition.clone() else { return Some(true) };
-    let (walk, address, data) = (walk.clone(), address.clone(), data.clone());
+    let walk = walk.clone();
+    let address = address.clone();
+    let data = data.clone();
     evaluating(move || {
         let reader = Reader::Instance(address.clone());
         let value = walk
@@ -261,7 +263,9 @@ async fn key_of(
         TriggeredKey::Static(key) => return Some(key.clone()),
         TriggeredKey::Computed(key) => key.clone(),
     };
-    let (walk, resource, data) = (walk.clone(), resource.clone(), data.clone());
+    let walk = walk.clone();
+    let resource = resource.clone();
+    let data = data.clone();
     evaluating(move || {
         let reader = Reader::Instance(resource.clone());
         let value = walk
@@ -289,8 +293,10 @@ async fn validate(
     data: &RepetitionData,
 ) -> Option<Value> {
     let config = {
-        let (walk, declared, address, data) =
-            (walk.clone(), declared.clone(), address.clone(), data.clone());
+        let walk = walk.clone();
+        let declared = declared.clone();
+        let address = address.clone();
+        let data = data.clone();
         evaluating(move || declared.configuration(&walk.context, &address, &data)).await?
     };
     let ty = &address.action.ty;

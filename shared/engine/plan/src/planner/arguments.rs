@@ -91,12 +91,15 @@ pub(super) async fn configure(
     address: &ResourceInstance,
     data: &RepetitionData,
 ) -> Option<Value> {
-    let (walk, declared, address, data) =
-        (walk.clone(), declared.clone(), address.clone(), data.clone());
+    let walk = walk.clone();
+    let declared = declared.clone();
+    let address = address.clone();
+    let data = data.clone();
     evaluating(move || {
         let rules = &declared.block()?.lifecycle.preconditions;
         let object = CheckedObject::ResourcePrecondition(&address);
-        let (reader, context) = (Reader::Instance(address.clone()), &walk.context);
+        let reader = Reader::Instance(address.clone());
+        let context = &walk.context;
         if !check_rules_for(&reader, context, &address.module, &data, None, object, rules) {
             return None;
         }

@@ -138,7 +138,8 @@ async fn read_now(
     let place = declared.block().map(|b| b.span);
     let body = declared.block().map(|b| &*b.config);
     let provider = declared.provider_of(&walk.context, address);
-    let (deferrals, schema) = (&walk.context.deferrals, &declared.schema);
+    let deferrals = &walk.context.deferrals;
+    let schema = &declared.schema;
     let may_be_planned = deferrals.upstream.is_some()
         && StateSelector::of_data_source(&address.resource, config).is_some();
     let mut answer =
@@ -207,13 +208,16 @@ pub(super) async fn check_postconditions(
     data: &RepetitionData,
     value: Value,
 ) -> bool {
-    let (walk, declared, address, data) =
-        (walk.clone(), declared.clone(), address.clone(), data.clone());
+    let walk = walk.clone();
+    let declared = declared.clone();
+    let address = address.clone();
+    let data = data.clone();
     evaluating(move || {
         let Some(block) = declared.block() else { return false };
         let rules = &block.lifecycle.postconditions;
         let object = CheckedObject::ResourcePostcondition(&address);
-        let (reader, context) = (Reader::Instance(address.clone()), &walk.context);
+        let reader = Reader::Instance(address.clone());
+        let context = &walk.context;
         check_rules_for(&reader, context, &address.module, &data, Some(&value), object, rules)
     })
     .await

@@ -35,7 +35,8 @@ impl Behind {
             return behind;
         }
         let dependents = graph.dependents();
-        let (mut pending, mut reasons) = (Vec::new(), HashMap::default());
+        let mut pending = Vec::new();
+        let mut reasons = HashMap::default();
         let mut partly_deferred = Vec::new();
         for (obstacle, reason) in obstacles {
             match obstacle {

@@ -70,7 +70,8 @@ pub(crate) async fn plan(
         note_drift(walk, &target.address, &target.schema, address, &found);
         now = found.now;
         if now.is_none() && is_destroyed_as_recorded(walk, address) {
-            (now, seen) = (Some(found.recorded), Seen::Recorded);
+            now = Some(found.recorded);
+            seen = Seen::Recorded;
         }
         if walk.options.mode == PlanMode::RefreshOnly {
             if let Some(object) = &now {
@@ -122,7 +123,8 @@ fn note_data_source(
     instance: &InstanceState,
     is_gone: bool,
 ) {
-    let (mode, ty) = (address.resource.mode, &address.resource.ty);
+    let mode = address.resource.mode;
+    let ty = &address.resource.ty;
     let Some(object) = &instance.current else { return };
     let provider = walk.context.configuration.current_provider(&object.provider.provider);
     let Some(schemas) = walk.context.pool.schema(&provider) else { return };
@@ -174,10 +176,12 @@ pub(super) async fn plan_only_deposed(walk: &PlanWalk, address: &ResourceInstanc
     let deposed = plan_deposed(walk, address, stored, None).await?;
     let mut current = None;
     if let Some(object) = &stored.current {
-        let (provider, schema) = (&*target.provider, &target.schema);
+        let provider = &*target.provider;
+        let schema = &target.schema;
         current = Some(refresh::recorded(walk, provider, schema, address, object).await?);
     }
-    let (provider, seen) = (target.address, Seen::Recorded);
+    let provider = target.address;
+    let seen = Seen::Recorded;
     let instance = RefreshedInstance { provider, seen, configuration: None, current, deposed };
     walk.outcome.refreshed(address.clone(), instance);
     Some(())
@@ -236,7 +240,8 @@ impl Target {
         deposed: Option<&DeposedKey>,
         stored: &StoredObject,
     ) -> Option<Refreshed> {
-        let (provider, schema) = (&*self.provider, &self.schema);
+        let provider = &*self.provider;
+        let schema = &self.schema;
         if removal::action(walk, address) != Action::Forget {
             return refresh(walk, provider, schema, address, deposed, stored).await;
         }

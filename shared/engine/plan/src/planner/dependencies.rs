@@ -18,7 +18,8 @@ pub(super) fn to_record(walk: &PlanWalk, resource: &ConfigResource) -> Arc<[Conf
     }
     let mut known = write(&graph.dependencies_to_record);
     let all = known.entry(resource.clone()).or_insert_with(|| {
-        let (mut pending, mut found) = (Vec::from_iter(direct(resource)), BTreeSet::new());
+        let mut pending = Vec::from_iter(direct(resource));
+        let mut found = BTreeSet::new();
         while let Some(dependency) = pending.pop() {
             if found.insert(dependency) && is_empty_somewhere(walk, dependency) {
                 pending.extend(direct(dependency));

@@ -17,7 +17,8 @@ pub(super) fn of_changes(
     mentions: &Mentions<'_>,
 ) -> BTreeMap<String, Footprint> {
     let mut all = BTreeMap::<&ResourceInstance, Footprint>::new();
-    let (mut arriving, mut leaving) = (Vec::new(), Vec::from_iter(plan.moves.values()));
+    let mut arriving = Vec::new();
+    let mut leaving = Vec::from_iter(plan.moves.values());
     let current = plan.effective_changes().filter(|change| change.deposed.is_none());
     for change in current.filter(|change| change.address.resource.mode == ResourceMode::Managed) {
         let address = &change.address;

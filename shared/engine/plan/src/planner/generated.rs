@@ -76,10 +76,12 @@ pub async fn generate(
 }
 
 async fn read(walk: &Arc<PlanWalk>, import: Import) -> Option<GeneratedResource> {
-    let (own, import) = (walk.clone(), Arc::new(import));
+    let own = walk.clone();
+    let import = Arc::new(import);
     let block = import.clone();
     let evaluated = evaluating(move || {
-        let (root, data) = (ModuleInstance::root(), RepetitionData::default());
+        let root = ModuleInstance::root();
+        let data = RepetitionData::default();
         own.context.evaluate(&root, &data, None, |e| target(e, &block)).flatten()
     });
     let (address, key) = evaluated.await?;

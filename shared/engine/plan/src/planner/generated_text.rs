@@ -21,7 +21,8 @@ pub(super) fn resource_block(
     schema: &Block,
     object: &Value,
 ) -> String {
-    let (ty, name) = (string_literal(&resource.ty), string_literal(&resource.name));
+    let ty = string_literal(&resource.ty);
+    let name = string_literal(&resource.name);
     let mut text = format!("resource {ty} {name} {{\n");
     let mut writer = Writer { out: &mut text, style: Style::Template };
     if let Some(provider) = provider {

@@ -64,7 +64,8 @@ pub fn build(
     previous: &State,
     rehearsed: &Rehearsed,
 ) -> (PlanGraph, Graph<Vertex>) {
-    let (mode, targets) = (options.mode, &*options.targets);
+    let mode = options.mode;
+    let targets = &*options.targets;
     let configuration = &*context.configuration;
     let mut graph = Graph::new();
     let mut recorded = BTreeMap::<ConfigResource, Vec<ResourceInstance>>::new();
@@ -265,7 +266,8 @@ fn data_depends_on(
         let Some(node) = configuration.get(&resource.module) else { continue };
         let Some(block) = node.module.resources.get(&resource.resource) else { continue };
         let edges = ConfigurationEdges { configuration, graph };
-        let (mut direct, mut through) = (BTreeSet::new(), Vec::new());
+        let mut direct = BTreeSet::new();
+        let mut through = Vec::new();
         for named in block.depends_on.iter() {
             match Reference::parse(named).map(|reference| reference.subject) {
                 Ok(Subject::Resource(on)) => {

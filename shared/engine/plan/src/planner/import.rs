@@ -47,7 +47,8 @@ pub(super) async fn targets(
     if walk.plan_graph.imports(&walk.context.configuration, resource).next().is_none() {
         return Some(asked);
     }
-    let (walk, resource) = (walk.clone(), resource.clone());
+    let walk = walk.clone();
+    let resource = resource.clone();
     evaluating(move || {
         let mut found = asked.clone();
         let is_taken = |address: &ResourceInstance| {
@@ -90,7 +91,8 @@ pub(super) async fn validate(walk: &Arc<PlanWalk>, resource: &ConfigResource) ->
     if walk.plan_graph.imports(&walk.context.configuration, resource).next().is_none() {
         return true;
     }
-    let (walk, resource) = (walk.clone(), resource.clone());
+    let walk = walk.clone();
+    let resource = resource.clone();
     evaluating(move || {
         let mut imports = walk.plan_graph.imports(&walk.context.configuration, &resource);
         imports.all(|import| validate_block(&walk, import).is_some())
@@ -99,7 +101,8 @@ pub(super) async fn validate(walk: &Arc<PlanWalk>, resource: &ConfigResource) ->
 }
 
 fn validate_block(walk: &PlanWalk, import: &Import) -> Option<()> {
-    let (context, root) = (&walk.context, ModuleInstance::root());
+    let context = &walk.context;
+    let root = ModuleInstance::root();
     // This error was already reported before the walk.
     if import_targets::objection(&context.configuration, import).is_some() {
         return None;
@@ -133,7 +136,8 @@ fn repetitions(walk: &PlanWalk, import: &Import) -> Option<(Vec<RepetitionData>,
     let Some(for_each) = &import.for_each else {
         return Some((vec![RepetitionData::default()], PartReads::default()));
     };
-    let (root, data) = (ModuleInstance::root(), RepetitionData::default());
+    let root = ModuleInstance::root();
+    let data = RepetitionData::default();
     let (repetitions, reads) = walk.context.evaluate(&root, &data, None, |evaluation| {
         evaluate_import_for_each(evaluation, for_each)
     })?;
@@ -293,8 +297,10 @@ pub(super) async fn requested_configuration(
     if walk.options.mode != PlanMode::RefreshOnly || !walk.options.imports.contains_key(address) {
         return None;
     }
-    let (walk, declared, module, data) =
-        (walk.clone(), declared.clone(), address.module.clone(), data.clone());
+    let walk = walk.clone();
+    let declared = declared.clone();
+    let module = address.module.clone();
+    let data = data.clone();
     evaluating(move || {
         let block = declared.block()?;
         walk.context.evaluate(&module, &data, None, |evaluation| {

@@ -13,7 +13,8 @@ type Unsuitable = (&'static str, Option<Cause>);
 
 /// `None` after an error, which is among the evaluation's diagnostics.
 pub(super) fn evaluate(evaluation: &mut Evaluation<'_>, by: &ImportBy) -> Option<ImportKey> {
-    let (expression, before) = (by.expression(), evaluation.diagnostics.len());
+    let expression = by.expression();
+    let before = evaluation.diagnostics.len();
     let value = value_of(evaluation, by);
     if evaluation.diagnostics.iter().skip(before).any(Diagnostic::is_error) {
         return None;

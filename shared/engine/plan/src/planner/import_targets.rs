@@ -30,7 +30,8 @@ pub fn impossible(configuration: &Configuration) -> Diagnostics {
 /// Like `impossible`, for one block.
 pub(super) fn objection(configuration: &Configuration, import: &Import) -> Option<Diagnostic> {
     let is_computed = !computed_keys(&import.to).is_empty();
-    let (key, is_repeated) = (last_key(&import.to), import.for_each.is_some());
+    let key = last_key(&import.to);
+    let is_repeated = import.for_each.is_some();
     if is_computed && !is_repeated {
         let detail = "Without for_each, an import address can have only constant keys. Use a literal key, or add \
             for_each and use \"each\".";

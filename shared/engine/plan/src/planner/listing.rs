@@ -161,7 +161,8 @@ impl Instance {
     }
 
     fn asked(&self) -> Option<ListQuery> {
-        let (walk, declared) = (&self.list.walk, &self.list.declared);
+        let walk = &self.list.walk;
+        let declared = &self.list.declared;
         let block = declared.block()?;
         let arguments = block.list.as_ref()?;
         let validating = walk.validating();
@@ -278,7 +279,8 @@ impl Instance {
             return Some(found);
         }
         let ty = self.address.resource.ty.clone();
-        let (mut reported, mut nameless) = (Vec::new(), false);
+        let mut reported = Vec::new();
+        let mut nameless = false;
         let request =
             ListRequest { ty: ty.clone(), config: config.unmark_deep(), include_resource, limit };
         let mut take = |mut listed: ListedObject| {

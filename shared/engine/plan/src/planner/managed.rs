@@ -189,13 +189,16 @@ async fn conclude(
         || walk.outcome.is_imported(address);
     let creates = change.action.creates();
     walk.outcome.change(change);
-    let (walk, declared, address, data) =
-        (walk.clone(), declared.clone(), address.clone(), data.clone());
+    let walk = walk.clone();
+    let declared = declared.clone();
+    let address = address.clone();
+    let data = data.clone();
     evaluating(move || {
         let Some(block) = declared.block() else { return false };
         let rules = &block.lifecycle.postconditions;
         let object = CheckedObject::ResourcePostcondition(&address);
-        let (reader, context) = (Reader::Instance(address.clone()), &walk.context);
+        let reader = Reader::Instance(address.clone());
+        let context = &walk.context;
         if !changes {
             // The reads of an instance without a change are not part of the read set.
             context.logs.forget(&reader);
@@ -217,11 +220,14 @@ async fn check_conditions(
     data: &RepetitionData,
     value: Value,
 ) -> bool {
-    let (walk, declared, address, data) =
-        (walk.clone(), declared.clone(), address.clone(), data.clone());
+    let walk = walk.clone();
+    let declared = declared.clone();
+    let address = address.clone();
+    let data = data.clone();
     evaluating(move || {
         let Some(block) = declared.block() else { return false };
-        let (context, module) = (&walk.context, &address.module);
+        let context = &walk.context;
+        let module = &address.module;
         let object = CheckedObject::ResourcePrecondition(&address);
         let before = &block.lifecycle.preconditions;
         let promised = check_rules(context, module, &data, None, object, before);
@@ -260,7 +266,9 @@ async fn is_triggered(
     if declared.block()?.lifecycle.replace_triggered_by.is_empty() {
         return Some(false);
     }
-    let (walk, address, data) = (walk.clone(), address.clone(), data.clone());
+    let walk = walk.clone();
+    let address = address.clone();
+    let data = data.clone();
     evaluating(move || replace_triggers::triggered(&walk, &address, &data)).await
 }
 
@@ -357,7 +365,8 @@ fn no_change(
     address: &ResourceInstance,
     value: Value,
 ) -> ResourceInstanceChange {
-    let (resource, graph) = (&declared.resource, &walk.plan_graph);
+    let resource = &declared.resource;
+    let graph = &walk.plan_graph;
     ResourceInstanceChange {
         address: address.clone(),
         previous_address: walk.origin(address),
@@ -421,7 +430,8 @@ impl Request<'_> {
         if prior.is_null() || answer.requires_replace.is_empty() {
             return Some(Vec::new());
         }
-        let (prior, planned) = (prior.unmark_deep(), planned.unmark_deep());
+        let prior = prior.unmark_deep();
+        let planned = planned.unmark_deep();
         let write_only = self.declared.schema.block.write_only_paths(&planned);
         let mut found = Vec::new();
         for path in &answer.requires_replace {

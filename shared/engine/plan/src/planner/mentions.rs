@@ -58,7 +58,8 @@ impl<'a> Mentions<'a> {
     }
 
     pub(super) fn in_values(&self, mut pending: Vec<Value>) -> BTreeSet<&'a ResourceInstance> {
-        let (holders, mut found) = (self.holders.get_or_init(|| self.index()), BTreeSet::new());
+        let holders = self.holders.get_or_init(|| self.index());
+        let mut found = BTreeSet::new();
         while let Some(value) = pending.pop().filter(|_| !holders.is_empty()) {
             let text = value.as_str().unwrap_or_default();
             // An ARN may be followed by a path, and an ID may be a part of one.

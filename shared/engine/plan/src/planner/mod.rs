@@ -379,7 +379,8 @@ async fn walked(
     }
     let mut behind = Behind::find(&walk_state, &graph);
     if walk_state.context.deferrals.upstream.is_some() {
-        let (walk, deferred) = (walk_state.clone(), std::mem::take(&mut behind.vertices));
+        let walk = walk_state.clone();
+        let deferred = std::mem::take(&mut behind.vertices);
         evaluating(move || upstream::report_undefined_outputs(&walk, &deferred)).await;
     }
     Planning { behind, walk: walk_state, errored }

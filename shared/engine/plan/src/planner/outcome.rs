@@ -141,7 +141,8 @@ impl Outcome {
         resources: &BTreeSet<ConfigResource>,
         module: &ModuleInstance,
     ) -> bool {
-        let (inner, path) = (self.inner(), module.path());
+        let inner = self.inner();
+        let path = module.path();
         resources.iter().any(|resource| {
             let changing = inner.changing.get(resource);
             changing.is_some_and(|modules| resource.module != path || modules.contains(module))

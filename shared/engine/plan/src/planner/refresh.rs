@@ -86,7 +86,8 @@ pub(crate) async fn refresh(
             None => found.current.clone(),
             Some(key) => found.deposed.get(key).cloned(),
         };
-        let (hooks, object) = (&walk.context.environment, HookObject { address, deposed });
+        let hooks = &walk.context.environment;
+        let object = HookObject { address, deposed };
         hooks.hook(|h| h.pre_refresh(&object, &recorded.value));
         let after = now.as_ref().map_or_else(|| schema.null(), |object| object.value.clone());
         hooks.hook(|h| h.post_refresh(&object, &recorded.value, &after));

@@ -168,7 +168,8 @@ impl Gaps {
     /// These dependencies, and those of the gaps that they lead to.
     fn bridge(&mut self, direct: Arc<[ConfigResource]>) -> Arc<[ConfigResource]> {
         let all = self.bridged.entry(direct).or_insert_with_key(|direct| {
-            let (mut pending, mut found) = (Vec::from_iter(direct.iter()), BTreeSet::new());
+            let mut pending = Vec::from_iter(direct.iter());
+            let mut found = BTreeSet::new();
             while let Some(resource) = pending.pop() {
                 if found.insert(resource)
                     && let Some(behind) = self.configured.get(resource)

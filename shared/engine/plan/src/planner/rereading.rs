@@ -125,7 +125,8 @@ pub async fn with_providers(
         let programs = programs::read_once(&walk_state.context, plan);
         Arc::new(PlanInputs { programs, ..PlanInputs::default() })
     });
-    let (mut values, mut configuring) = (BTreeMap::new(), HashMap::<_, Vec<_>>::default());
+    let mut values = BTreeMap::new();
+    let mut configuring = HashMap::<_, Vec<_>>::default();
     for (address, instance) in plan.refreshed.iter().filter(|(address, _)| is_needed(address)) {
         let Some(object) = &instance.current else { continue };
         values.insert(address, &object.value);
@@ -209,7 +210,8 @@ impl Reading {
         let provider = running_at(context, &planned.provider, address)?;
         let schemas = context.pool.schema(&planned.provider.provider)?;
         let schema = resource_schema(&schemas, address.resource.mode, &address.resource.ty)?;
-        let (object, config) = (planned.current.as_ref()?, planned.configuration.as_ref()?);
+        let object = planned.current.as_ref()?;
+        let config = planned.configuration.as_ref()?;
         match data::read(&*provider, schema, address, config, Deferral::Refused).await {
             Ok((value, _)) => {
                 let current = Some(Object { value, ..object.clone() });

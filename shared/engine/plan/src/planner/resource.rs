@@ -41,7 +41,8 @@ pub(crate) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walk
 /// As in Terraform, a block is planned in the removed instances of its module whichever instance
 /// `-target` names.
 fn is_planned_with_block(walk: &PlanWalk, address: &ResourceInstance) -> bool {
-    let (options, resource) = (&walk.options, address.config());
+    let options = &walk.options;
+    let resource = address.config();
     options.mode != PlanMode::Destroy
         && !options.targets.is_empty()
         && options.has_named_targets()

@@ -40,9 +40,11 @@ pub(super) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walk
 
 /// Whether `count` or `for_each` is valid, as far as its value is known.
 async fn repetition(walk: &Arc<PlanWalk>, resource: &ConfigResource) -> bool {
-    let (walk, resource) = (walk.clone(), resource.clone());
+    let walk = walk.clone();
+    let resource = resource.clone();
     evaluating(move || {
-        let (context, data) = (&walk.context, RepetitionData::default());
+        let context = &walk.context;
+        let data = RepetitionData::default();
         let Some(block) = context.configuration.resource(&resource) else { return false };
         walk.modules(&resource.module).iter().all(|module| {
             context

@@ -133,7 +133,8 @@ impl CleanTracker {
         object: &Object,
         config: &Value,
     ) -> Option<Fingerprint> {
-        let (schema, provider) = (&declared.schema, &declared.provider_address);
+        let schema = &declared.schema;
+        let provider = &declared.provider_address;
         if ProviderFacts::of_type(&address.resource.ty).is_clock_dependent(&address.resource.ty) {
             return None;
         }
@@ -171,7 +172,8 @@ fn recorded_object(
     declared: &Declared,
     address: &ResourceInstance,
 ) -> Option<Object> {
-    let (recorded, schema) = (walk.prior.instances.get(address)?, &declared.schema);
+    let recorded = walk.prior.instances.get(address)?;
+    let schema = &declared.schema;
     let stored = recorded.current.as_ref()?;
     let is_ordinary = walk.options.mode == PlanMode::Normal
         && walk.moves.origin(address).is_none()

@@ -93,7 +93,8 @@ impl ChangeDifference {
                 format!("a new plan would also {} {key}", verb(*action))
             }
             ChangeDifference::Altered { action: Some((saved, now)), .. } => {
-                let (saved, now) = (verb(Some(*saved)), verb(Some(*now)));
+                let saved = verb(Some(*saved));
+                let now = verb(Some(*now));
                 format!("a new plan would {now} {key}, which this plan would {saved}")
             }
             ChangeDifference::Altered { before, after, .. } => {

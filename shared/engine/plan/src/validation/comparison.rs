@@ -137,7 +137,8 @@ impl<'a> Subject<'a> {
         let before = planned.map_or(&none, |planned| &planned.deposed);
         let keys: BTreeSet<&DeposedKey> = before.keys().chain(actual.deposed.keys()).collect();
         for key in keys {
-            let (planned, actual) = (before.get(key), actual.deposed.get(key));
+            let planned = before.get(key);
+            let actual = actual.deposed.get(key);
             verdicts.extend(self.objects(Some(key), planned, actual, values));
         }
         verdicts

@@ -88,7 +88,8 @@ impl Rebuilding<'_> {
 
     /// The programs and archives that these data sources depend on.
     fn writers_behind(&self, sources: &BTreeSet<ResourceInstance>) -> BTreeSet<ResourceInstance> {
-        let (plan, configuration) = (&self.saved.plan, (self.new_context)().configuration);
+        let plan = &self.saved.plan;
+        let configuration = (self.new_context)().configuration;
         let objects = sources.iter().filter_map(|at| plan.refreshed.get(at)?.current.as_ref());
         let dependencies = objects.flat_map(|object| object.dependencies.iter());
         let mut blocks = data_sources_behind(plan, dependencies, |_| true);
@@ -98,7 +99,8 @@ impl Rebuilding<'_> {
 
     /// Leaves no provider running, since one may have been configured before a file that it needs was there.
     async fn read(&self, goal: Goal, members: BTreeSet<ResourceInstance>) -> Diagnostics {
-        let (saved, inputs) = (self.saved.clone(), self.inputs.clone());
+        let saved = self.saved.clone();
+        let inputs = self.inputs.clone();
         let pass = Pass { saved, inputs, goal, basis: Basis::Planned, members };
         let pass = Box::pin(pass.run((self.new_context)())).await;
         self.inputs.restart(pass.context(), self.waivers.to_vec()).await;

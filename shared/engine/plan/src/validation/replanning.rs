@@ -85,7 +85,8 @@ impl Replanning {
         new_context: &(dyn Fn() -> EvalContext + Sync),
     ) -> (Replanning, Diagnostics) {
         let EvalContext { inputs: tracking, environment, .. } = new_context();
-        let (files, none) = (&*environment.files, PlanInputs::default());
+        let files = &*environment.files;
+        let none = PlanInputs::default();
         let recorded = tracking.planned.as_deref().unwrap_or(&none);
         let inputs = Arc::new(FreshInputs::new(configuration, &saved.plan, waivers.to_vec()));
         let rebuilding = Rebuilding { saved: &saved, inputs: &inputs, waivers, new_context };
@@ -235,7 +236,8 @@ impl Validation<'_> {
         let mut findings =
             Vec::from_iter(providers.volatile.iter().map(unexplained::volatile_input));
         if let Some(Compared { pass, differences }) = baseline.as_ref().filter(|b| !b.holds()) {
-            let (saved, planned) = (&*self.saved, &self.planned);
+            let saved = &*self.saved;
+            let planned = &self.planned;
             findings.extend(match providers.changed.is_empty() {
                 true => unexplained::changes(saved, configuration, planned, pass, differences),
                 false => unexplained::changed_inputs(&providers.changed, pass, differences),
@@ -279,7 +281,8 @@ impl Validation<'_> {
         basis: Basis,
         members: BTreeSet<ResourceInstance>,
     ) -> Replanned {
-        let (saved, inputs) = (self.saved.clone(), self.inputs.clone());
+        let saved = self.saved.clone();
+        let inputs = self.inputs.clone();
         let pass = Pass { saved, inputs, goal, basis, members };
         let pass = pass.run((self.new_context)()).await;
         // The next round of planning reuses running providers, unless their credentials were closed or configuring them may have

@@ -38,12 +38,14 @@ pub fn check_resources(
     let members = plan.write_set.keys().chain(plan.read_set.keys());
     let members = members.filter(|address| !forgotten.contains(*address) && !is_upstream(address));
     let mut verdicts = Vec::new();
-    let (mut compared, mut unseen) = (0, 0);
+    let mut compared = 0;
+    let mut unseen = 0;
     for subject in
         members.filter_map(|address| Subject::of(plan, address, waivers, world.effects()))
     {
         let address = subject.address;
-        let (planned, actual) = (plan.plan.refreshed.get(address), actual.get(address));
+        let planned = plan.plan.refreshed.get(address);
+        let actual = actual.get(address);
         let is_unseen = planned.is_some_and(|planned| planned.seen == Seen::Recorded);
         let is_gone = actual.is_some_and(|it| it.current.is_none() && it.deposed.is_empty());
         // A targeted destroy deletes vanished dependents too, so a new plan would be the same.

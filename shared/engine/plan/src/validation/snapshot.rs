@@ -73,8 +73,8 @@ pub fn compare_snapshot(before: &EstateReading, after: &EstateReading) -> Vec<Ve
         before.records.keys().chain(after.records.keys()).collect();
     let mut verdicts = Vec::new();
     for address in addresses {
-        let ((version, planned), (now, actual)) =
-            (before.version_and_revision(address), after.version_and_revision(address));
+        let (version, planned) = before.version_and_revision(address);
+        let (now, actual) = after.version_and_revision(address);
         if version == now || planned == actual {
             continue;
         }

@@ -48,7 +48,8 @@ pub(super) fn changes(
     let secrets = UpstreamSecrets::of(&saved.plan);
     let verdict = |(key, how): (&ChangeKey, &ChangeDifference)| {
         let values = planned.get(key).zip(baseline.changes.get(key)).and_then(|(planned, now)| {
-            let (planned, now) = (secrets.mark(&planned.after), secrets.mark(&now.after));
+            let planned = secrets.mark(&planned.after);
+            let now = secrets.mark(&now.after);
             let mut found = differences(None, &planned, &now, &[]).into_iter();
             found.find(|found| how.after().first() == Some(&found.path))
         });

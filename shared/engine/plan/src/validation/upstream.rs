@@ -33,7 +33,8 @@ pub fn check_upstream(
     let mut verdicts = Vec::new();
     for (address, _) in &read {
         let subject = Subject::of(plan, address, waivers, world.effects());
-        let (planned, actual) = (plan.plan.refreshed.get(*address), actual.get(*address));
+        let planned = plan.plan.refreshed.get(*address);
+        let actual = actual.get(*address);
         verdicts.extend(subject.iter().flat_map(|subject| subject.compare(planned, actual)));
     }
     if !verdicts.iter().any(Verdict::is_reject) {

@@ -14,7 +14,8 @@ pub fn forget(
     state: &State,
     targets: &[Target],
 ) -> Result<(Vec<ResourceInstance>, Edits), EditError> {
-    let (mut forgotten, mut edits) = (Vec::new(), Edits::default());
+    let mut forgotten = Vec::new();
+    let mut edits = Edits::default();
     for target in targets {
         for address in matching(state, target) {
             if !matches!(target, Target::Instance(_)) {

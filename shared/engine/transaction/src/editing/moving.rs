@@ -91,7 +91,8 @@ impl Records<'_> {
         from: &ModuleInstance,
         to: &ModuleInstance,
     ) -> Result<(Vec<Relocation>, Edits), EditError> {
-        let (mut relocations, mut edits) = (Vec::new(), Edits::default());
+        let mut relocations = Vec::new();
+        let mut edits = Edits::default();
         for module in modules {
             let below = module.0.get(from.0.len()..).unwrap_or_default();
             let now = ModuleInstance(to.0.iter().chain(below).cloned().collect());

@@ -67,7 +67,8 @@ pub fn restore(
         changes.push(RecordChange { subject, kind, attributes, by: None });
     };
     for address in selected {
-        let (subject, wanted) = (Subject::Instance(address.clone()), past.instances.get(&address));
+        let subject = Subject::Instance(address.clone());
+        let wanted = past.instances.get(&address);
         let from = moves.get(&address);
         let present = now.instances.get(from.unwrap_or(&address));
         let names = present.zip(wanted).map(|(now, past)| instance_differences(now, past));
@@ -134,7 +135,8 @@ fn moves(reading: &EstateReading, now: &State, past: &State, differing: &Address
     let mut earlier = BTreeMap::<_, Vec<&ResourceInstance>>::new();
     let mut present = Vec::new();
     for address in differing {
-        let (then, now) = (id(past, address), id(now, address));
+        let then = id(past, address);
+        let now = id(now, address);
         if then != now {
             then.into_iter().for_each(|id| earlier.entry(id).or_default().push(address));
             present.extend(now.map(|id| (id, address)));

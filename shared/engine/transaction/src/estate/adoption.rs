@@ -286,7 +286,8 @@ impl Estate {
             {
                 body.object = Some(object);
                 body.revision = hexadecimal(&*self.random);
-                (body.written_by, body.written_at) = (author.clone(), self.clock.seconds());
+                body.written_by = author.clone();
+                body.written_at = self.clock.seconds();
             }
             body.write_id = WriteId::new(&*self.random);
             let bytes = encode(&found.key, &body)?;

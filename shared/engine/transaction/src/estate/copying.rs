@@ -134,8 +134,9 @@ impl Estate {
     /// All records except the header, the snapshots, whose versions are those of one store, and the list of workspaces, which the
     /// target has already if they were copied before the default one.
     async fn records_to_copy(&self) -> Result<BTreeMap<Key, Record>, StoreError> {
-        let (header, snapshots, listed) =
-            (self.keys.estate()?, self.keys.snapshot()?, self.keys.workspaces());
+        let header = self.keys.estate()?;
+        let snapshots = self.keys.snapshot()?;
+        let listed = self.keys.workspaces();
         let all = self.store.get_all(&self.keys.all()).await?.into_iter();
         Ok(all
             .filter(|(key, _)| *key != header && !key.as_str().starts_with(&listed))
@@ -204,7 +205,8 @@ impl Estate {
                 // The estate came from the target, and copying it back had not begun.
                 Some(Seal::MovedTo(place)) if *place == self.place() => {}
                 _ => {
-                    let (place, source_place) = (target.place(), self.place());
+                    let place = target.place();
+                    let source_place = self.place();
                     return Err(CopyError::Finished { place, source_place });
                 }
             }
@@ -258,7 +260,8 @@ impl Estate {
         // Check the target first, so that an impossible copy does not seal this estate.
         let there = self.check_target(target, &header).await?;
         if matches!(there, Target::Same(there) if there.sealed.is_none()) {
-            let (place, source_place) = (target.place(), self.place());
+            let place = target.place();
+            let source_place = self.place();
             return Err(CopyError::BothOpen { place, source_place });
         }
         Ok(self.set_seal(header, Some(moved_to(target))).await?)
@@ -326,7 +329,8 @@ impl Estate {
         target: &Estate,
         sealed: &EstateHeader,
     ) -> Result<(), CopyError> {
-        let (key, listed) = (target.keys.estate()?, target.keys.workspaces());
+        let key = target.keys.estate()?;
+        let listed = target.keys.workspaces();
         let here: BTreeMap<Key, Record> =
             self.store.get_all(&self.keys.all()).await?.into_iter().collect();
         let there = target.store.get_all(&target.keys.all()).await?;

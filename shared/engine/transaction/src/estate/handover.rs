@@ -83,7 +83,9 @@ impl Estate {
     /// Stores a Terraform state among the artifacts before it is overwritten. Returns its key, or `None` without an artifact store.
     pub async fn back_up_state(&self, file: Bytes) -> Result<Option<Key>, EstateError> {
         let Some(artifacts) = &self.artifacts else { return Ok(None) };
-        let (root, now, id) = (self.keys.all(), self.now(), hexadecimal(&*self.random));
+        let root = self.keys.all();
+        let now = self.now();
+        let id = hexadecimal(&*self.random);
         let key = Key::new(format!("{root}backups/{now}-{id}.tfstate"))?;
         artifacts.put(&key, file, PutMode::Create).await?;
         Ok(Some(key))
@@ -106,7 +108,8 @@ impl Estate {
         let Some(header) = header.filter(|it| it.sealed == Some(Seal::Removing)) else {
             return Ok(false);
         };
-        let (own, listed) = (self.keys.estate()?, self.keys.workspaces());
+        let own = self.keys.estate()?;
+        let listed = self.keys.workspaces();
         let mut entries = self.store.list(&self.keys.all()).await?;
         entries.retain(|entry| entry.key != own && !entry.key.as_str().starts_with(&listed));
         stream::iter(entries)

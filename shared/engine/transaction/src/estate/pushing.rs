@@ -375,7 +375,8 @@ fn check_rules(state: &State, header: &EstateHeader, recorded: &State) -> Result
         return Ok(());
     }
     if let Some(given) = state.lineage.as_ref().filter(|given| **given != header.lineage) {
-        let (given, recorded) = (given.0.to_string(), header.lineage.0.to_string());
+        let given = given.0.to_string();
+        let recorded = header.lineage.0.to_string();
         return Err(PushError::OtherLineage { given, recorded });
     }
     if state.serial < header.serial {

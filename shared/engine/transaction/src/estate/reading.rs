@@ -182,8 +182,8 @@ impl Estate {
         };
         reading.header = header;
         // Keys arrive almost in address order, so building the maps from vectors is faster than inserting each entry.
-        let (mut records, mut instances) =
-            (Vec::with_capacity(bodies.len()), Vec::with_capacity(bodies.len()));
+        let mut records = Vec::with_capacity(bodies.len());
+        let mut instances = Vec::with_capacity(bodies.len());
         let mut add = |key: &Key, kind: KeyKind, record: Record| -> Result<(), EstateError> {
             match kind {
                 KeyKind::Instance => {
@@ -205,7 +205,8 @@ impl Estate {
                 KeyKind::Stray => {
                     let body = decode::<InstanceBody>(key, &record.body)?;
                     let address = parse_address(key, &body.address)?;
-                    let (key, written_by) = (key.clone(), body.written_by);
+                    let key = key.clone();
+                    let written_by = body.written_by;
                     let objects = body.object.into_iter().chain(body.deposed.into_values());
                     let dependencies = objects.flat_map(|object| object.dependencies).collect();
                     reading.strays.push(StrayFacts { address, key, written_by, dependencies });

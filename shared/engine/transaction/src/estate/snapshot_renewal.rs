@@ -25,7 +25,8 @@ impl Estate {
         let known = reading.records.len() + reading.state.outputs.len() + reading.strays.len();
         let was_pruned = history.is_some_and(Head::was_pruned);
         let number = history.map_or(0, Head::number);
-        let (is_long, is_turn) = (number >= INTERVAL, number.is_multiple_of(INTERVAL));
+        let is_long = number >= INTERVAL;
+        let is_turn = number.is_multiple_of(INTERVAL);
         let mut due = Vec::new();
         if (reading.fetched + written) * 10 > known || was_pruned {
             due.push(self.write_snapshot(Part::Records));

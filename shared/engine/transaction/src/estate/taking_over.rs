@@ -87,7 +87,8 @@ impl Estate {
         self.remove_records(&self.keys.records()).await?;
         stream::iter(&bodies)
             .map(|(key, body)| async move {
-                let (store, absent) = (&*self.store, Version::absent());
+                let store = &*self.store;
+                let absent = Version::absent();
                 let written = match self.keys.kind(key) {
                     Some(KeyKind::Checks) => swap_instance(store, key, body.clone(), &absent).await,
                     _ => swap(store, key, body.clone(), &absent).await,
@@ -123,7 +124,8 @@ impl Estate {
         match is_empty && header.under_way.is_empty() {
             true => Ok(Some(header)),
             false if state.lineage.as_ref() == Some(&header.lineage) => {
-                let (then, now) = (header.taken_over_at.unwrap_or(header.serial), state.serial);
+                let then = header.taken_over_at.unwrap_or(header.serial);
+                let now = state.serial;
                 if now > then { Err(TakeOverError::Newer { then, now }) } else { Ok(None) }
             }
             false => Err(occupied()),

@@ -76,12 +76,15 @@ impl Transaction {
         let body = self.lease.body().await;
         let mut pending: Vec<(ResourceInstance, Member)> =
             self.members.iter().map(|(a, m)| (a.clone(), m.clone())).collect();
-        let (mut verdicts, mut doubts) = (Vec::new(), Vec::new());
+        let mut verdicts = Vec::new();
+        let mut doubts = Vec::new();
         let mut reading: Option<EstateReading> = None;
         while !pending.is_empty() {
             let outcomes: Vec<_> = stream::iter(pending)
                 .map(|(address, member)| {
-                    let (this, body, reading) = (&*self, &body, reading.as_ref());
+                    let this = &*self;
+                    let body = &body;
+                    let reading = reading.as_ref();
                     async move {
                         let outcome = this.claim_one(&address, &member, body, reading).await?;
                         Ok::<_, TransactionError>(((address, member), outcome))

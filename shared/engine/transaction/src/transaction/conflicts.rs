@@ -225,7 +225,8 @@ pub(crate) fn busy(address: &ResourceInstance, claim: &Claim, by: &TransactionBo
 
 /// The warning for a dead transaction's claim, which an apply settles.
 fn abandoned(address: &ResourceInstance, claim: &Claim, by: &TransactionBody) -> Verdict {
-    let (run, principal) = (&by.run, &by.principal);
+    let run = &by.run;
+    let principal = &by.principal;
     let message = format!(
         "run {run} by {principal} (plan {}) was interrupted and still has a claim on it",
         claim.transaction

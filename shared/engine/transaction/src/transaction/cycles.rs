@@ -18,7 +18,8 @@ pub(super) fn closing_dependency<'a>(
     reading: &'a EstateReading,
     others: &Others,
 ) -> Option<Dependency<'a>> {
-    let (mut known, mut gained) = (Vec::<Dependency<'a>>::new(), Vec::<Dependency<'a>>::new());
+    let mut known = Vec::<Dependency<'a>>::new();
+    let mut gained = Vec::<Dependency<'a>>::new();
     for (address, facts) in &reading.records {
         if plan.write_set.contains_key(address) {
             continue;

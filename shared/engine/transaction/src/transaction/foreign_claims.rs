@@ -19,7 +19,8 @@ pub(crate) fn foreign_claims<'r>(
     plan: &SavedPlan,
     reading: &'r EstateReading,
 ) -> Vec<(&'r ResourceInstance, &'r Claim)> {
-    let (deleted, assumptions) = (deleted(plan, reading), plan.assumptions());
+    let deleted = deleted(plan, reading);
+    let assumptions = plan.assumptions();
     let namesakes = namesakes(plan, assumptions.as_ref(), reading).into_iter();
     let mut contested: HashSet<_> = namesakes.map(|namesake| namesake.address).collect();
     contested.extend(overlaps(plan, assumptions.as_ref(), reading).iter().map(|it| it.address));

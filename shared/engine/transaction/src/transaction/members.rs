@@ -93,7 +93,8 @@ impl<'p> Dependencies<'p> {
 
     fn through_data(&mut self, direct: &'p [ConfigResource]) -> Vec<String> {
         let all = self.known.entry(direct).or_insert_with(|| {
-            let (mut pending, mut found) = (Vec::from_iter(direct), BTreeSet::new());
+            let mut pending = Vec::from_iter(direct);
+            let mut found = BTreeSet::new();
             while let Some(on) = pending.pop() {
                 if found.insert(on) {
                     pending.extend(self.of_data.get(on).copied().unwrap_or_default());

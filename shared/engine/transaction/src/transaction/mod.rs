@@ -372,7 +372,8 @@ impl Executing {
     /// Returns [`Executing::settle_not_before`] with this attempt added.
     pub async fn abandon_calls(&self) -> BTreeMap<u32, i64> {
         self.recorder.abandon_calls();
-        let (transaction, body) = (&self.transaction, self.transaction.lease.body().await);
+        let transaction = &self.transaction;
+        let body = self.transaction.lease.body().await;
         let mut quiet_from = body.quiet_from;
         // Round up to a whole second.
         let quiet = transaction.estate.clock.seconds() + transaction.config.margin + 1;

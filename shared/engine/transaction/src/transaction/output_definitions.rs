@@ -131,7 +131,8 @@ impl<'a> Redefinitions<'a> {
             if let Decision::Replace = self.decide(name, definition, recorded.get(name)) {
                 match definition.planned.clone() {
                     Some(digest) => {
-                        let (transaction, by) = (self.plan.id.clone(), by.to_owned());
+                        let transaction = self.plan.id.clone();
+                        let by = by.to_owned();
                         let uses = match self.uses.get(name) {
                             Some(uses) => (!uses.is_empty()).then(|| OutputUses {
                                 serial: header.serial,

@@ -63,7 +63,8 @@ pub(super) fn vacating<'r>(
         }
         needed
     });
-    let (mut overlaps, mut reported) = (Vec::new(), HashSet::default());
+    let mut overlaps = Vec::new();
+    let mut reported = HashSet::default();
     for (address, facts) in reading.records.iter().filter(|it| !plan.write_set.contains_key(it.0)) {
         let was_known = plan.plan.previous.instances.contains_key(address);
         let is_live = reading.state.instances.contains_key(address);

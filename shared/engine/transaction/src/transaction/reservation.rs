@@ -57,7 +57,8 @@ impl<'a> RecordReservation<'a> {
         candidate: Candidate,
         until: i64,
     ) -> Result<Option<Version>, TransactionError> {
-        let (estate, key) = (&self.transaction.estate, self.key);
+        let estate = &self.transaction.estate;
+        let key = self.key;
         let record = estate.store.get(key).await?;
         let Some(record) = record.filter(|record| record.version == *self.read) else {
             return Ok(None);

@@ -57,7 +57,8 @@ impl Committed {
         }
         let result = RESULT.read(&transaction.unknown);
         let reading = estate.read().await?;
-        let (mut progress, mut in_doubt) = (Progress::default(), Vec::new());
+        let mut progress = Progress::default();
+        let mut in_doubt = Vec::new();
         for (address, facts) in &reading.records {
             if let Some(claim) = facts.claim.as_ref().filter(|c| c.transaction == transaction.plan)
             {

@@ -123,7 +123,8 @@ impl Transaction {
         body: &TransactionBody,
         settler: Option<&dyn Settler>,
     ) -> Result<Unsettled, TransactionError> {
-        let (estate, dead) = (&self.estate, &body.plan);
+        let estate = &self.estate;
+        let dead = &body.plan;
         let mut reasons = BTreeMap::<ResourceInstance, String>::new();
         for _ in 0..ROUNDS {
             let reading = estate.read().await?;
@@ -138,7 +139,8 @@ impl Transaction {
             for wave in waves(&reading, open) {
                 let releases: Vec<(ResourceInstance, Release)> = stream::iter(wave)
                     .map(|address| {
-                        let (reading, reasons) = (&reading, &reasons);
+                        let reading = &reading;
+                        let reasons = &reasons;
                         async move {
                             let target = move_target(reading, &address);
                             let release = match target.and_then(|target| reasons.get(&target)) {
@@ -235,7 +237,8 @@ impl Transaction {
 
     /// Waits until the updates and deletes that a fenced transaction had in flight can no longer take effect.
     async fn outlast_calls(&self, fenced: &TransactionBody) -> Result<(), TransactionError> {
-        let (reading, clock) = (self.estate.read().await?, &self.estate.clock);
+        let reading = self.estate.read().await?;
+        let clock = &self.estate.clock;
         let claims = reading.records.values().filter_map(|facts| facts.claim.as_ref());
         let claims =
             claims.filter(|claim| claim.transaction == fenced.plan && may_change_an_object(claim));
@@ -282,7 +285,8 @@ impl Transaction {
     /// ended. Postponed ones stay listed until their plan expires. Failures are left for the next transaction.
     pub(super) async fn finished_others(&self) -> Vec<PlanId> {
         let estate = &self.estate;
-        let (mut finished, mut dead) = (Vec::new(), Vec::new());
+        let mut finished = Vec::new();
+        let mut dead = Vec::new();
         for plan in self.header.under_way.iter().filter(|plan| **plan != self.plan) {
             let Ok(Some(body)) = estate.transaction(plan).await else { continue };
             let is_dead = lease::is_dead(estate, &body, &self.config).await.unwrap_or(false);
@@ -341,7 +345,8 @@ impl Transaction {
         let Some(facts) = reading.records.get(address) else { return Ok(Release::Outdated) };
         let Some(claim) = &facts.claim else { return Ok(Release::Outdated) };
         let key = self.estate.keys.instance(address)?;
-        let (mut expected, mut settled) = (facts.version.clone(), None);
+        let mut expected = facts.version.clone();
+        let mut settled = None;
         if matches!(claim.state, ClaimState::Applying | ClaimState::Unfinished) {
             let recorded = reading.state.instances.get(address);
             let in_flight = InFlight {

@@ -91,7 +91,8 @@ pub(super) fn deleted_by_others<'r>(
     if users.is_empty() {
         return Vec::new();
     }
-    let (renames, recorded) = (reading.renames(), &reading.state.instances);
+    let renames = reading.renames();
+    let recorded = &reading.state.instances;
     let resources: HashSet<_> = recorded.keys().map(ResourceInstance::containing).collect();
     let others = reading.records.keys().filter(|address| {
         address.resource.mode == ResourceMode::Managed && !plan.write_set.contains_key(*address)

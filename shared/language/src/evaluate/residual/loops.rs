@@ -49,7 +49,8 @@ impl Reducer<'_> {
         locals: Locals<'_>,
     ) -> Iterations<N> {
         let collection = self.reduce(head.collection, locals);
-        let (mut results, mut undecided) = (Vec::new(), Vec::new());
+        let mut results = Vec::new();
+        let mut undecided = Vec::new();
         let outer = self.bound.len();
         for [key, element] in self.elements(&collection) {
             self.bound.extend(head.key.map(|name| (name.clone(), key.pending)));

@@ -7,7 +7,8 @@ pub(in crate::functions) fn decode(text: &str) -> Result<Vec<u8>, usize> {
     let mut out = Vec::with_capacity(bytes.len() / 4 * 3);
     let mut symbols =
         bytes.iter().enumerate().filter(|(_, b)| !matches!(b, b'\r' | b'\n')).map(|(i, b)| (i, *b));
-    let (mut group, mut count) = (0u32, 0usize);
+    let mut group = 0u32;
+    let mut count = 0usize;
     let mut last = 0;
     while let Some((offset, symbol)) = symbols.next() {
         last = offset + 1;
@@ -42,7 +43,8 @@ pub(in crate::functions) fn decode(text: &str) -> Result<Vec<u8>, usize> {
         if count == 4 {
             let [_, first, second, third] = group.to_be_bytes();
             out.extend([first, second, third]);
-            (group, count) = (0, 0);
+            group = 0;
+            count = 0;
         }
     }
     if count == 0 { Ok(out) } else { Err(last.saturating_sub(count)) }

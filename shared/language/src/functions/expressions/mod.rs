@@ -106,7 +106,8 @@ fn first_match(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, 
 fn all_matches(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let program = compiled(text(a, 0))?;
     let mut search = Search::new(&program, text(a, 1));
-    let (mut matches, mut copied) = (Vec::new(), 0);
+    let mut matches = Vec::new();
+    let mut copied = 0;
     while search.next_match()?.is_some() {
         check_count((matches.len() + 1) * program.groups.len().max(1))?;
         matches.push(match_value(&program, &search, &mut copied)?);

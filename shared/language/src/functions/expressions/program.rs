@@ -154,7 +154,8 @@ impl Program {
         let optional = |program: &mut Program, body| {
             if is_greedy { program.fork(body, next) } else { program.fork(next, body) }
         };
-        let (mut start, mut required) = (next, min);
+        let mut start = next;
+        let mut required = min;
         if let Some(max) = max {
             for _ in min..max {
                 let body = self.compile(node, start)?;
@@ -167,7 +168,8 @@ impl Program {
             let body = self.compile(node, start)?;
             self.steps[start] = optional(self, body);
             if min > 0 {
-                (start, required) = (body, min - 1);
+                start = body;
+                required = min - 1;
             } else if node.may_be_empty {
                 let fork = optional(self, body);
                 start = self.add(fork)?;

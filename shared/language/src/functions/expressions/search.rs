@@ -164,7 +164,8 @@ impl<'a> Search<'a> {
         if word >= self.tried.len() {
             self.tried.resize(word + 1, 0);
         }
-        let (word, bit) = (&mut self.tried[word], 1 << (at % BLOCK));
+        let word = &mut self.tried[word];
+        let bit = 1 << (at % BLOCK);
         let is_first = *word & bit == 0;
         *word |= bit;
         Ok(is_first)

@@ -253,7 +253,8 @@ impl<'p> Parser<'p> {
             self.enter_capture(Some(name));
             return Ok(());
         }
-        let (mut flags, mut is_set) = (self.group.flags, true);
+        let mut flags = self.group.flags;
+        let mut is_set = true;
         loop {
             let follows_minus = self.since(start).ends_with('-');
             match self.next() {

@@ -46,9 +46,11 @@ fn valid_authority(authority: &str) -> bool {
 /// Percent-encodes a path for a URL.
 pub(super) fn escape_path(path: &str) -> String {
     const ESCAPED: AsciiSet = {
-        let (mut set, mut kept) = (NON_ALPHANUMERIC.remove(b'-'), b"_.~$&+,/:;=@".as_slice());
+        let mut set = NON_ALPHANUMERIC.remove(b'-');
+        let mut kept = b"_.~$&+,/:;=@".as_slice();
         while let [byte, rest @ ..] = kept {
-            (set, kept) = (set.remove(*byte), rest);
+            set = set.remove(*byte);
+            kept = rest;
         }
         set
     };

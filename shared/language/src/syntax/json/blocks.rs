@@ -118,7 +118,8 @@ pub(super) fn body_of(value: &Expression, diagnostics: &mut Diagnostics) -> Body
         ExpressionKind::Object(_) => last_byte(value.span),
         _ => value.start_span(),
     };
-    let (blocks, syntax) = (Vec::new(), Syntax::Json);
+    let blocks = Vec::new();
+    let syntax = Syntax::Json;
     Body {
         attributes,
         blocks,
@@ -164,7 +165,8 @@ impl Unpacking<'_> {
                 self.diagnostics.push(missing.at(value.start_span()));
             }
             for member in members {
-                let (text, span) = (member.name.clone(), member.name_span);
+                let text = member.name.clone();
+                let span = member.name_span;
                 given.push(Label { text, span, quoted: true });
                 self.value(member.value, inner, given);
                 given.pop();

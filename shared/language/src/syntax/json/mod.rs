@@ -96,7 +96,8 @@ fn add_to_outline(value: &Expression, path: &str, depth: usize, entries: &mut Ve
     }
     let mut add = |value: &Expression, path: String| {
         if matches!(value.kind, ExpressionKind::Object(_) | ExpressionKind::Tuple(_)) {
-            let (start, end) = (value.span.start, value.span.end);
+            let start = value.span.start;
+            let end = value.span.end;
             let header = path.strip_prefix('.').unwrap_or(&path).to_owned();
             entries.push(OutlineEntry { start, end, header });
             add_to_outline(value, &path, depth + 1, entries);

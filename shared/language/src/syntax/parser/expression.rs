@@ -476,7 +476,8 @@ impl Parser<'_> {
             }
         };
         let span = self.span_between(open, close);
-        let (open_span, close_span) = (self.span(open), self.span(close));
+        let open_span = self.span(open);
+        let close_span = self.span(close);
         if open.kind == TokenKind::OpenBracket {
             if let Some(key) = &key {
                 let detail = "Key expression is not valid when building a tuple.";

@@ -329,7 +329,8 @@ impl Parser<'_> {
             match builder.pieces.peek() {
                 None => return self.unfinished_directive("if", open, builder.end),
                 Some(Piece::End { directive, span }) => {
-                    let (directive, span) = (*directive, *span);
+                    let directive = *directive;
+                    let span = *span;
                     builder.pieces.next();
                     match directive {
                         End::If => break span,
@@ -376,7 +377,8 @@ impl Parser<'_> {
             match builder.pieces.peek() {
                 None => return self.unfinished_directive("for", open, builder.end),
                 Some(Piece::End { directive, span }) => {
-                    let (directive, span) = (*directive, *span);
+                    let directive = *directive;
+                    let span = *span;
                     builder.pieces.next();
                     match directive {
                         End::For => break span,

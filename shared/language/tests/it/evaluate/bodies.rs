@@ -32,7 +32,8 @@ fn schema() -> Block {
         .into(),
     };
     let mut limited = nested(Nesting::List, rule());
-    (limited.min_items, limited.max_items) = (1, 2);
+    limited.min_items = 1;
+    limited.max_items = 2;
     Block {
         attributes: [
             ("ami".into(), Attribute::plain(Type::String).required()),

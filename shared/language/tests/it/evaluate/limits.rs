@@ -149,7 +149,8 @@ fn numbers_have_as_many_digits_as_can_be_written() {
 #[test]
 fn every_computed_number_can_be_read_back() {
     for text in ["1e18000 * 1e1700", "1e-18990 / 3", "1e-18000 / 3e1700"] {
-        let (number, ty) = (Constants::new().evaluate(text).0, values::Type::Number);
+        let number = Constants::new().evaluate(text).0;
+        let ty = values::Type::Number;
         let json = values::json::to_json(&number, &ty).unwrap();
         assert!(values::json::from_json(json.as_bytes(), &ty).unwrap() == number, "{text}");
     }

@@ -52,7 +52,8 @@ fn show(diagnostic: &Diagnostic, sources: &Sources) -> String {
     };
     let range = diagnostic.subject.map_or("-".to_owned(), |span| {
         let range = sources.range(span);
-        let (start, mut end) = (range.start, range.end);
+        let start = range.start;
+        let mut end = range.end;
         // Terraform's JSON widens empty ranges, so that there is something to underline.
         if start == end {
             end.column += 1;

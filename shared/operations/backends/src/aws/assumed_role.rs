@@ -185,7 +185,9 @@ impl StoreEnvironment for AssumedRole {
 
 fn credentials_of(answer: AssumeRoleOutput) -> Option<Credentials> {
     let given = answer.credentials?;
-    let (key, secret, token) = (given.access_key_id, given.secret_access_key, given.session_token);
+    let key = given.access_key_id;
+    let secret = given.secret_access_key;
+    let token = given.session_token;
     Some(Credentials::new(key, secret, Some(token), None, "AssumeRole"))
 }
 

@@ -36,7 +36,8 @@ impl GetToken {
         if !["eks", "get-token"].iter().all(|word| arguments.iter().any(|it| it == word)) {
             return Err(unsupported(""));
         }
-        let (mut request, mut words) = (GetToken::default(), Vec::new());
+        let mut request = GetToken::default();
+        let mut words = Vec::new();
         let mut rest = arguments.iter().map(String::as_str);
         while let Some(argument) = rest.next() {
             if !argument.starts_with("--") {
@@ -77,7 +78,8 @@ impl GetToken {
         now: i64,
     ) -> Result<String, String> {
         let variable = |name: &str| environment.get(name).cloned();
-        let (profile, region) = (self.profile.as_deref(), self.region.as_deref());
+        let profile = self.profile.as_deref();
+        let region = self.region.as_deref();
         let mut sdk = configuration::load(&variable, profile, region).await;
         let region = sdk.region().map(ToString::to_string);
         let region = region.ok_or("aws eks get-token needs --region or AWS_REGION.")?;

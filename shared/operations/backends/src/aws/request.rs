@@ -124,7 +124,8 @@ impl<'a> AwsService<'a> {
         let headers = request.headers().iter();
         let headers =
             headers.filter_map(|(name, value)| Some((name.as_str(), value.to_str().ok()?)));
-        let (url, body) = (request.uri().to_string(), SignableBody::Bytes(request.body()));
+        let url = request.uri().to_string();
+        let body = SignableBody::Bytes(request.body());
         let signed = SignableRequest::new(request.method().as_str(), url, headers, body)
             .and_then(|signable| sign(signable, &params))
             .map_err(AwsRequestError::invalid)?;
@@ -146,7 +147,8 @@ impl<'a> AwsService<'a> {
             let (transient, error) = match https.send(request.clone(), ANSWER).await {
                 Ok(response) if response.status().is_success() => return Ok(json(&response)),
                 Ok(response) => {
-                    let (status, code) = (response.status(), error_code(&response));
+                    let status = response.status();
+                    let code = error_code(&response);
                     let transient = retrying::failure_of(status, Some(&code), response.headers());
                     (transient, AwsRequestError::Refused { status: status.as_u16(), code })
                 }

@@ -39,7 +39,8 @@ impl<E: ProvideErrorMetadata + Error + 'static> From<SdkError<E>> for SdkFailure
     fn from(error: SdkError<E>) -> SdkFailure {
         let response = error.raw_response().filter(|response| !response.status().is_success());
         let Some(response) = response else { return without_response(&error) };
-        let (status, code) = (response.status().as_u16(), error.code());
+        let status = response.status().as_u16();
+        let code = error.code();
         let server = response.extension::<Server>().map_or("the server", |server| &*server.0);
         let message = match (code, error.message()) {
             (Some(code), Some(text)) => format!("{code}: {text} (status {status} from {server})"),

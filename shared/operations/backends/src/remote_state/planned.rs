@@ -70,7 +70,8 @@ impl StateFiles {
 
     /// The planned outputs for a state that does not exist. Also notes that it was requested.
     fn of_new_estate(&self, request: &RemoteStateRequest, read: &EstatesRead) -> Option<Outputs> {
-        let (selector, mut outputs) = (StateSelector::of_request(request), Outputs::new());
+        let selector = StateSelector::of_request(request);
+        let mut outputs = Outputs::new();
         if !read.names().is_empty() {
             return self.add_planned(read, selector, &mut outputs).then_some(outputs);
         }

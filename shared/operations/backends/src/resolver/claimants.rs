@@ -20,7 +20,8 @@ use values::remedy::PLUMB;
 impl Lookup<'_> {
     /// The other estates of the store whose records may stand for the state, strongest tie first.
     pub(super) async fn claimants(&self, file: Option<&[u8]>) -> Result<Vec<Claimant>, RunError> {
-        let (module, owners) = (&self.resolution.module, self.caller.owners());
+        let module = &self.resolution.module;
+        let owners = self.caller.owners();
         let own = module.owner()?;
         let sought = Sought {
             module,
@@ -98,7 +99,8 @@ impl Lookup<'_> {
     }
 
     pub(super) async fn rivals_without_records(&self) -> Result<Vec<String>, StateSourceError> {
-        let (mut rivals, module) = (self.caller.rivals(), &self.resolution.module);
+        let mut rivals = self.caller.rivals();
+        let module = &self.resolution.module;
         let is_rival = |entry: &Entry| {
             entry.workspace == module.workspace
                 && rivals.iter().any(|it| it == estate_of(entry.name.as_str()))
@@ -119,7 +121,8 @@ impl Lookup<'_> {
 
     /// Whether the root module has the resource or the module call of any of the estate's objects.
     async fn declares_objects_of(&self, estate: &Estate) -> Result<bool, RunError> {
-        let (state, module) = (Box::pin(estate.read()).await?.state, &self.resolution.module);
+        let state = Box::pin(estate.read()).await?.state;
+        let module = &self.resolution.module;
         let (root, _) = module.parse(&module.directory);
         let mut managed =
             state.instances.keys().filter(|it| it.resource.mode == ResourceMode::Managed);

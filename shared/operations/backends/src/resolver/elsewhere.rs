@@ -96,7 +96,8 @@ impl Resolver {
         }
         for folder in estates {
             if self.may_matter(module, &folder).await {
-                let (store, former) = (resolution.store(), DEFAULT_STORE.to_owned());
+                let store = resolution.store();
+                let former = DEFAULT_STORE.to_owned();
                 return Some(Elsewhere::DefaultStore { store, former });
             }
         }

@@ -67,7 +67,8 @@ impl Location {
 
     /// The estate that a pointer names, if its store is a directory.
     pub(super) fn of_pointer(pointer: &Pointer) -> Option<Location> {
-        let (path, name) = (PathBuf::from(&pointer.store), EstateName::new(&pointer.estate).ok()?);
+        let path = PathBuf::from(&pointer.store);
+        let name = EstateName::new(&pointer.estate).ok()?;
         path.is_absolute().then(|| Location::in_directory(path, name))
     }
 
@@ -187,7 +188,8 @@ impl Resolver {
         location: &Location,
         opening: Opening,
     ) -> Result<Option<OpenedEstate>, OpenError> {
-        let (name, environment) = (&location.name, &*self.store_environment);
+        let name = &location.name;
+        let environment = &*self.store_environment;
         let stores = match &location.store {
             Store::Project { project, root, default } => {
                 let directories = StoreDirectories { root, beside: default };

@@ -181,8 +181,10 @@ impl Resolver {
             true => Arc::new(Memory::new()),
             false => files,
         };
-        let (backend, workspace) = (module.backend.clone(), module.workspace.clone());
-        let (clock, random) = (self.clock.clone(), self.random.clone());
+        let backend = module.backend.clone();
+        let workspace = module.workspace.clone();
+        let clock = self.clock.clone();
+        let random = self.random.clone();
         Ok(TerraformState::new(backend, workspace, module.name()?, reader, files, clock, random))
     }
 

@@ -96,7 +96,8 @@ impl Lookup<'_> {
             ..RecordFacts::default()
         };
         if claim != Claim::Named && !self.resolution.is_exclusive() {
-            (facts.own, facts.recorded) = (module.owner()?, origin.recorded_owner());
+            facts.own = module.owner()?;
+            facts.recorded = origin.recorded_owner();
             facts.existing_owner = module.existing_owner(&facts.recorded, &facts.own);
             let is_known = facts.own.name.is_some() && facts.own.name == facts.recorded.name
                 || !origin.has_history

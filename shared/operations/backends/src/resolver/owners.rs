@@ -344,7 +344,8 @@ impl Owners {
         records: Arc<dyn RecordStore>,
         name: &EstateName,
     ) -> Result<Estate, Failure> {
-        let (clock, random) = (self.known.clock.clone(), self.known.random.clone());
+        let clock = self.known.clock.clone();
+        let random = self.known.random.clone();
         Ok(Estate::open(records, "", name.clone(), clock, random)?)
     }
 }

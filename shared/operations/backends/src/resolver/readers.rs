@@ -138,7 +138,8 @@ impl Owners {
         if let [one, other, ..] = &found[..]
             && !other.origin.moved
         {
-            let (one, other) = (&one.entry.name, &other.entry.name);
+            let one = &one.entry.name;
+            let other = &other.entry.name;
             return Err(format!(
                 "the estates {one} and {other} both stand for this state. Remove the one that is not in use from plumb.toml"
             )

@@ -237,8 +237,8 @@ impl Lookup<'_> {
     /// Makes the caller's repository and estate the owner of the records, whichever it was.
     pub async fn transfer(&self, estate: &Estate) -> Result<(), RunError> {
         let Some(header) = estate.read_header().await? else { return Ok(()) };
-        let (own, former) =
-            (self.evidence(&Repository::default()), recorded_repository(&header.origin()));
+        let own = self.evidence(&Repository::default());
+        let former = recorded_repository(&header.origin());
         let former_names = &(&former.names | &former.former_names) - &own.names;
         self.record_owner(estate, header, Repository { former_names, ..own }).await.map(drop)
     }
@@ -257,7 +257,8 @@ impl Lookup<'_> {
         repository: Repository,
     ) -> Result<EstateHeader, RunError> {
         let module = &self.resolution.module;
-        let (own, former) = (module.owner()?, header.origin().recorded_owner());
+        let own = module.owner()?;
+        let former = header.origin().recorded_owner();
         let owner =
             Owner { name: own.name.or(former.name), directory: own.directory.or(former.directory) };
         let details = OwnerDetails {

@@ -58,8 +58,8 @@ impl RootModule {
     /// The estate's table in `plumb.toml`. An unlisted directory has none, even if an estate there has its name, `default`.
     pub fn table(&self) -> Option<&EstateTable> {
         let table = self.project.estates.get(self.estate.as_str())?;
-        let (directory, checkout) =
-            (normalize(&self.root.join(&table.directory)), normalize(&self.checkout));
+        let directory = normalize(&self.root.join(&table.directory));
+        let checkout = normalize(&self.checkout);
         // The table may name a link to the directory.
         (directory == checkout || directory.canonicalize().is_ok_and(|it| it == checkout))
             .then_some(table)
@@ -75,7 +75,8 @@ impl RootModule {
     /// # Errors
     /// As [`RootModule::name`].
     pub fn owner(&self) -> Result<Owner, OpenError> {
-        let (name, checkout) = (self.name()?, normalize(&self.checkout));
+        let name = self.name()?;
+        let checkout = normalize(&self.checkout);
         let directory = self.repository.as_ref().and_then(|top| checkout.strip_prefix(top).ok());
         Ok(Owner {
             name: self.table().map(|_| name.to_string()),
@@ -104,7 +105,8 @@ impl RootModule {
     /// # Errors
     /// As [`RootModule::name`].
     pub fn in_project(&self) -> Result<Location, OpenError> {
-        let (project, root) = (self.project.clone(), self.root.clone());
+        let project = self.project.clone();
+        let root = self.root.clone();
         let location = Location::in_project(project, root, self.default_store(), self.name()?);
         Ok(location.standing_for(self.backend.location()).owned_by(self.owner()?))
     }

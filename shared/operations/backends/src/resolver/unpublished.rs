@@ -26,7 +26,8 @@ impl Owners {
             entries.filter(|(_, it)| access.boundary(&it.name) == Boundary::Closed).collect();
         let Some((store, _)) = closed.first() else { return Ok(Vec::new()) };
         let mut index = Index::read(store).await?.estates;
-        let (without_excerpt, mut found) = (self.unpublished.names(), Vec::new());
+        let without_excerpt = self.unpublished.names();
+        let mut found = Vec::new();
         for (store, entry) in closed {
             // A declared estate with an empty excerpt is new, and its first apply will publish.
             let is_unknown = without_excerpt.contains(&entry.name)

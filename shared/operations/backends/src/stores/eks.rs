@@ -37,7 +37,9 @@ pub(super) async fn connect(
     let server = answer["cluster"]["endpoint"].as_str().unwrap_or_default();
     let authority = answer["cluster"]["certificateAuthority"]["data"].as_str();
     let token = token(sdk, region, name).await.map_err(failed)?;
-    let (sdk, region, cluster) = (sdk.clone(), region.to_owned(), name.to_owned());
+    let sdk = sdk.clone();
+    let region = region.to_owned();
+    let cluster = name.to_owned();
     let tokens = EksTokens { sdk, region, cluster, latest: Mutex::new((token, Instant::now())) };
     Ok(Cluster::with_token_source(server, authority, Arc::new(tokens)).await?)
 }

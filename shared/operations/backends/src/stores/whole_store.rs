@@ -89,7 +89,9 @@ impl WholeStore {
 }
 
 async fn folders_in(connection: &S3Connection) -> Result<BTreeSet<String>, SdkFailure> {
-    let (settings, mut folders, mut token) = (connection.settings(), BTreeSet::new(), None);
+    let settings = connection.settings();
+    let mut folders = BTreeSet::new();
+    let mut token = None;
     loop {
         let request = connection.s3().list_objects_v2().bucket(&settings.bucket);
         let request = request.prefix(&settings.prefix).delimiter("/").set_continuation_token(token);

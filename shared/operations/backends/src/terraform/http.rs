@@ -69,7 +69,8 @@ impl Backend for Http {
         let place = shown(&address);
         let client = Client::new(reader, &settings)?;
         let response = send(&settings, "GET", address, Bytes::new(), &client).await?;
-        let (status, is_empty) = (response.status(), response.body().trim_ascii().is_empty());
+        let status = response.status();
+        let is_empty = response.body().trim_ascii().is_empty();
         let is_absent = match status {
             StatusCode::OK | StatusCode::NO_CONTENT => is_empty,
             StatusCode::NOT_FOUND => {

@@ -66,7 +66,8 @@ impl BackendSettings {
             let by_settings = || is_complete.then(|| format!("{location} {workspace}"));
             self.state_id(workspace.as_str()).or_else(by_settings)?
         };
-        let (server, host) = (self.server(directory), self.is_hcp().then(|| hcp::host(self)));
+        let server = self.server(directory);
+        let host = self.is_hcp().then(|| hcp::host(self));
         Some(hex::encode(Sha256::digest(format!("{name} {server:?} {host:?}"))))
     }
 

@@ -40,7 +40,8 @@ async fn new_key(sdk: &SdkConfig) -> String {
 #[tokio::test]
 async fn a_plan_is_verified_by_the_key_that_signed_it_and_by_no_other() {
     let sdk = sdk(&endpoint("MINISTACK_ENDPOINT"), ROOT);
-    let (ours, other) = (new_key(&sdk).await, new_key(&sdk).await);
+    let ours = new_key(&sdk).await;
+    let other = new_key(&sdk).await;
     let key = KmsKey::of(&sdk, &ours);
     let signature = key.sign(&DIGEST).await.unwrap();
     assert_eq!(signature.key, ours);

@@ -37,7 +37,9 @@ pub(super) struct Checked {
 impl Check<'_> {
     /// Claims the write set, then checks everything that the plan depends on.
     pub(super) async fn run(self, transaction: &mut Transaction) -> Result<Checked, RunError> {
-        let (context, saved, waivers) = (self.context, self.saved, self.waivers);
+        let context = self.context;
+        let saved = self.saved;
+        let waivers = self.waivers;
         let mut diagnostics = Diagnostics::new();
         let verdicts = transaction.claim_plan(saved, Some(&self.settler)).await?;
         if !verdicts.is_empty() {

@@ -26,7 +26,8 @@ pub(super) async fn take(
     saved: &SavedPlan,
     deadline: Option<Deadline>,
 ) -> Result<EstateTurn, RunError> {
-    let (turns, mut has_waited) = (transaction.turns(), false);
+    let turns = transaction.turns();
+    let mut has_waited = false;
     if !turns.includes_estate() {
         return Ok(EstateTurn::AtOnce);
     }

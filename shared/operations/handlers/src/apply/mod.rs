@@ -192,7 +192,8 @@ async fn check_and_apply(
     }
     if let (Some(timing), Some(deadline), false) = (&timing, deadline, is_decided) {
         let budget = timing.budget(deadline, context.environment.parallelism);
-        let (configuration, settings) = (&source.configuration, &timing.settings);
+        let configuration = &source.configuration;
+        let settings = &timing.settings;
         let long_calls = exceeding(context, configuration, &saved, settings, budget).await?;
         if !long_calls.is_empty() {
             let applied = Some(Applied { ending: Ending::Continue, ..Applied::default() });
@@ -333,7 +334,8 @@ async fn check_and_apply(
     }
     let progress = executing.progress();
     let cut_off = executing.cut_off_invocations();
-    let (mut long_calls, mut doubted) = (Vec::new(), Vec::new());
+    let mut long_calls = Vec::new();
+    let mut doubted = Vec::new();
     let reserved = if schedule.long_calls().is_empty() { Duration::ZERO } else { handover };
     let ended = match is_left {
         // A later invocation resumes from the recorded progress.
@@ -490,7 +492,8 @@ async fn admit(
         && let Some(committed) = Committed::read(&context.estate, transaction, run, &digest).await?
     {
         let Committed { applied, diagnostics, progress, header, in_doubt } = committed;
-        let (applied, unchanged) = (Some(applied), rejected(contents, Vec::new()));
+        let applied = Some(applied);
+        let unchanged = rejected(contents, Vec::new());
         let outcome =
             ApplyOutcome { applied, diagnostics, progress, header, in_doubt, ..unchanged };
         return Ok(Err(Box::new(outcome)));

@@ -57,7 +57,8 @@ fn show(plan: &mut Plan, unaccepted: &BTreeMap<ResourceInstance, ObjectDrift>) {
     let mut drift: BTreeMap<_, _> = drift.map(|it| (it.address.clone(), it)).collect();
     for (address, listed) in unaccepted {
         let Some(read) = plan.refreshed.get(address) else { continue };
-        let (resource, provider) = (&address.resource, &read.provider);
+        let resource = &address.resource;
+        let provider = &read.provider;
         let schema = plan.schemas.get(&provider.provider, resource.mode, &resource.ty);
         let Some((object, schema)) = read.current.as_ref().zip(schema) else { continue };
         let record = drift.get(address).map_or(&object.value, |change| &change.before);
@@ -88,7 +89,8 @@ fn show(plan: &mut Plan, unaccepted: &BTreeMap<ResourceInstance, ObjectDrift>) {
             dependencies: object.dependencies.clone(),
             create_before_destroy: object.create_before_destroy,
         });
-        (change.action, change.before) = (Action::Update, before);
+        change.action = Action::Update;
+        change.before = before;
     }
     plan.drift = drift.into_values().collect();
 }

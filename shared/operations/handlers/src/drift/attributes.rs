@@ -18,7 +18,8 @@ pub(super) fn text(value: &Value) -> Option<String> {
 
 /// All non-empty strings in a value, at any depth.
 pub(super) fn strings(value: &Value) -> BTreeSet<String> {
-    let (mut found, mut open) = (BTreeSet::new(), vec![value.clone()]);
+    let mut found = BTreeSet::new();
+    let mut open = vec![value.clone()];
     while let Some(value) = open.pop() {
         found.extend(value.as_str().filter(|it| !it.is_empty()).map(str::to_owned));
         value.for_each_child(|_, child| open.push(child.clone()));

@@ -142,7 +142,8 @@ mod tests {
         parent: serde_json::Value,
         children: &[(&str, serde_json::Value)],
     ) -> Vec<String> {
-        let (parent, mut known) = (value(&parent), Explanations::default());
+        let parent = value(&parent);
+        let mut known = Explanations::default();
         children.iter().for_each(|(ty, record)| known.add(ty, &value(record)));
         let of_part = |part: &Part| {
             let mut entries = part.entries(&parent);

@@ -118,7 +118,8 @@ impl EstateDriftLog {
         upgraded: Option<&Value>,
         now: &State,
     ) -> Option<ObjectChange> {
-        let (plan, resource) = (&self.plan, &address.resource);
+        let plan = &self.plan;
+        let resource = &address.resource;
         let read =
             plan.refreshed.get(address).filter(|_| resource.mode == ResourceMode::Managed)?;
         let stored = now.instances.get(address)?.current.as_ref()?;
@@ -144,7 +145,8 @@ impl EstateDriftLog {
         let watched = self.watched(&change.address);
         object.values.retain_mut(|value| {
             let Ok(path) = value.path.to_path() else { return false };
-            let (in_record, in_object) = (recorded.digests(&path), real.digests(&path));
+            let in_record = recorded.digests(&path);
+            let in_object = real.digests(&path);
             let mut resolved =
                 self.explanations().explained_entries(&real, &path, &change.provider);
             if self.accepted.names(&change.address) {
@@ -188,8 +190,10 @@ impl EstateDriftLog {
         change: &'a ObjectChange,
         is_wanted: fn(&Watched<'a>, &Path) -> bool,
     ) -> (Found<'a>, Snapshot<'a>) {
-        let (address, (old, new)) = (&change.address, snapshots(change));
-        let (watched, attributes) = (self.watched(address), new.arguments());
+        let address = &change.address;
+        let (old, new) = snapshots(change);
+        let watched = self.watched(address);
+        let attributes = new.arguments();
         let additions = attributes.iter().flat_map(|name| watched.additions(&old, &new, name));
         let additions = additions.filter(|it| is_wanted(&watched, &it.path)).collect();
         (Found { address, old, additions }, new)
@@ -261,7 +265,8 @@ fn add(drift: &mut UnacceptedDrift, found: &[Found<'_>], how: Add) {
 }
 
 fn snapshots(change: &ObjectChange) -> (Snapshot<'_>, Snapshot<'_>) {
-    let (ty, schema) = (&change.address.resource.ty, &change.schema.block);
+    let ty = &change.address.resource.ty;
+    let schema = &change.schema.block;
     (Snapshot::new(ty, schema, &change.before), Snapshot::new(ty, schema, &change.after))
 }
 

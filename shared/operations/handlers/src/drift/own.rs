@@ -87,7 +87,8 @@ impl OwnExplanations {
         let Some((part, known)) = object.part(path).zip(self.of_object(object, provider)) else {
             return BTreeSet::new();
         };
-        let (identifiers, entries) = (identifiers(&object.value), part.entries(&object.value));
+        let identifiers = identifiers(&object.value);
+        let entries = part.entries(&object.value);
         let entries = entries.into_iter();
         let explained = entries.filter(|it| known.has_any(&identifiers, &part.explaining_keys(it)));
         explained.map(|entry| entry.digest).collect()

@@ -87,7 +87,8 @@ impl<'a> Snapshot<'a> {
         let content_of = |value: &Value| {
             Some(content(value)).filter(|it| !it.is_empty() || value.as_bool().is_some())
         };
-        let (holder, name) = (self.holder(path), path.to_string());
+        let holder = self.holder(path);
+        let name = path.to_string();
         if holder != *path {
             // Equal values are numbered, so that a block that takes another's value is a change.
             let mut counts = BTreeMap::<String, usize>::new();
@@ -111,7 +112,8 @@ impl<'a> Snapshot<'a> {
     pub(super) fn additions(&self, old: &Snapshot<'_>, attribute: &Arc<str>) -> Vec<Addition> {
         let paths = self.paths_changed_since(old, attribute).into_iter();
         let additions = paths.map(|path| {
-            let (before, after) = (old.digests(&path), self.digests(&path));
+            let before = old.digests(&path);
+            let after = self.digests(&path);
             Addition { path, added: &after - &before, replaced: &before - &after }
         });
         additions.filter(|addition| !addition.added.is_empty()).collect()

@@ -38,7 +38,8 @@ pub async fn suspects(
     context: &OperationContext,
     saved: &SavedPlan,
 ) -> Result<Vec<Suspect>, RunError> {
-    let (plan, configured) = (&saved.plan, Configured::of(&saved.bundle));
+    let plan = &saved.plan;
+    let configured = Configured::of(&saved.bundle);
     if configured.is_empty() {
         return Ok(Vec::new());
     }
@@ -49,7 +50,8 @@ pub async fn suspects(
     let own = LazyCell::new(|| OwnExplanations::of_plan(plan));
     let mut found = Vec::new();
     for change in &plan.changes.resources {
-        let (address, resource) = (&change.address, &change.address.resource);
+        let address = &change.address;
+        let resource = &change.address.resource;
         // Skip objects that are replaced or deleted, which removes any outside change, and imports, which have no record to compare
         // with.
         if !matches!(change.action, Action::NoOp | Action::Update)
@@ -131,7 +133,8 @@ impl Instance<'_> {
         };
         let entries = part.entries(&self.real.value).into_iter();
         let suspects = entries.filter(|entry| outside.contains_key(&entry.digest)).map(|entry| {
-            let (open, is_entry) = (vec![part.explaining_keys(&entry)], entry.shown.is_some());
+            let open = vec![part.explaining_keys(&entry)];
+            let is_entry = entry.shown.is_some();
             let values = match entry.shown {
                 Some(element) => {
                     (with_elements(&new, Vec::new()), with_elements(&new, vec![element]))

@@ -227,12 +227,14 @@ mod tests {
         for (key, body) in RELEASED {
             store.put_if_absent(&Key::new(key).unwrap(), body.into()).await.unwrap();
         }
-        let (name, clock) = (EstateName::new("default").unwrap(), Arc::new(SetClock::at(0)));
+        let name = EstateName::new("default").unwrap();
+        let clock = Arc::new(SetClock::at(0));
         let estate = Estate::open(store, "", name, clock, Arc::new(Counter::default())).unwrap();
         assert_eq!(unaccepted_rules(&estate).await, ["ingress tcp 22 22 0.0.0.0/0"]);
 
         let reading = estate.read().await.unwrap();
-        let (header, state) = (reading.header.as_ref().unwrap(), &reading.state);
+        let header = reading.header.as_ref().unwrap();
+        let state = &reading.state;
         let migrated = estate.change_unaccepted_drift(header, |drift, _| {
             let objects = by_instance(std::mem::take(drift), state, &MovedInstances::new());
             drift.objects = objects.into_iter().map(|(at, it)| (at.to_string(), it)).collect();

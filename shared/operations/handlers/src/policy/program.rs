@@ -84,8 +84,9 @@ impl Program<'_> {
             .map_err(|cause| ProgramError::Start { program, cause })?;
         let id = child.id().and_then(|id| i32::try_from(id).ok()).and_then(Pid::from_raw);
         let mut family = KillOnDrop(id.map(|id| placement.family(id)));
-        let (stdin, stdout, stderr) =
-            (child.stdin.take(), child.stdout.take(), child.stderr.take());
+        let stdin = child.stdin.take();
+        let stdout = child.stdout.take();
+        let stderr = child.stderr.take();
         let feed = async {
             if let Some(mut stdin) = stdin {
                 // The program may close its input before reading all of it.
@@ -126,7 +127,8 @@ impl Program<'_> {
 
 /// Reads a stream to its end, and returns the first `MAX_STDERR` bytes.
 async fn beginning(mut from: impl AsyncRead + Unpin) -> io::Result<Vec<u8>> {
-    let (mut kept, mut part) = (Vec::new(), [0; 4096]);
+    let mut kept = Vec::new();
+    let mut part = [0; 4096];
     loop {
         let length = from.read(&mut part).await?;
         if length == 0 {

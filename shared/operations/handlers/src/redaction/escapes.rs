@@ -6,7 +6,8 @@ const LONGEST: usize = 32;
 
 /// Returns the plain text, and the start of a sequence at its end, which the next piece of the text may finish.
 pub(super) fn without_escapes(text: &str) -> (String, &str) {
-    let (mut plain, mut rest) = (String::new(), text);
+    let mut plain = String::new();
+    let mut rest = text;
     while let Some(start) = rest.find(ESCAPE) {
         plain.push_str(&rest[..start]);
         let sequence = &rest[start + 1..];

@@ -41,7 +41,9 @@ impl Redactor {
         };
         let start = begun.len();
         let text = std::mem::take(begun) + piece;
-        let (mut shown, mut hidden_until, mut is_hiding) = (String::new(), 0, false);
+        let mut shown = String::new();
+        let mut hidden_until = 0;
+        let mut is_hiding = false;
         for (at, character) in text.char_indices() {
             let rest = &text[at..];
             for words in &sets {

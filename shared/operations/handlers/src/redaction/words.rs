@@ -8,7 +8,8 @@ pub(super) const SHORTEST: usize = 6;
 
 /// The texts of a value's marked parts, or of all of it if `sensitive` is set.
 pub(super) fn secret_words(value: Value, sensitive: bool) -> Vec<String> {
-    let (mut words, mut open) = (Vec::new(), vec![(value, sensitive)]);
+    let mut words = Vec::new();
+    let mut open = vec![(value, sensitive)];
     while let Some((value, above)) = open.pop() {
         if !above && value.deep_marks().is_empty() {
             continue;

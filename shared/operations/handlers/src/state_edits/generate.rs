@@ -22,6 +22,7 @@ pub async fn generate(
     new_estate: NewEstate,
 ) -> Result<(Vec<GeneratedResource>, Diagnostics), RunError> {
     let (reading, _) = first_reading(context, source, new_estate).await?;
-    let (configuration, state) = (&source.configuration, reading.state.clone());
+    let configuration = &source.configuration;
+    let state = reading.state.clone();
     Ok(context.unobserved().generate(configuration, variables, state, options).await)
 }

@@ -6,7 +6,8 @@ use values::address::ResourceInstance;
 
 #[test]
 fn an_argument_is_hidden_whole_unless_it_contains_a_result() {
-    let (redactor, secret) = (Redactor::default(), |text| Value::string(text).sensitive());
+    let redactor = Redactor::default();
+    let secret = |text| Value::string(text).sensitive();
     let observer = redactor.observer();
     observer.object_known(&secret("hunter2"));
     observer.arguments_known(&secret("hunter2-too-long"));
@@ -38,7 +39,8 @@ fn hides(redactor: &Redactor, text: &str) -> bool {
 
 #[test]
 fn a_published_name_is_no_secret_unless_it_was_generated_or_made_from_one() {
-    let (text, name) = ("acme-jobs", Value::string("acme-jobs"));
+    let text = "acme-jobs";
+    let name = Value::string("acme-jobs");
     for attribute in ["id", "arn", "name", "bucket", "function_name"] {
         assert!(!hides(&publishing("aws_thing", &[(attribute, name.clone())], text), text));
     }

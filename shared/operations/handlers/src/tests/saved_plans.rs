@@ -166,7 +166,8 @@ async fn a_plan_expires() {
 #[tokio::test]
 async fn of_two_plans_of_one_instance_the_later_is_stale() {
     let scene = scene(CONFIGURATION);
-    let (one, two) = (scene.saved().await, scene.saved().await);
+    let one = scene.saved().await;
+    let two = scene.saved().await;
     scene.apply_saved(&one, "one").await.unwrap();
     let refused = scene.apply_saved(&two, "two").await.unwrap();
     assert!(refused.applied.is_none());

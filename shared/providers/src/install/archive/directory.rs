@@ -40,7 +40,8 @@ pub(super) fn entries(
     let offset = end.directory_offsets().find(has_directory);
     let offset = offset
         .ok_or_else(|| invalid("its central directory is not where the end record places it"))?;
-    let (mut directory, prefix) = (Fields(bytes_at(offset)), offset - end.start);
+    let mut directory = Fields(bytes_at(offset));
+    let prefix = offset - end.start;
     let mut by_name = BTreeMap::new();
     for _ in 0..end.count {
         let entry = read_entry(&mut directory)?;
@@ -59,13 +60,23 @@ fn read_entry(fields: &mut Fields<'_>) -> Result<Entry, UnpackError> {
     if !fields.skip_signature(ENTRY) {
         return Err(invalid("its central directory is damaged"));
     }
-    let (made_by, _version_needed) = (fields.u16()?, fields.u16()?);
-    let (flags, method, _modified) = (fields.u16()?, fields.u16()?, fields.u32()?);
-    let (crc, compressed_size, size) = (fields.u32()?, fields.u32()?, fields.u32()?);
-    let (name, extra, comment) = (fields.u16()?, fields.u16()?, fields.u16()?);
-    let (_disk, _internal_attributes) = (fields.u16()?, fields.u16()?);
-    let (attributes, start) = (fields.u32()?, fields.u32()?);
-    let (name, extra) = (fields.bytes(name.into())?, fields.bytes(extra.into())?);
+    let made_by = fields.u16()?;
+    let _version_needed = fields.u16()?;
+    let flags = fields.u16()?;
+    let method = fields.u16()?;
+    let _modified = fields.u32()?;
+    let crc = fields.u32()?;
+    let compressed_size = fields.u32()?;
+    let size = fields.u32()?;
+    let name = fields.u16()?;
+    let extra = fields.u16()?;
+    let comment = fields.u16()?;
+    let _disk = fields.u16()?;
+    let _internal_attributes = fields.u16()?;
+    let attributes = fields.u32()?;
+    let start = fields.u32()?;
+    let name = fields.bytes(name.into())?;
+    let extra = fields.bytes(extra.into())?;
     fields.bytes(comment.into())?;
     if flags & ENCRYPTED != 0 || !matches!(method, STORED | DEFLATED) {
         let problem = "an entry is encrypted, or compressed with a method other than deflate";

@@ -35,13 +35,15 @@ impl Entry {
         let mut header = [0; HEADER_LENGTH];
         self.require(archive.read_exact(&mut header).is_ok() && header.starts_with(HEADER))?;
         let mut lengths = Fields(&header[HEADER_LENGTH - 4..]);
-        let (name, extra) = (lengths.number(2)?, lengths.number(2)?);
+        let name = lengths.number(2)?;
+        let extra = lengths.number(2)?;
         archive.skip_to(archive.position + name + extra)
     }
 
     fn copy(&self, mut content: impl Read, to: &mut impl Write) -> Result<(), UnpackError> {
         let mut buffer = vec![0; self.size.clamp(1, BUFFER) as usize];
-        let (mut crc, mut left) = (Crc::new(), self.size);
+        let mut crc = Crc::new();
+        let mut left = self.size;
         loop {
             let length = content.read(&mut buffer).map_err(ZipError::Io)?;
             if length == 0 {

@@ -60,7 +60,8 @@ pub(super) fn widen<const N: usize>(
 pub(super) fn extra_field(extra: &[u8], wanted: u16) -> Option<&[u8]> {
     let mut extra = Fields(extra);
     loop {
-        let (id, length) = (extra.u16().ok()?, extra.u16().ok()?);
+        let id = extra.u16().ok()?;
+        let length = extra.u16().ok()?;
         let content = extra.bytes(length.into()).ok()?;
         if id == wanted {
             return Some(content);

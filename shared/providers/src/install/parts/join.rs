@@ -34,12 +34,14 @@ pub(in crate::install) async fn join(
     // More threads than cores would only wait for each other's lock on the file.
     let cores = &Semaphore::new(std::thread::available_parallelism().map_or(1, usize::from));
     let mut running = FuturesUnordered::new();
-    let (mut frame_start, mut start) = (0, 0);
+    let mut frame_start = 0;
+    let mut start = 0;
     for part in &list.parts {
         if running.len() == AT_ONCE {
             running.try_next().await?;
         }
-        let (writer, own) = (writer.clone(), part.clone());
+        let writer = writer.clone();
+        let own = part.clone();
         running.push(async move {
             let frame = source.read(frame_start..frame_start + own.frame_size).await?;
             let _core = cores.acquire().await;
@@ -65,7 +67,8 @@ impl Writer {
         directory: PathBuf,
     ) -> Result<(Unverified, Writer), UnpackError> {
         let mut package = Unverified::create(directory)?;
-        let (mut files, mut start) = (Vec::new(), 0);
+        let mut files = Vec::new();
+        let mut start = 0;
         for ListedEntry { name, mode, size } in entries {
             let destination = Destination::named(name, mode)?;
             if let Some(file) = package.add(&destination)? {
@@ -104,7 +107,8 @@ impl Writer {
         let end = start + content.len() as u64;
         let first = self.files.partition_point(|(_, place)| place.end <= start);
         for (path, place) in self.files[first..].iter().take_while(|(_, place)| place.start < end) {
-            let (from, to) = (place.start.max(start), place.end.min(end));
+            let from = place.start.max(start);
+            let to = place.end.min(end);
             let bytes = &mut content[(from - start) as usize..(to - start) as usize];
             let file = File::options().read(true).write(true).open(path)?;
             transfer(&file, bytes, from - place.start)?;

@@ -243,7 +243,8 @@ fn type_warning(policy: &ValidatingAdmissionPolicy) -> Option<String> {
 /// checked.
 async fn check_own_writes(store: &KubernetesStore) -> Option<Finding> {
     let setting = Setting::EstateBoundary;
-    let (place, estate) = (&store.requests.place, store.estate.label.as_str());
+    let place = &store.requests.place;
+    let estate = store.estate.label.as_str();
     let asked = AccessRequest {
         verb: VERB,
         group: GROUP,

@@ -265,7 +265,8 @@ fn covers(pattern: &str, covered: &str) -> bool {
     let pattern: Vec<char> = pattern.chars().collect();
     let covered: Vec<char> = covered.chars().collect();
     // The usual greedy wildcard match, which only needs to backtrack to the last `*`.
-    let (mut p, mut c) = (0, 0);
+    let mut p = 0;
+    let mut c = 0;
     let mut back: Option<(usize, usize)> = None;
     while c < covered.len() {
         let ends_open = c + 1 == covered.len() && covered[c] == '*';
@@ -280,7 +281,8 @@ fn covers(pattern: &str, covered: &str) -> bool {
             _ => match back {
                 Some((star, at)) => {
                     back = Some((star, at + 1));
-                    (p, c) = (star + 1, at + 1);
+                    p = star + 1;
+                    c = at + 1;
                 }
                 None => return false,
             },

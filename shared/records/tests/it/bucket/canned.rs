@@ -119,7 +119,8 @@ async fn read(stream: &mut TcpStream) -> Option<BucketRequest> {
     }
     let (first, headers) = lines.split_first()?;
     let mut words = first.split(' ');
-    let (method, target) = (words.next()?.to_owned(), words.next()?.to_owned());
+    let method = words.next()?.to_owned();
+    let target = words.next()?.to_owned();
     let headers: BTreeMap<_, _> = headers
         .iter()
         .filter_map(|line| line.split_once(':'))

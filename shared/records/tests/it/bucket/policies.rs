@@ -160,7 +160,8 @@ fn artifacts_among_records_are_not_stopped_by_the_remedy() {
 /// Splits a line of plain and single-quoted words, as a POSIX shell does.
 fn shell_words(line: &str) -> Vec<String> {
     let mut words = vec![String::new()];
-    let (mut quoted, mut escaped) = (false, false);
+    let mut quoted = false;
+    let mut escaped = false;
     for letter in line.chars() {
         match (quoted, letter) {
             (false, _) if escaped => escaped = false,

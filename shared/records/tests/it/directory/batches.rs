@@ -44,7 +44,8 @@ async fn each_change_succeeds_or_fails_by_itself() {
     // A file is in the way of this key's folder.
     fs::write(folder.path().join("records/blocked"), "").unwrap();
     let keys: Vec<_> = (0..50).map(|number| key(&format!("r/{}/{number}", number % 7))).collect();
-    let (contested, blocked) = (key("r/contested"), key("blocked/a"));
+    let contested = key("r/contested");
+    let blocked = key("blocked/a");
     let mut changes = Vec::new();
     for (number, own) in keys.iter().enumerate() {
         changes.push(pending(store.put_if_absent(own, BODY)));

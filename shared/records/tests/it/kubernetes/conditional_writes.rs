@@ -178,7 +178,8 @@ async fn bodies_are_compressed_where_that_helps() {
 async fn what_is_too_large_is_refused_before_it_is_sent() {
     let server = StrictServer::start().await;
     let store = store(&server.cluster().await);
-    let (key, large) = (key("prod/a"), noise(MAX_STORED_SIZE + 1, 1));
+    let key = key("prod/a");
+    let large = noise(MAX_STORED_SIZE + 1, 1);
     assert_eq!(store.max_body_size(), Some(1_048_576));
     let refused = store.put_if_absent(&key, large.clone()).await.unwrap_err();
     assert!(
@@ -286,7 +287,8 @@ async fn parts_that_nobody_names_are_swept_once_they_are_old() {
 async fn a_conflict_on_a_resource_quota_does_not_count_as_a_written_part() {
     let server = StrictServer::start().await;
     let store = store(&server.cluster().await);
-    let (record, claimed) = (key("prod/a"), put(&store, "prod/a", "claimed").await);
+    let record = key("prod/a");
+    let claimed = put(&store, "prod/a", "claimed").await;
     let large = noise(3 * MAX_STORED_SIZE / 2, 1);
 
     server.world.fail(vec![Fault::QuotaConflict; 4]);

@@ -28,7 +28,8 @@ fn a_pod_finds_its_api_server_in_the_service_variables() {
 
 #[tokio::test]
 async fn the_proxy_url_of_a_kubeconfig_takes_precedence() {
-    let (server, proxy) = (StrictServer::start().await, ProxyServer::start());
+    let server = StrictServer::start().await;
+    let proxy = ProxyServer::start();
     proxy.lead_to(&server.address.to_string(), &server.address.to_string());
     let path = server.kubeconfig();
     let with_proxy = format!("    proxy-url: {}\n    server:", proxy.url(""));

@@ -28,7 +28,8 @@ async fn finding(server: &StrictServer, setting: Setting, access: Access) -> Fin
 /// Installs the shipped policy and binding, as already observed by the server.
 pub(super) fn install(server: &StrictServer, change: impl FnOnce(&mut Value, &mut Value)) {
     let mut documents = manifest("estate-boundary.yaml").into_iter();
-    let (mut policy, mut binding) = (documents.next().unwrap(), documents.next().unwrap());
+    let mut policy = documents.next().unwrap();
+    let mut binding = documents.next().unwrap();
     assert_eq!(policy["metadata"]["name"], POLICY_NAME);
     policy["metadata"]["generation"] = json!(1);
     policy["status"] = json!({ "observedGeneration": 1, "typeChecking": {} });

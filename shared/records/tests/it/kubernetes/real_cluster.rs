@@ -259,7 +259,8 @@ async fn edits_of_others_are_refused_and_conflict() {
         secrets.list(&ListParams::default()).await.unwrap().items.remove(0).metadata.name.unwrap();
     let edit = |labels: Value, finalizers: Value| {
         let patch = json!({ "metadata": { "labels": labels, "finalizers": finalizers } });
-        let (secrets, name) = (secrets.clone(), name.clone());
+        let secrets = secrets.clone();
+        let name = name.clone();
         async move {
             secrets.patch(&name, &PatchParams::default(), &Patch::Merge(&patch)).await.unwrap()
         }

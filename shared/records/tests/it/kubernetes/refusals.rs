@@ -65,7 +65,8 @@ async fn a_record_under_another_name_is_refused() {
 async fn estates_share_a_namespace_and_each_sees_its_own() {
     let server = StrictServer::start().await;
     let cluster = server.cluster().await;
-    let (prod, test) = (store_of(&cluster, "team", "prod"), store_of(&cluster, "team", "test"));
+    let prod = store_of(&cluster, "team", "prod");
+    let test = store_of(&cluster, "team", "test");
     put(&prod, "prod/a", "body").await;
     put(&test, "test/a", "body").await;
     server.world.plant("team", "somebody-elses", json!({ "metadata": {}, "type": "Opaque" }));

@@ -157,7 +157,8 @@ impl RemoteApi {
     /// # Errors
     /// As [`RemoteApi::get`]. The status is 400 if the text has no such offset.
     pub async fn get_run_from(&self, path: &str, offset: usize) -> Result<Value, RemoteApiError> {
-        let (mut offset, mut text) = (offset as u64, String::new());
+        let mut offset = offset as u64;
+        let mut text = String::new();
         loop {
             let mut run = self.get(&format!("{path}&text_offset={offset}")).await?;
             let unintelligible = || RemoteApiError::Unintelligible(self.address.clone());
@@ -284,7 +285,8 @@ impl RemoteApi {
             (Some(_), _) => Reply::Unavailable,
         };
         let message = own_error.or(content["message"].as_str()).unwrap_or("no error message");
-        let (address, message) = (self.address.clone(), message.to_owned());
+        let address = self.address.clone();
+        let message = message.to_owned();
         (Err(RemoteApiError::Refused { address, status, message }), reply)
     }
 }

@@ -113,7 +113,8 @@ impl Retrying {
         match reply {
             Reply::Final => None,
             Reply::Busy { retry_after } => {
-                let (now, pause) = (self.clock.elapsed(), pause.max(retry_after));
+                let now = self.clock.elapsed();
+                let pause = pause.max(retry_after);
                 let since = if let Contact::BusySince(since) = *contact { since } else { now };
                 *contact = Contact::BusySince(since);
                 (now.saturating_add(pause) <= since + LONGEST_WAIT).then_some(pause)

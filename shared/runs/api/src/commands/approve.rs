@@ -57,9 +57,11 @@ impl Api<'_> {
         names: &[String],
     ) -> Result<(ApiResponse, String), ApiError> {
         let names: BTreeSet<&String> = names.iter().collect();
-        let (limit, mut is_incomplete) = (TimeLimit::start(self.states.clock()), false);
+        let limit = TimeLimit::start(self.states.clock());
+        let mut is_incomplete = false;
         let mut unmatched = names.clone();
-        let (mut results, mut approved) = (Vec::new(), Vec::new());
+        let mut results = Vec::new();
+        let mut approved = Vec::new();
         let mut plans = self.verified_plans(comment).await?;
         plans.retain(|plan| names.is_empty() || names.contains(&plan.estate));
         // Approve early plans first, because a downstream run plans again as soon as the runs before it have applied.

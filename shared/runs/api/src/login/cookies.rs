@@ -63,7 +63,8 @@ impl<'a> SignedCookies<'a> {
         kind: CookieKind<'_>,
         header: &str,
     ) -> Option<T> {
-        let (name, jar) = (self.name(kind), CookieJar::new());
+        let name = self.name(kind);
+        let jar = CookieJar::new();
         let verifier = jar.signed(&self.key(kind));
         let cookie = Cookie::split_parse(header)
             .flatten()
@@ -98,7 +99,8 @@ impl<'a> SignedCookies<'a> {
     pub(super) fn remove_excess_attempts(&self, header: &str) -> Vec<String> {
         let prefix = self.name(CookieKind::Attempt(""));
         let cookies: Vec<Cookie<'_>> = Cookie::split_parse(header).flatten().collect();
-        let (mut bytes, mut removals) = (0, Vec::new());
+        let mut bytes = 0;
+        let mut removals = Vec::new();
         for cookie in cookies.iter().rev() {
             let Some(state) = cookie.name().strip_prefix(&prefix) else { continue };
             bytes += cookie.name().len() + cookie.value().len();

@@ -167,7 +167,8 @@ impl Login<'_> {
     }
 
     async fn finish(&self) -> Result<ApiResponse, ApiError> {
-        let (cookies, query) = (self.cookies().await?, &self.request.query);
+        let cookies = self.cookies().await?;
+        let query = &self.request.query;
         let header = self.request.header("cookie").unwrap_or_default();
         let kind = CookieKind::Attempt(query.get("state").ok_or(LoginError::UnknownAttempt)?);
         let attempt = cookies.read::<Attempt>(kind, header).ok_or(LoginError::UnknownAttempt)?;
@@ -191,7 +192,8 @@ impl Login<'_> {
             Some(name) => Some(self.api.secrets.read(name).await?),
             None => None,
         };
-        let (issuer, deployment) = (self.issuer().await?, &self.api.deployment);
+        let issuer = self.issuer().await?;
+        let deployment = &self.api.deployment;
         let (mut claims, token) = issuer.redeem(code, attempt, client_secret, self.now()).await?;
         let missing = claims::missing(&claims, self.settings, deployment);
         if !missing.is_empty() {

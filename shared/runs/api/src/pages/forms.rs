@@ -86,7 +86,8 @@ impl Forms<'_> {
         if !finding.kind.needs_attention() || finding.muted {
             return FindingActions::default();
         }
-        let (mut offered, mut notes): (Vec<(&[Action], _)>, _) = (Vec::new(), Vec::new());
+        let mut offered: Vec<(&[Action], _)> = Vec::new();
+        let mut notes = Vec::new();
         match finding.kind {
             _ if self.settings.repository.is_none() => notes.push(NO_REPOSITORY.to_owned()),
             FindingKind::Pending => offered.push((&[Plan], self.plan_branch())),
@@ -149,7 +150,8 @@ impl Forms<'_> {
     }
 
     fn acknowledge(&self, finding: &Finding) -> OperationForm {
-        let (estate, id) = (percent_encoded(self.estate), percent_encoded(&finding.id));
+        let estate = percent_encoded(self.estate);
+        let id = percent_encoded(&finding.id);
         OperationForm {
             title: "Acknowledge".to_owned(),
             description: "Silences it until then, or until its value changes.".to_owned(),

@@ -81,7 +81,8 @@ impl Api<'_> {
 
     fn history_row(&self, estate: &str, change: ResourceChange) -> HistoryRow {
         let ResourceChange { event, on_deployment, repository, pull_request, .. } = change;
-        let (repository, is_found) = (repository.unwrap_or_default(), event.kind.is_found());
+        let repository = repository.unwrap_or_default();
+        let is_found = event.kind.is_found();
         let own = event.commit.map(|sha| (sha, pull_request));
         let earlier = change.earlier_commits.into_iter().map(|sha| (sha, None));
         // A run that has only found a change is not its cause.
@@ -92,7 +93,8 @@ impl Api<'_> {
             // An apply from the CLI may have used files that were not committed.
             let noun = if on_deployment { "Commit" } else { "Checkout of" };
             let label = format!("{noun} {sha:.SHORT_HASH$}");
-            let (repository, branch) = (repository.clone(), String::new());
+            let repository = repository.clone();
+            let branch = String::new();
             let commit = Commit { repository, sha, branch, pull_request };
             match commit_links(&self.deployment, &commit, Label::Long) {
                 found if found.is_empty() => links.push(Link::text(&label)),

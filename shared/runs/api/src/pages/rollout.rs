@@ -175,12 +175,14 @@ fn messages(report: &RunReport) -> impl Iterator<Item = Message> {
 fn plans_to_read(members: &[Member]) -> Vec<bool> {
     let mut order: Vec<(usize, &Member)> = members.iter().enumerate().collect();
     order.sort_by_key(|(_, member)| !matches!(member.offer, Offer::Approve { .. }));
-    let (mut room, mut fitting) = (MOST_CHANGES, vec![false; members.len()]);
+    let mut room = MOST_CHANGES;
+    let mut fitting = vec![false; members.len()];
     for (position, member) in order {
         let early = member.early.plan.as_ref().and_then(|it| Some(it.rendering.as_ref()?.counts()));
         let own = member.run.as_ref().and_then(|run| run.progress.changes);
         if let Some(left) = room.checked_sub(own.or(early).unwrap_or_default().total()) {
-            (room, fitting[position]) = (left, true);
+            room = left;
+            fitting[position] = true;
         }
     }
     fitting

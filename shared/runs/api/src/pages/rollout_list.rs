@@ -40,12 +40,14 @@ pub(super) fn rollout_rows(runs: Vec<ListedRun<'_>>) -> Vec<RolloutRow> {
 
 fn rollout_row(mut runs: Vec<ListedRun<'_>>) -> Option<RolloutRow> {
     let first = runs.iter().min_by_key(|run| run.row.requested)?;
-    let (headline, commit) = (first.summary.headline(), first.commit());
+    let headline = first.summary.headline();
+    let commit = first.commit();
     // Each estate is shown once. As on the rollout's page, a cancelled run does not hide another.
     runs.sort_by_key(|run| {
         (run.turn, run.label == StatusLabel::Cancelled, Reverse(run.row.requested))
     });
-    let (turn, mut estates) = (runs.first()?.turn, BTreeSet::new());
+    let turn = runs.first()?.turn;
+    let mut estates = BTreeSet::new();
     runs.retain(|run| estates.insert(run.row.estate.clone()));
     runs.sort_by_cached_key(|run| (run.label, run.row.status.clone(), run.row.estate.clone()));
     Some(RolloutRow { headline, commit, turn, runs: runs.into_iter().map(|run| run.row).collect() })

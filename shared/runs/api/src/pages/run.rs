@@ -43,7 +43,8 @@ impl Api<'_> {
             details(state, approval.as_ref(), &stores, request.address().as_deref()).await;
         if self.states.is_rolled_back(state).await? {
             let label = StatusLabel::RolledBack;
-            (report.status, report.tone) = (label.text().to_owned(), label.tone());
+            report.status = label.text().to_owned();
+            report.tone = label.tone();
         }
         if let Some(drift) = drift {
             // Errors are shown above the plan.
@@ -107,7 +108,8 @@ impl Api<'_> {
         if let Some(newer) = state.superseded_by() {
             links.push(Link::run("The run that replaced this one", estate, newer.as_str()));
         }
-        let (progress, cause) = (&state.progress, state.request.cause.as_ref());
+        let progress = &state.progress;
+        let cause = state.request.cause.as_ref();
         let related = [
             ("Waiting for", progress.waiting_for.as_ref().map(|it| (&it.estate, &it.run))),
             ("Blocked by", progress.blocked_by.as_ref().map(|it| (&it.estate, &it.run))),
@@ -137,7 +139,8 @@ fn shorten_messages(report: &mut RunReport) {
     let mut messages: Vec<&mut String> =
         report.messages.iter_mut().map(|it| &mut it.text).collect();
     messages.sort_by_key(|text| text.len());
-    let (count, mut room) = (messages.len(), MESSAGE_ROOM);
+    let count = messages.len();
+    let mut room = MESSAGE_ROOM;
     for (done, text) in messages.into_iter().enumerate() {
         if let Some(shorter) = response_size::shortened(text, room / (count - done)) {
             *text = shorter;
@@ -153,7 +156,8 @@ fn decision<'r>(
     approval: Option<&Approval>,
     report: &'r RunReport,
 ) -> Option<Decision<'r>> {
-    let (plan, shown) = (state.progress.plan.as_ref()?, report.plan.as_ref()?);
+    let plan = state.progress.plan.as_ref()?;
+    let shown = report.plan.as_ref()?;
     let waits = state.status() == Status::WaitingForApproval && approval.is_none();
     let shows_it = shown.id.as_deref() == Some(plan.id.as_str());
     let page = RunPage { estate: state.estate.0.as_str(), run: state.id.as_str() };

@@ -135,8 +135,10 @@ impl RunView {
 
 impl<R: AnyRequest> From<&Run<R>> for RunView {
     fn from(state: &Run<R>) -> RunView {
-        let (request, progress) = (state.unverified_request(), &state.progress);
-        let (cause, plan) = (request.cause.as_ref(), progress.plan.as_ref());
+        let request = state.unverified_request();
+        let progress = &state.progress;
+        let cause = request.cause.as_ref();
+        let plan = progress.plan.as_ref();
         let (changes, record_changes) = PlanCounts::split(progress.changes);
         let waiting_for = progress.waiting_for.as_ref().filter(|_| !state.status().is_final());
         RunView {

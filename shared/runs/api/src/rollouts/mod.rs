@@ -90,8 +90,8 @@ impl Api<'_> {
         let standing = |estate: &EstateReference| tally.estates.get(estate.0.as_str());
         let mut estates = Vec::new();
         let mut unaffected = Vec::new();
-        let (graph, mut turns) =
-            (Graph::read(&self.states, &self.deployment).await?, BTreeMap::new());
+        let graph = Graph::read(&self.states, &self.deployment).await?;
+        let mut turns = BTreeMap::new();
         for estate in graph.in_order(&readable) {
             // Sort an estate by its own stage, or by the latest stage of the estates upstream.
             let upstream =
@@ -128,7 +128,8 @@ impl Api<'_> {
             settings.filter_map(|it| it.repository.as_ref()).collect();
         for mode in [Mode::Deploy, Mode::Plan] {
             for repository in &repositories {
-                let (repository, sha) = ((*repository).clone(), sha.to_owned());
+                let repository = (*repository).clone();
+                let sha = sha.to_owned();
                 let commit = Commit { repository, sha, branch: String::new(), pull_request: None };
                 let tally = self.states.tally(&TallyId::of_commit(&commit, mode)).await?;
                 if estates.iter().any(|estate| tally.estates.contains_key(estate.0.as_str())) {
@@ -197,7 +198,8 @@ impl Api<'_> {
         if !is_before_final_plan(state) {
             return Ok(Early::default());
         }
-        let (estate, run) = (&state.estate, &state.id);
+        let estate = &state.estate;
+        let run = &state.id;
         let (plan, approval) = futures::try_join!(
             self.states.early_plan(estate, run),
             self.states.early_approval(estate, run)

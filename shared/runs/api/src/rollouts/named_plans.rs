@@ -62,7 +62,8 @@ impl NamedPlan {
 
     /// The body of the same decision about this plan alone.
     pub(super) fn single(&self) -> DecideOnPlan {
-        let (estate, plan_digest) = (self.estate.clone(), self.digest.clone());
+        let estate = self.estate.clone();
+        let plan_digest = self.digest.clone();
         DecideOnPlan { estate, plan_digest, overrides: self.overrides }
     }
 }
@@ -75,7 +76,8 @@ impl Api<'_> {
         sha: &str,
         plan: &NamedPlan,
     ) -> Result<Run, ApiError> {
-        let (estate, id) = (named(&plan.estate)?, RunId::from_stored(&*plan.run));
+        let estate = named(&plan.estate)?;
+        let id = RunId::from_stored(&*plan.run);
         self.permitted(request, Action::Approve, &estate)?;
         let run = self.states.read_with_rendering(&estate, &id).await?;
         let commit =

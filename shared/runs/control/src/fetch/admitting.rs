@@ -94,14 +94,15 @@ async fn decide(
     commit: &Commit,
 ) -> Result<(Ledger, Result<Effect, Unplaced>), StepError> {
     let Step { states, state: run, .. } = step;
-    let (deployment, branch) = (step.environment.deployment().await?, &Branch::of(commit));
+    let deployment = step.environment.deployment().await?;
+    let branch = &Branch::of(commit);
     step.settings(&deployment)?;
-    let (examiner, estate) =
-        (Examiner { states, repository, branch }, follower(&deployment, &run.estate));
+    let examiner = Examiner { states, repository, branch };
+    let estate = follower(&deployment, &run.estate);
     // `api` has done this, unless an earlier release has started the run.
     if let (RunKind::Push, Author::Login(pusher)) = (run.kind(), run.request.author.clone()) {
-        let (before, authors) =
-            (run.previous_commit().map(str::to_owned), run.request.authors.clone());
+        let before = run.previous_commit().map(str::to_owned);
+        let authors = run.request.authors.clone();
         let delivery = Delivery { before, after: commit.sha.clone(), pusher, authors };
         states.note_delivery(&deployment, branch, &delivery).await?;
     }
@@ -114,7 +115,8 @@ async fn decide(
         {
             log = examiner.extend(&log, position, |it| matters(&read, estate, it)).await?;
         }
-        let (follow, mut followed) = (Event::BranchMoved { estate, log: &log }, read.clone());
+        let follow = Event::BranchMoved { estate, log: &log };
+        let mut followed = read.clone();
         followed.handle(&follow);
         let mut place = place(repository, &log, &followed, &commit.sha).await?;
         let mut earlier = Vec::new();

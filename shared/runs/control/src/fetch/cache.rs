@@ -82,7 +82,8 @@ async fn download_and_store(
 /// Tries to take the lease that lets one run at a time download. Returns the lease record's version, or `None` if another run
 /// holds the lease.
 async fn take_lease(step: &Step<'_>, key: &Key) -> Result<Option<Version>, StoreError> {
-    let (store, now) = (step.states.store(), step.environment.clock.seconds());
+    let store = step.states.store();
+    let now = step.environment.clock.seconds();
     let is_held = |lease: Lease| lease.run != step.run.run && lease.expires > now;
     let taken = match store.get(key).await? {
         Some(record) if serde_json::from_slice(&record.body).is_ok_and(is_held) => return Ok(None),

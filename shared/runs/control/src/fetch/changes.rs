@@ -84,7 +84,8 @@ pub(super) async fn is_unrelated_proposal(
         return Ok(false);
     }
     let Some(files) = proposed_files(step, repository, commit).await? else { return Ok(false) };
-    let (states, estate) = (&step.states, &step.run.estate);
+    let states = &step.states;
+    let estate = &step.run.estate;
     let ledger = states.stored_ledger(estate).await?.unwrap_or_default();
     let impact = ledger.impact(&history.settings.paths, &files);
     if impact == Impact::Unknown && !ledger.has_had_run() {

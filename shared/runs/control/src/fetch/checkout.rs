@@ -66,7 +66,8 @@ impl WholeCommit {
     ) -> Result<WholeCommit, StepError> {
         let deployment = step.environment.deployment().await?;
         let settings = deployment.repositories.get(&commit.repository).cloned().unwrap_or_default();
-        let (hosts, source) = ((repositories, &*deployment), (repository, commit));
+        let hosts = (repositories, &*deployment);
+        let source = (repository, commit);
         let CommitTree { files, origins, refused } =
             submodules::download(step, hosts, source, files, &settings.submodules).await?;
         let notes = refused.iter().take(NAMED).map(|it| how_to_allow(it, commit)).collect();

@@ -21,7 +21,8 @@ pub(super) async fn note_fetched(
 ) -> Result<(), StepError> {
     let Some(commit) = step.state.commit().cloned() else { return Ok(()) };
     let deployment = step.environment.deployment().await?;
-    let (tables, requested) = (&bundle.estates, step.state.request.requested);
+    let tables = &bundle.estates;
+    let requested = step.state.request.requested;
     let mut progress = step.state.progress.clone();
     if step.origin()?.kind() != RunKind::Preview {
         order::note_declared(&step.states, &deployment, &commit, tables, requested).await?;

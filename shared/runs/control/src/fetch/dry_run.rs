@@ -56,7 +56,8 @@ impl<'a> Unpacked<'a> {
         root: PathBuf,
         sources: Arc<Sources>,
     ) -> Result<Unpacked<'a>, StepError> {
-        let (name, sha) = (&commit.repository, &commit.sha);
+        let name = &commit.repository;
+        let sha = &commit.sha;
         let repository = repositories.open(name).await?;
         let (files, _) = download::commit_files(step, &*repository, name, sha).await?;
         let whole = WholeCommit::of(step, repositories, repository.clone(), commit, files).await?;
@@ -170,7 +171,8 @@ impl<'a> Unpacked<'a> {
             source::read_into(self.sources.clone(), &inputs, modules, Queries::Ignored)
         };
         let (mut source, mut found) = read(Modules::All);
-        let (configuration, cache) = (source.configuration.clone(), self.packages_for(estate));
+        let configuration = source.configuration.clone();
+        let cache = self.packages_for(estate);
         let installing =
             module_installation::install(step, network, bundle, &configuration, &inputs, cache);
         let mut diagnostics = Diagnostics::new();

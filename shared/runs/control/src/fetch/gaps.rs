@@ -50,7 +50,8 @@ pub(super) fn check(
     let root = bundle.real_directory();
     for (name, content) in &source.bundle.files {
         let file = normalize(&root.join(&**name));
-        let (text, module) = (String::from_utf8_lossy(content), file.parent().unwrap_or(&root));
+        let text = String::from_utf8_lossy(content);
+        let module = file.parent().unwrap_or(&root);
         named_paths::in_text(&text, module, &root).into_iter().for_each(|it| uses.add(it));
     }
     uses.refusals(gaps)
@@ -62,7 +63,8 @@ pub(super) fn check_in(gaps: &[Gap], files: &BundleFiles, root: &Path) -> Diagno
     if gaps.is_empty() {
         return Diagnostics::new();
     }
-    let (mut uses, mut named) = (Uses::default(), Vec::new());
+    let mut uses = Uses::default();
+    let mut named = Vec::new();
     let mut waiting = vec![root.to_owned()];
     while let Some(module) = waiting.pop() {
         if !uses.modules.insert(module.clone()) {

@@ -28,7 +28,8 @@ pub(super) async fn supersede(
         Ok(known(repository.pull_request_head(number).await)?.flatten().unwrap_or_default().into())
     };
     // The runs that one delivery has started within a second share the response.
-    let (count, requested) = (pushes.count(), step.state.request.requested);
+    let count = pushes.count();
+    let requested = step.state.request.requested;
     let name = format!("{} head {number} {count} {requested}", commit.repository);
     let head = cache::get_or_download(step, &name, &[&commit.sha], request).await?;
     let head = std::str::from_utf8(&head).ok().filter(|head| !head.is_empty());

@@ -18,7 +18,8 @@ use std::path::Path;
 /// records, which only a worker can read.
 pub(super) async fn leave_to_worker(step: &mut Step<'_>) -> Result<Answer, StepError> {
     step.change_origin(|origin| origin.is_undeclared = true).await?;
-    let (artifacts, empty) = (&*step.stores.artifacts, BundleFiles::default().to_archive()?);
+    let artifacts = &*step.stores.artifacts;
+    let empty = BundleFiles::default().to_archive()?;
     let reference = artifact::put_by_digest(artifacts, &keys::source_archives(), empty).await?;
     step.run.bundle = Some(reference.clone());
     step.advance(StepOutput::default(), Event::Fetched(reference)).await?;

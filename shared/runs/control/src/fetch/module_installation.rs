@@ -121,7 +121,8 @@ pub(super) async fn add(
     settings: &DeployedEstate,
     files: &mut BundleFiles,
 ) -> Result<InstallDiagnostics, StepError> {
-    let (disk, sources) = (bundle.files(), Arc::new(Sources::with_module_cache()));
+    let disk = bundle.files();
+    let sources = Arc::new(Sources::with_module_cache());
     let inputs = variables::load_inputs(&*disk, bundle, &step.environment.variables, settings);
     let (configuration, _) =
         load_with(&*disk, Path::new("."), sources.clone(), LoadOptions::default(), &inputs);

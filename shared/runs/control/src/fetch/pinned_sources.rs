@@ -112,7 +112,8 @@ impl<'a> PinnedSources<'a> {
         if !needs_clone && !self.is_named_by(step, &source).await? {
             return Ok(Pin::None);
         }
-        let (revision, inside) = (source.revision(), source.subdirectory.as_deref());
+        let revision = source.revision();
+        let inside = source.subdirectory.as_deref();
         let module = normalize(Path::new(inside.unwrap_or_default().trim_start_matches('/')));
         let error = |problem: String| -> Diagnostics {
             let detail = format!("Its source pins the estate's own repository, but {problem}.");

@@ -63,7 +63,8 @@ pub(super) fn of_estate<'f>(
     let listed = paths.iter().map(|path| normalize(Path::new(path)));
     let listed = listed.filter(|path| !path.as_os_str().is_empty());
     let required = listed.flat_map(|path| with_originals(Part::Whole(path).files(files), files));
-    let (mut kept, mut bytes) = (BTreeSet::new(), 0_u64);
+    let mut kept = BTreeSet::new();
+    let mut bytes = 0_u64;
     for (path, file) in required.chain(definitions.iter()) {
         if kept.insert(path) {
             bytes = bytes.saturating_add(file.size());
@@ -73,8 +74,8 @@ pub(super) fn of_estate<'f>(
         part.values().map(|file| file.size()).fold(0, u64::saturating_add)
     };
     let bounds = Bounds::default();
-    let (most_files, most_bytes) =
-        (bounds.entries / 4 * QUARTERS_FOR_NAMED, bounds.bytes / 4 * QUARTERS_FOR_NAMED);
+    let most_files = bounds.entries / 4 * QUARTERS_FOR_NAMED;
+    let most_bytes = bounds.bytes / 4 * QUARTERS_FOR_NAMED;
     let parts = named(definitions, estate);
     let mut parts: Vec<_> =
         parts.iter().map(|part| with_originals(part.files_or_neighbour(files), files)).collect();
@@ -101,7 +102,8 @@ fn named(definitions: &BundleFiles, estate: &OpenBundle) -> BTreeSet<Part> {
         // Terragrunt searches the parent directories for files.
         waiting.extend(root.ancestors().map(|above| Part::OwnFiles(above.to_owned())));
     }
-    let (mut parts, mut read) = (BTreeSet::new(), BTreeSet::new());
+    let mut parts = BTreeSet::new();
+    let mut read = BTreeSet::new();
     while let Some(part) = waiting.pop() {
         if parts.contains(&part) {
             continue;

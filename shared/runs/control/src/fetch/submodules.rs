@@ -46,9 +46,11 @@ pub(super) async fn download(
     let mut bytes = content_size(&files);
     // These lists are filled breadth first, so a submodule always comes after the repository that contains it. The final loop relies on
     // that to insert the innermost submodules first.
-    let (mut origins, mut commits) = (vec![root], vec![files]);
+    let mut origins = vec![root];
+    let mut commits = vec![files];
     let mut mounts: Vec<(usize, Mount, usize)> = Vec::new();
-    let (mut refused, mut parent) = (BTreeSet::new(), 0);
+    let mut refused = BTreeSet::new();
+    let mut parent = 0;
     while parent < commits.len() {
         let gitmodules = commits[parent].get(submodules::FILE).map(|file| file.content.clone());
         let sources = submodules::sources(&gitmodules.unwrap_or_default(), &origins[parent].name);
@@ -97,7 +99,8 @@ fn too_many(commit: &Commit) -> StepError {
         "has more than {MOST_SUBMODULES} submodules; remove repositories that no estate needs from its `submodules` in \
          deployment.toml"
     );
-    let (host, kind) = (commit.repository.clone(), HostErrorKind::Permanent);
+    let host = commit.repository.clone();
+    let kind = HostErrorKind::Permanent;
     RepositoryError::from(HostError { host, problem, kind }).into()
 }
 

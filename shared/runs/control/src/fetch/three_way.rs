@@ -22,7 +22,8 @@ pub(super) fn merge(ancestor: &BundleFiles, sides: [&BundleFiles; 2]) -> Option<
         sides.iter().flat_map(|it| it.iter()).map(|(path, _)| path).collect();
     let mut merged = BundleFiles::default();
     for path in paths {
-        let (old, [ours, theirs]) = (ancestor.get(path), sides.map(|it| it.get(path)));
+        let old = ancestor.get(path);
+        let [ours, theirs] = sides.map(|it| it.get(path));
         let file = match changed_side(old, [ours, theirs]) {
             Some(file) => file.cloned(),
             None => Some(merge_file(old?, [ours?, theirs?])?),
@@ -63,13 +64,13 @@ fn merge_lines<'a>(old: &'a [&'a [u8]], sides: [&'a [&'a [u8]]; 2]) -> Option<By
     let edits_of = |new: &'a [&'a [u8]]| {
         let operations = similar::capture_diff_slices(Algorithm::Myers, old, new);
         // Count the lines instead of reading an operation's indexes, which are exact only on the side where it has lines.
-        let (mut in_old, mut in_new) = (0, 0);
+        let mut in_old = 0;
+        let mut in_new = 0;
         operations.into_iter().filter_map(move |operation: DiffOp| {
-            let (old, added) = (
-                in_old..in_old + operation.old_range().len(),
-                in_new..in_new + operation.new_range().len(),
-            );
-            (in_old, in_new) = (old.end, added.end);
+            let old = in_old..in_old + operation.old_range().len();
+            let added = in_new..in_new + operation.new_range().len();
+            in_old = old.end;
+            in_new = added.end;
             (operation.tag() != DiffTag::Equal).then(|| Edit { old, new: &new[added] })
         })
     };
@@ -79,7 +80,8 @@ fn merge_lines<'a>(old: &'a [&'a [u8]], sides: [&'a [&'a [u8]]; 2]) -> Option<By
     if edits.windows(2).any(|pair| pair[1].old.start <= pair[0].old.end) {
         return None;
     }
-    let (mut merged, mut next) = (Vec::new(), 0);
+    let mut merged = Vec::new();
+    let mut next = 0;
     for edit in edits {
         merged.extend_from_slice(&old[next..edit.old.start]);
         merged.extend_from_slice(edit.new);

@@ -27,7 +27,8 @@ pub(super) fn subject(report: &Report, caution: Option<&str>) -> String {
 /// A comment in Markdown about one estate. Its first line is a marker that names only the estate, so that the comment can be found
 /// and updated. [`Outbox`](super::Outbox) writes one comment for all estates instead.
 pub fn comment(report: &Report) -> String {
-    let (marker, mode) = (marker(&report.estate), report.mode.to_string());
+    let marker = marker(&report.estate);
+    let mode = report.mode.to_string();
     let commit = report.commit.as_ref().map(|commit| shortened(&commit.sha, 12));
     let options = CommentOptions {
         marker: &marker,

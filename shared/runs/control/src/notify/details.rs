@@ -133,7 +133,8 @@ fn next(
     path: &[PathStep],
     api: Option<&str>,
 ) -> Option<NextStep> {
-    let (run, estate) = (shell_word(state.id.as_str()), shell_word(state.estate.0.as_str()));
+    let run = shell_word(state.id.as_str());
+    let estate = shell_word(state.estate.0.as_str());
     let remote = api.map_or_else(|| "URL".to_owned(), |api| shell_word(api.trim_end_matches('/')));
     let step = |sentence: &str, commands: Vec<(&str, String)>| {
         let commands = commands.into_iter().map(|(what, command)| (what.to_owned(), command));

@@ -79,7 +79,8 @@ impl HostUpdate {
     /// Builds the commit status and the single-estate pull request comment for a report. `None` if the run has no commit, or is for a
     /// push that did not affect the estate.
     pub(super) fn of(report: &Report, kind: StatusKind) -> Option<HostUpdate> {
-        let (commit, status) = (report.commit.clone()?, StatusUpdate::of(report, kind)?);
+        let commit = report.commit.clone()?;
+        let status = StatusUpdate::of(report, kind)?;
         let waits = report.status == Status::WaitingForApproval;
         let comment = (!is_bare_plan(report)).then(|| CommentUpdate {
             estate: report.estate.clone(),

@@ -82,14 +82,16 @@ pub struct Report {
 impl Report {
     /// Its status for people. It holds no text that a user chose.
     fn plain_status(&self) -> PlainStatus {
-        let (is_drift_check, code) = (self.mode == Mode::Drift, self.code.as_deref());
+        let is_drift_check = self.mode == Mode::Drift;
+        let code = self.code.as_deref();
         PlainStatus::new(self.status, StatusDetail { is_drift_check, code, awaited: None })
     }
 
     /// The report for a run's state and the output of its steps. `api` is the address of the
     /// deployment's API, if it has one.
     pub fn of(state: &Run, text: String, api: Option<&str>) -> Report {
-        let (run, estate) = (state.id.to_string(), state.estate.0.to_string());
+        let run = state.id.to_string();
+        let estate = state.estate.0.to_string();
         Report {
             link: api.map(|api| link(api, &estate, &run)),
             run,

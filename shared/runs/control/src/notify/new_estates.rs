@@ -15,7 +15,8 @@ pub(super) fn notice(sections: &[Section], commit: &Commit, deployment: &Deploym
     let mut estates: BTreeMap<&String, &String> =
         sections.iter().flat_map(|section| &section.new_estates).collect();
     estates.retain(|name, _| !deployment.estates.contains_key(*name));
-    let (mut names, mut tables) = (Vec::new(), String::new());
+    let mut names = Vec::new();
+    let mut tables = String::new();
     for (name, directory) in estates {
         let table = table(name, directory, commit);
         if tables.len() + table.len() <= ROOM {

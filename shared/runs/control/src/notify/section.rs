@@ -77,7 +77,8 @@ impl Section {
     /// Builds an estate's section of the pull request comment from a run's report. `None` if the run has no commit, is a plan outside a
     /// pull request or of an outdated commit, or is for a push that does not affect the estate.
     pub(super) fn of(report: &Report, state: &Run) -> Option<Section> {
-        let (commit, is_preview) = (report.commit.clone()?, report.mode == Mode::Plan);
+        let commit = report.commit.clone()?;
+        let is_preview = report.mode == Mode::Plan;
         let exemption = Exemption::of(state);
         let is_untouched = exemption.is_some()
             || (report.code.as_deref() == Some(UNTOUCHED) && report.status.is_success());
@@ -127,8 +128,8 @@ impl Section {
 
     /// The section of a run that waits for other estates. `report` has its early plan.
     pub(super) fn of_early_plan(report: &Report, state: &Run, digest: String) -> Option<Section> {
-        let (section, plan) =
-            (Section::of(report, state)?, report.details.as_ref()?.plan.as_ref()?);
+        let section = Section::of(report, state)?;
+        let plan = report.details.as_ref()?.plan.as_ref()?;
         Some(Section {
             result: format!("Queued: {}", summary_line(plan)),
             text: format!("{EARLY}\n\n{}", section.text),
@@ -193,7 +194,8 @@ fn deferred_result(state: &Run, details: &RunReport) -> String {
 fn text(report: &Report, details: &RunReport) -> (String, bool) {
     let is_pending = report.mode != Mode::Plan && !report.status.is_final();
     let whole = is_pending.then(|| whole_body(details)).filter(|text| text.len() <= LONGEST);
-    let (is_shortened, mut text) = (whole.is_none(), whole.unwrap_or_default());
+    let is_shortened = whole.is_none();
+    let mut text = whole.unwrap_or_default();
     if is_shortened {
         push_body(details, LONGEST, &mut text);
     }

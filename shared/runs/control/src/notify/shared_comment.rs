@@ -46,7 +46,8 @@ impl<'a> CommentInput<'a> {
             self.sections.iter().filter(|it| it.weight < Weight::Unchanged).collect();
         // An early plan must not take the room of the plan that it waits for.
         detailed.sort_by_key(|&it| (it.is_early, it.weight, &it.estate));
-        let (head, (quiet, mut included)) = (self.head(), self.quiet_lines());
+        let head = self.head();
+        let (quiet, mut included) = self.quiet_lines();
 
         let fixed = head.len() + quiet.len() + RESERVE + self.link.map_or(0, str::len);
         let mut room = self.room.saturating_sub(fixed) / 2;
@@ -113,8 +114,8 @@ impl<'a> CommentInput<'a> {
                 self.sections.iter().filter(|it| it.weight == weight && it.exemption.is_none());
             sections.map(|it| it.estate.as_str()).collect::<Vec<&'a str>>()
         };
-        let (unchanged, untouched) =
-            (with(Weight::Unchanged), with(Weight::Untouched).len() + self.unaffected);
+        let unchanged = with(Weight::Unchanged);
+        let untouched = with(Weight::Untouched).len() + self.unaffected;
         let mut room = self.room / 8;
         let named = unchanged.iter().take_while(|name| take(&mut room, code(name).len() + 2));
         let named: BTreeSet<&str> = named.copied().collect();

@@ -48,7 +48,8 @@ impl Notifier for SingleCheckNotifier {
         let drifted = findings.iter().filter(|it| it.needs_attention() && !is_first_failure);
         let drifted: BTreeSet<&str> = drifted.map(|finding| &*finding.address).collect();
         let (mut look, _) = look(&self.state, Vec::new(), None);
-        (look.objects, look.link) = (drifted.len(), report.link.clone());
+        look.objects = drifted.len();
+        look.link = report.link.clone();
         let looks = vec![EstateLook { estate: report.estate.clone(), look }];
         let scan = SweepReport {
             checked_estate: Some(report.estate.clone()),

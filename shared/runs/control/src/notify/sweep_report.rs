@@ -54,7 +54,8 @@ impl SweepReport {
     /// it has one.
     pub fn new(drift: &str, looks: Vec<EstateLook>, api: Option<&str>) -> SweepReport {
         let count = |outcome| looks.iter().filter(|look| look.look.outcome == outcome).count();
-        let (estates, drifted) = (looks.len(), count(DriftOutcome::Drifted));
+        let estates = looks.len();
+        let drifted = count(DriftOutcome::Drifted);
         let not_checked = count(DriftOutcome::NotChecked);
         let mut looks: Vec<EstateLook> =
             looks.into_iter().filter(|look| look.look.outcome != DriftOutcome::Clean).collect();
@@ -81,10 +82,13 @@ impl SweepReport {
             if self.not_checked > 0 {
                 return format!("Drift: {estate} could not be checked");
             }
-            let (new, resolved) = (self.new_findings, self.resolved_findings);
+            let new = self.new_findings;
+            let resolved = self.resolved_findings;
             return format!("Drift findings in {estate}: {new} new, {resolved} resolved");
         }
-        let (all, drifted, not_checked) = (self.estates, self.drifted, self.not_checked);
+        let all = self.estates;
+        let drifted = self.drifted;
+        let not_checked = self.not_checked;
         let checked = match not_checked {
             0 => String::new(),
             some => format!(", {some} could not be checked"),

@@ -40,7 +40,8 @@ struct Ended {
 
 impl Ended {
     fn cause(&self, reason: Reason) -> Cause {
-        let (estate, run) = (self.state.estate.clone(), self.state.id.clone());
+        let estate = self.state.estate.clone();
+        let run = self.state.id.clone();
         let after = UpstreamRun::new(estate, run, self.rollout.clone());
         let chain = self.state.request.cause.as_ref().map(|cause| cause.chain.clone());
         Cause::new(reason, after, chain.unwrap_or_default())
@@ -121,7 +122,8 @@ impl Coordinator<'_> {
 
     /// Supersedes the older runs of a commit that was just applied, if they wait for an approval. The others will find nothing to do.
     async fn end_duplicates(&self, ended: &Ended, ledger: &Ledger) -> Result<(), StepError> {
-        let (state, own) = (&ended.state, ended.state.facts());
+        let state = &ended.state;
+        let own = ended.state.facts();
         if !ended.is_complete() || own.scope != Scope::Full || own.commit.is_none() {
             return Ok(());
         }
@@ -145,7 +147,8 @@ impl Coordinator<'_> {
     /// Updates the dependency graph with the estates whose remote state the ended run has read, and returns the graph. The old list is
     /// replaced only after a successful run of the whole estate on its branch, because any other run may not have read them all.
     async fn learn_reads(&self, ended: &Ended) -> Result<Graph, RunStateError> {
-        let (state, origin) = (&ended.state, &ended.state.request);
+        let state = &ended.state;
+        let origin = &ended.state.request;
         if !(ended.is_complete() && origin.on_branch && origin.kind() != RunKind::SavedPlan) {
             return Graph::read(&self.states, &self.deployment).await;
         }
@@ -179,7 +182,8 @@ impl Coordinator<'_> {
         estate: &EstateReference,
     ) -> Result<Option<StoredRun>, StepError> {
         let record = EstateRecord::read(&self.states, estate).await?;
-        let (upstream, changed) = (&ended.state.estate, &ended.state.progress.changed_outputs);
+        let upstream = &ended.state.estate;
+        let changed = &ended.state.progress.changed_outputs;
         let uses_changed = match graph.has_read(estate, upstream) {
             true => record.uses.any_of(changed),
             // The estate has not read the upstream estate's remote state, so it is unknown which outputs it uses. If it declares the
@@ -223,7 +227,8 @@ impl Coordinator<'_> {
     /// `None` if the estate is read-only or has no repository.
     pub(super) fn branch_of(&self, estate: &EstateReference) -> Option<RunSource> {
         let settings = self.deployment.estate(&estate.0).ok().filter(|it| !it.read_only)?;
-        let (repository, branch) = (settings.repository.clone()?, settings.branch.clone());
+        let repository = settings.repository.clone()?;
+        let branch = settings.branch.clone();
         let name = RevisionName::Ref(branch.clone());
         Some(RunSource::Revision(Revision { repository, branch, name }))
     }
@@ -244,8 +249,9 @@ impl Coordinator<'_> {
         if cause.reason == Reason::Unblocked
             && self.deployment.earlier_estates(estate).contains(&upstream.estate)
         {
-            (origin.author, origin.authors, origin.retried) =
-                (Author::Schedule, BTreeSet::new(), None);
+            origin.author = Author::Schedule;
+            origin.authors = BTreeSet::new();
+            origin.retried = None;
         }
         origin.cause = Some(cause);
         Ok(Some(self.states.begin_run(origin).await?.0))
@@ -301,9 +307,11 @@ impl Coordinator<'_> {
         }
         let source = origin.commit.clone().map_or_else(|| origin.source.clone(), RunSource::Commit);
         let mut again = self.new_origin(run, &state.estate, source, origin).await?;
-        (again.options, again.cause) = (origin.options.clone(), Some(ended.cause(Reason::Stale)));
+        again.options = origin.options.clone();
+        again.cause = Some(ended.cause(Reason::Stale));
         again.trigger = origin.trigger;
-        (again.hold, again.rollback) = (origin.hold.clone(), origin.rollback.clone());
+        again.hold = origin.hold.clone();
+        again.rollback = origin.rollback.clone();
         let (again, _) = self.states.begin_run(again).await?;
         let replace = |entry: &mut Option<Entry>| {
             if let Some(entry) = entry.as_mut().filter(|entry| entry.run == state.id) {
@@ -386,7 +394,9 @@ impl Coordinator<'_> {
     ) -> Result<Option<StoredRun>, StepError> {
         let Ended { state, rollout } = ended;
         let origin = &state.request;
-        let (status, mut code, now) = (state.status(), state.progress.code.clone(), self.now());
+        let status = state.status();
+        let mut code = state.progress.code.clone();
+        let now = self.now();
         if (status == Status::Applied || state.was_overtaken()) && origin.stopped_by.is_some() {
             code = Some(STOPPED.to_owned());
             let event = Event::of(state, EventKind::StoppedLate);

@@ -56,7 +56,8 @@ impl Coordinator<'_> {
             let examiner = Examiner { states: &self.states, repository, branch };
             extended = Some(Box::pin(examiner.extend(log, &position, matters)).await?);
         }
-        let (log, is_kept) = (extended.as_ref().unwrap_or(log), kept.since(&position).is_some());
+        let log = extended.as_ref().unwrap_or(log);
+        let is_kept = kept.since(&position).is_some();
         let follow = |(name, mut read): (EstateReference, Ledger)| async move {
             let estate = follower(&self.deployment, &name);
             let is_unblocked = |it: &Ledger| {

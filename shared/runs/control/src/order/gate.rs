@@ -98,8 +98,8 @@ impl Coordinator<'_> {
             Verdict::Wait(upstream) if self.may_wait(&state) => {
                 let obstacle = Obstacle::Waiting(candidate.rollouts.clone());
                 let wait = |progress: &mut RunProgress| {
-                    (progress.waiting_for, progress.held_by_stage) =
-                        (Some(upstream.clone()), stage.clone());
+                    progress.waiting_for = Some(upstream.clone());
+                    progress.held_by_stage = stage.clone();
                 };
                 self.record(&candidate, Some(obstacle), wait).await?;
                 Ok(OrderAnswer::Waiting)
@@ -185,7 +185,8 @@ impl Coordinator<'_> {
     /// begun to apply, it may still be queued in CodeBuild and start later, so this marks it as superseded. If it is applying, returns
     /// true only if a person has stopped it.
     async fn pass(&self, silent: &StoredRun, by: &RunId) -> Result<bool, RunStateError> {
-        let (estate, run) = (&silent.estate, &silent.id);
+        let estate = &silent.estate;
+        let run = &silent.id;
         if silent.status() == Status::Applying {
             return Ok(self.states.read_run(estate, run).await?.request.stopped_by.is_some());
         }
@@ -216,7 +217,8 @@ impl Coordinator<'_> {
     ) -> Result<(), RunStateError> {
         let admit = |entry: &mut Option<Entry>| {
             if let Some(entry) = entry.as_mut().filter(|entry| entry.run == state.id) {
-                (entry.phase, entry.owed) = (Phase::Admitted, None);
+                entry.phase = Phase::Admitted;
+                entry.owed = None;
             }
         };
         Entry::change(&self.states, rollout, &state.estate, admit).await.map(drop)
@@ -233,8 +235,8 @@ impl Coordinator<'_> {
         rollout: &Rollout,
         graph: &Graph,
     ) -> Result<Option<UpstreamRun>, StepError> {
-        let (own, predecessors) =
-            (BTreeSet::from([rollout.clone()]), graph.predecessors(&state.estate));
+        let own = BTreeSet::from([rollout.clone()]);
+        let predecessors = graph.predecessors(&state.estate);
         let candidate = Candidate {
             state,
             ledger: &Ledger::default(),
@@ -304,7 +306,9 @@ impl Coordinator<'_> {
     ) -> Result<OrderAnswer, StepError> {
         let state = candidate.state;
         let stopped = (blocker.code.as_deref() == Some(STOPPED)).then_some(&blocker.run);
-        let (run, by, now) = (&state.id, &blocker.estate, self.now());
+        let run = &state.id;
+        let by = &blocker.estate;
+        let now = self.now();
         self.states
             .record_in_ledger(state, ledger::Event::Blocked { run, by, stopped, now })
             .await?;
@@ -312,7 +316,8 @@ impl Coordinator<'_> {
             HeldEstate::register(&self.states, &blocker.estate, (&state.estate, &state.id)).await?;
         }
         let block = |progress: &mut RunProgress| {
-            (progress.blocked_by, progress.held_by_stage) = (Some(blocker.clone()), stage.clone());
+            progress.blocked_by = Some(blocker.clone());
+            progress.held_by_stage = stage.clone();
         };
         self.record(candidate, Some(Obstacle::BlockedBy(blocker.estate.clone())), block).await?;
         Ok(OrderAnswer::Failed { code: BLOCKED.to_owned() })
@@ -342,8 +347,9 @@ impl Coordinator<'_> {
         };
         EstateRecord::change(&self.states, &state.estate, record).await?;
         let change = |state: &mut StoredRun| {
-            (state.progress.task_token, state.progress.waiting_for, state.progress.blocked_by) =
-                (None, None, None);
+            state.progress.task_token = None;
+            state.progress.waiting_for = None;
+            state.progress.blocked_by = None;
             state.progress.held_by_stage = None;
             change(&mut state.progress);
         };

@@ -102,7 +102,8 @@ impl Graph {
         states: &RunStates,
         change: impl Fn(&mut Graph) + Send + Sync,
     ) -> Result<Graph, RunStateError> {
-        let (key, now) = (keys::dependency_graph()?, states.clock().seconds());
+        let key = keys::dependency_graph()?;
+        let now = states.clock().seconds();
         let changed = states.change_document(&key, |stored: &mut Option<Graph>| {
             let mut graph = stored.take().unwrap_or_default();
             change(&mut graph);
@@ -142,7 +143,8 @@ impl Graph {
             let declared: Estates = deployed.filter_map(|name| named(name)).collect();
             let upstream = self.estates.entry(estate).or_default();
             if upstream.declared != declared && upstream.declared_at <= requested {
-                (upstream.declared, upstream.declared_at) = (declared, requested);
+                upstream.declared = declared;
+                upstream.declared_at = requested;
             }
         }
     }
@@ -168,7 +170,8 @@ impl Graph {
             let own = self.estates.entry(estate.clone()).or_default();
             own.read.extend(new.read.iter().cloned());
             if new.declared_at == PROPOSED {
-                (own.declared, own.declared_at) = (new.declared.clone(), PROPOSED);
+                own.declared = new.declared.clone();
+                own.declared_at = PROPOSED;
             }
         }
         self.within(deployment)
@@ -209,7 +212,8 @@ impl Graph {
     ) -> Estates {
         let edges = self.edges(Upstream::all, Direction::Down);
         let next = |estate: &EstateReference| edges.get(estate).into_iter().flatten().copied();
-        let (mut open, mut found): (Vec<_>, _) = (estates.flat_map(next).collect(), Estates::new());
+        let mut open: Vec<_> = estates.flat_map(next).collect();
+        let mut found = Estates::new();
         while let Some(estate) = open.pop() {
             if found.insert(estate.clone()) {
                 open.extend(next(estate));
@@ -221,7 +225,8 @@ impl Graph {
     /// Sorts estates so that each comes after those that it depends on. In a cycle, the dependency that leads back to the first visited
     /// estate is ignored.
     pub fn in_order(&self, estates: &Estates) -> Vec<EstateReference> {
-        let (mut entered, mut sorted) = (BTreeSet::new(), Vec::new());
+        let mut entered = BTreeSet::new();
+        let mut sorted = Vec::new();
         let mut stack: Vec<_> = estates.iter().rev().map(|estate| (estate, false)).collect();
         while let Some((estate, has_upstream_sorted)) = stack.pop() {
             if has_upstream_sorted {
@@ -243,7 +248,8 @@ impl Graph {
             let edges = self.edges(|upstream| upstream.declared.iter(), direction);
             reachable(estate, &edges).into_iter().collect()
         };
-        let (before, after) = (declared(Direction::Up), declared(Direction::Down));
+        let before = declared(Direction::Up);
+        let after = declared(Direction::Down);
         let all = reachable(estate, &self.edges(Upstream::all, Direction::Up)).into_iter();
         all.filter(|it| !in_cycle.contains(*it) || before.contains(it) && !after.contains(it))
             .cloned()
@@ -290,7 +296,8 @@ type Edges<'g> = BTreeMap<&'g EstateReference, Vec<&'g EstateReference>>;
 fn reachable<'g>(from: &EstateReference, edges: &Edges<'g>) -> Vec<&'g EstateReference> {
     let next = |estate: &EstateReference| edges.get(estate).into_iter().flatten().copied();
     let mut open: VecDeque<&EstateReference> = next(from).collect();
-    let (mut seen, mut found) = (BTreeSet::new(), Vec::new());
+    let mut seen = BTreeSet::new();
+    let mut found = Vec::new();
     while let Some(estate) = open.pop_front() {
         if estate != from && seen.insert(estate) {
             found.push(estate);

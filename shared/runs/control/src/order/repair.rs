@@ -20,7 +20,8 @@ impl Coordinator<'_> {
     /// Creates the run that automatically reverts drift, if the drift check in `cause` selected findings to revert. The run plans the
     /// estate's last applied commit, and supersedes no other run.
     pub(super) async fn begin_revert(&self, cause: Cause) -> Result<Option<StoredRun>, StepError> {
-        let (estate, run) = (cause.after.estate.clone(), revert_id(&cause.after.run));
+        let estate = cause.after.estate.clone();
+        let run = revert_id(&cause.after.run);
         if !self.deployment.reverts_automatically(&estate.0) {
             return Ok(None);
         }
@@ -40,7 +41,8 @@ impl Coordinator<'_> {
         }
         let entry = JournalEntry::new(origin.requested, &trigger.principal(), &[Action::Target]);
         entry.starting(&origin.run, &options).append(&self.states, &estate).await?;
-        (origin.options, origin.cause) = (options, Some(cause));
+        origin.options = options;
+        origin.cause = Some(cause);
         Ok(Some(self.states.begin_run(origin).await?.0))
     }
 

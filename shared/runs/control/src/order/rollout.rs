@@ -115,13 +115,16 @@ impl Entry {
     }
 
     pub(super) fn pending(run: &RunId, requested: i64) -> Entry {
-        let (run, notified_by) = (run.clone(), BTreeSet::new());
+        let run = run.clone();
+        let notified_by = BTreeSet::new();
         Entry { run, requested, phase: Phase::Pending, notified_by, owed: None }
     }
 
     /// Makes a newer run the estate's run in this rollout.
     pub(super) fn pass_to(&mut self, run: &RunId, requested: i64) {
-        (self.run, self.requested, self.phase) = (run.clone(), requested, Phase::Pending);
+        self.run = run.clone();
+        self.requested = requested;
+        self.phase = Phase::Pending;
     }
 
     pub(super) fn ending(&self) -> Option<&Ending> {
@@ -147,7 +150,8 @@ pub async fn enlist(states: &RunStates, runs: &[StoredRun]) -> Result<(), RunSta
 
 async fn enlist_one(states: &RunStates, state: &StoredRun) -> Result<(), RunStateError> {
     let request = state.unverified_request();
-    let (proposed, requested) = (request.proposed_commit(), request.requested);
+    let proposed = request.proposed_commit();
+    let requested = request.requested;
     let rollout = proposed.map_or_else(|| request.rollout(), Rollout::of_previews);
     if put_once(states, entry_key(&rollout, &state.estate)?, Entry::pending(&state.id, requested))
         .await?

@@ -55,7 +55,8 @@ impl Coordinator<'_> {
     /// So one run updates their cache for the others. Each still checks every copy's version.
     async fn earlier_ledgers(&self, earlier: &[EstateReference]) -> Result<Ledgers, RunStateError> {
         let names: Vec<&str> = earlier.iter().map(|estate| estate.0.as_str()).collect();
-        let (states, id) = (&self.states, derived_id(&names));
+        let states = &self.states;
+        let id = derived_id(&names);
         for _ in 0..SHARED_UPDATES {
             if let Some(ledgers) = states.ledgers_if_cached(earlier).await? {
                 return Ok(ledgers);
@@ -73,7 +74,8 @@ impl Coordinator<'_> {
         mut gaps: Vec<Gap>,
         earlier: &Ledgers,
     ) -> Result<Promotion, StepError> {
-        let (states, facts) = (&self.states, &run.facts());
+        let states = &self.states;
+        let facts = &run.facts();
         let mut own =
             states.record_in_ledger(run, Event::StagesRead { run: facts, earlier }).await?;
         let compared = &mut Compared::new();

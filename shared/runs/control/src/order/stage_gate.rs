@@ -86,7 +86,9 @@ impl Coordinator<'_> {
         for _ in 0..READINGS {
             let unfinished = self.unfinished(run, &awaited).await?;
             let mut open = self.first_open(&unfinished).await?;
-            let (mut ledgers, mut gaps, mut failure) = (BTreeMap::new(), Vec::new(), None);
+            let mut ledgers = BTreeMap::new();
+            let mut gaps = Vec::new();
+            let mut failure = None;
             if open.is_none() {
                 let brings_commit = !brings_no_commit(run, ledger);
                 failure = self.halted(run, &awaited, brings_commit).await?;
@@ -203,7 +205,8 @@ impl Coordinator<'_> {
         ledger: Option<&Ledger>,
     ) -> Result<Prospect, StepError> {
         let mut unread: Vec<Rollout> = own_rollouts(run).into_iter().collect();
-        let (mut read, mut prospect) = (BTreeSet::new(), Prospect::default());
+        let mut read = BTreeSet::new();
+        let mut prospect = Prospect::default();
         while let Some(rollout) = unread.pop().filter(|_| read.len() < MOST_ROLLOUTS) {
             if !read.insert(rollout.clone()) {
                 continue;

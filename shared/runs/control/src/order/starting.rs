@@ -110,7 +110,8 @@ impl RunsRequest {
                 }
             }
             Some(PlanComment { id, .. }) => {
-                let (id, mode) = (id.to_string(), mode.to_string());
+                let id = id.to_string();
+                let mode = mode.to_string();
                 derived_id(&[&commit.repository, "comment", &id, estate.0.as_str(), &mode])
             }
         }
@@ -198,7 +199,8 @@ impl Starter<'_> {
         let key = keys::runs_request(id).map_err(RunStateError::from)?;
         let request: Option<RunsRequest> = self.states.document(&key).await?;
         let mut request = request.ok_or(StepError::MissingReference { what: "webhook" })?;
-        let (missed, mut moves) = (self.note_push(&request).await?, None);
+        let missed = self.note_push(&request).await?;
+        let mut moves = None;
         if request.mode == Mode::Deploy {
             match Box::pin(self.examine(repositories, &request)).await {
                 Err(error) if error.is_retryable() => return Err(error),
@@ -329,7 +331,8 @@ impl Starter<'_> {
         // A run that was started before its webhook arrived does not know its pusher yet.
         if state.unverified_request().author == Author::Schedule {
             let name = |origin: &mut Origin| {
-                (origin.author, origin.authors) = (Author::Login(login.clone()), authors.clone());
+                origin.author = Author::Login(login.clone());
+                origin.authors = authors.clone();
             };
             self.states.change_origin(estate, &state.id, name).await?;
         }
@@ -342,7 +345,9 @@ impl Starter<'_> {
         &self,
         RunsRequest { commit, mode, before, login, authors, .. }: &RunsRequest,
     ) -> Result<Option<ReconcileRequest>, RunStateError> {
-        let (branch, before, after) = (Branch::of(commit), before.as_deref(), &*commit.sha);
+        let branch = Branch::of(commit);
+        let before = before.as_deref();
+        let after = &*commit.sha;
         let delivery = Delivery {
             before: previous_commit(before).map(str::to_owned),
             after: after.to_owned(),

@@ -51,7 +51,8 @@ impl Coordinator<'_> {
     /// Decides from the runs of the upstream estates whether this run may plan. Those runs are read one by one, and meanwhile one can
     /// end and start another, so the run may plan only if two consecutive readings are the same.
     pub(super) async fn judge(&self, candidate: &Candidate<'_>) -> Result<Verdict, StepError> {
-        let (mut previous, mut rollouts) = (None, candidate.rollouts.clone());
+        let mut previous = None;
+        let mut rollouts = candidate.rollouts.clone();
         loop {
             let snapshot = self.snapshot(candidate, &rollouts).await?;
             if let Some(run) = Box::pin(self.blocking_run(candidate, &snapshot)).await? {
@@ -188,7 +189,9 @@ impl Coordinator<'_> {
             for (estate, entry) in candidate.predecessors.iter().zip(entries) {
                 let Some(entry) = entry else { continue };
                 unread.extend(entry.ending().and_then(|ending| ending.successor.clone()));
-                let (estate, run, rollout) = (estate.clone(), entry.run.clone(), rollout.clone());
+                let estate = estate.clone();
+                let run = entry.run.clone();
+                let rollout = rollout.clone();
                 snapshot.entries.push((UpstreamRun::new(estate, run, rollout), entry));
             }
         }
@@ -230,7 +233,8 @@ impl Snapshot {
 
 impl EndedRun<'_> {
     fn blocker(self) -> Blocker {
-        let (estate, run) = (self.upstream.estate.clone(), self.upstream.run.clone());
+        let estate = self.upstream.estate.clone();
+        let run = self.upstream.run.clone();
         Blocker::new(estate, run, Some(self.ending.status), self.ending.code.clone())
     }
 }

@@ -28,7 +28,8 @@ pub(super) async fn approves(
     reference: &PlanReference,
 ) -> Result<bool, StepError> {
     let Some(revert) = original_revert(step).await? else { return Ok(false) };
-    let (estate, run) = (step.run.estate.clone(), step.run.run.clone());
+    let estate = step.run.estate.clone();
+    let run = step.run.run.clone();
     // A retry of the step keeps the decision of the first attempt.
     if let Some(first) = step.states.rendering(&estate, &run).await? {
         return Ok(!first.needs_approval);
@@ -49,7 +50,8 @@ pub(super) async fn approves(
     step.states.count_revert(&estate, &revert, &findings).await?;
     let text = "Approved automatically, because this plan only restores recorded values.\n";
     step.store_note(text, None, |_| {}).await?;
-    let (approved, by) = (Decision::Approved, DriftTrigger::AutoRevert.principal());
+    let approved = Decision::Approved;
+    let by = DriftTrigger::AutoRevert.principal();
     let approval = approval::record(&step.states, &estate, &run, reference, approved, &by).await?;
     Ok(approval.plan_digest == reference.plan_digest)
 }
@@ -76,11 +78,13 @@ async fn exceptions(
     revert: &RunId,
     findings: &[Finding],
 ) -> Result<Vec<String>, StepError> {
-    let (estate, now) = (&step.run.estate, step.environment.clock.seconds());
+    let estate = &step.run.estate;
+    let now = step.environment.clock.seconds();
     if !deployment.reverts_automatically(&estate.0) {
         return Ok(vec!["The estate no longer reverts drift automatically.".to_owned()]);
     }
-    let (ledger, commit) = (step.states.ledger(&step.state).await?, step.state.commit());
+    let ledger = step.states.ledger(&step.state).await?;
+    let commit = step.state.commit();
     let is_applied = match ledger.applied_commit() {
         Some(applied) => commit.is_some_and(|commit| commit.sha == applied),
         None => ledger.behind() == 0,

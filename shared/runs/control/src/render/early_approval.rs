@@ -25,7 +25,9 @@ pub(super) async fn approves(
     early: &EarlyApproval,
     plan: &FinalPlan<'_>,
 ) -> Result<bool, StepError> {
-    let (estate, run, by) = (step.run.estate.clone(), step.run.run.clone(), &early.principal);
+    let estate = step.run.estate.clone();
+    let run = step.run.run.clone();
+    let by = &early.principal;
     // A retry of the step keeps the decision of the first attempt.
     if let Some(first) = step.states.rendering(&estate, &run).await? {
         return Ok(!first.needs_approval);
@@ -59,7 +61,8 @@ async fn objection(
     early: &EarlyApproval,
     plan: &FinalPlan<'_>,
 ) -> Result<Option<String>, StepError> {
-    let (origin, estate) = (step.origin()?, &step.run.estate);
+    let origin = step.origin()?;
+    let estate = &step.run.estate;
     let mut is_author = false;
     if !deployment.approvals(&estate.0).author_may_approve {
         let authors =

@@ -96,7 +96,8 @@ async fn render_result(
     {
         return Err(unusable("it belongs to another run"));
     }
-    let (masks, messages) = (&header.output.masks, messages(&header.output.part));
+    let masks = &header.output.masks;
+    let messages = messages(&header.output.part);
     let plan = match (header.ending, &plan) {
         (Ending::Planned, Some(plan)) => plan.contents_for_showing(),
         (Ending::Rejected { .. }, _) => {
@@ -106,7 +107,8 @@ async fn render_result(
     };
     step.origin()?.check_planned_as_requested(plan)?;
     let mut rendering = rendering(step, plan, masks).await?;
-    let (mut digest, mut problem) = (None, None);
+    let mut digest = None;
+    let mut problem = None;
     let ledger = step.states.ledger(&step.state).await?;
     let hold = hold_of(step.origin()?, &ledger);
     let reminder = overruled_hold(step.origin()?, &ledger).map(|it| it.reminder());

@@ -100,7 +100,8 @@ struct Transfer<'p> {
 
 impl<'p> Transfer<'p> {
     fn of(plan: &Plan, change: &'p ResourceInstanceChange) -> Option<Transfer<'p>> {
-        let (address, resource) = (&change.address, &change.address.resource);
+        let address = &change.address;
+        let resource = &change.address.resource;
         let removal = match change.action {
             _ if resource.mode != ResourceMode::Managed => return None,
             Action::Delete | Action::DeleteThenCreate | Action::CreateThenDelete => {
@@ -150,7 +151,8 @@ impl<'p> Ownership<'p> {
     }
 
     async fn compare(&mut self, step: &Step<'_>, own: &[Transfer<'p>]) -> Result<(), StepError> {
-        let (estate, origin) = (&step.run.estate, step.origin()?);
+        let estate = &step.run.estate;
+        let origin = step.origin()?;
         let deployment = step.environment.deployment().await?;
         // The plans of one commit are compared to detect objects that move between estates. Leave out a run with plan options, such as a
         // destroy, because its changes are not the ones that the commit describes.
@@ -298,7 +300,8 @@ type Imports = BTreeMap<ObjectIdentity, String>;
 type Removals = BTreeMap<ObjectIdentity, Removal>;
 
 fn split(own: &[Transfer<'_>]) -> (Imports, Removals) {
-    let (mut imports, mut removals) = (BTreeMap::new(), BTreeMap::new());
+    let mut imports = BTreeMap::new();
+    let mut removals = BTreeMap::new();
     for Transfer { change, object, removal } in own {
         match removal {
             Some(removal) => removals.extend([(object.clone(), *removal)]),

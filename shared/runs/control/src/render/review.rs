@@ -82,7 +82,8 @@ pub(super) async fn approves(
     masks: &Masks,
     reference: &PlanReference,
 ) -> Result<bool, StepError> {
-    let (estate, run) = (&step.run.estate, &step.run.run);
+    let estate = &step.run.estate;
+    let run = &step.run.run;
     let Some(hosts) = hosts.filter(|hosts| review_rules::is_enabled(&hosts.deployment, &estate.0))
     else {
         return Ok(false);

@@ -30,7 +30,8 @@ pub(super) async fn record(
             }
             let ledger = states.close_in_ledger(&state, status, code.as_deref(), approved).await?;
             if ledger.was_overtaken(&run.run) {
-                (outcome, code) = (Outcome::Failed, Some(OVERTAKEN.to_owned()));
+                outcome = Outcome::Failed;
+                code = Some(OVERTAKEN.to_owned());
             }
         }
     }

@@ -91,7 +91,8 @@ impl ShownStore<'_> {
         preview: &RunId,
         run: &RunId,
     ) -> Result<RunId, RunStateError> {
-        let (key, store) = (keys::used_review(self.estate, preview)?, self.states.store());
+        let key = keys::used_review(self.estate, preview)?;
+        let store = self.states.store();
         let written = match self.states.read_json::<RunId>(&key).await? {
             None => store.put_if_absent(&key, json(run)).await,
             Some((holder, version)) => {

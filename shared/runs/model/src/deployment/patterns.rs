@@ -70,7 +70,8 @@ fn expand_stage(
 fn expand_environments(estates: &mut Table) -> Result<BTreeMap<String, String>, DeploymentError> {
     let patterns: Vec<String> =
         estates.keys().filter(|name| name.contains(PLACEHOLDER)).cloned().collect();
-    let (mut expanded, mut by_estate) = (Table::new(), BTreeMap::new());
+    let mut expanded = Table::new();
+    let mut by_estate = BTreeMap::new();
     for pattern in patterns {
         let wrong =
             |problem| DeploymentError::Entry { table: format!("estates.{pattern:?}"), problem };
@@ -83,7 +84,8 @@ fn expand_environments(estates: &mut Table) -> Result<BTreeMap<String, String>, 
         })?;
         for environment in environments {
             check_environment(&environment).map_err(wrong)?;
-            let (name, mut own) = (pattern.replace(PLACEHOLDER, &environment), entry.clone());
+            let name = pattern.replace(PLACEHOLDER, &environment);
+            let mut own = entry.clone();
             if let Some(exact) = estates.remove(&name) {
                 merge_estate(&mut own, exact);
             }

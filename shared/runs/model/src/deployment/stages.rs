@@ -43,14 +43,16 @@ impl Deployment {
         for name in guarded.flat_map(|stage| &stage.estates) {
             if let Some(estate) = self.estates.get_mut(name.0.as_str()) {
                 let rules = estate.approvals.get_or_insert_with(|| self.approvals.clone());
-                (rules.required, rules.by_review) = (true, false);
+                rules.required = true;
+                rules.by_review = false;
             }
         }
     }
 
     pub(super) fn check_stages(&self) -> Result<(), DeploymentError> {
-        let (mut estates, mut names, mut branches) =
-            (BTreeSet::new(), BTreeSet::new(), BTreeMap::new());
+        let mut estates = BTreeSet::new();
+        let mut names = BTreeSet::new();
+        let mut branches = BTreeMap::new();
         for stage in &self.stages.0 {
             let wrong = |problem: String| DeploymentError::Entry {
                 table: "stages".to_owned(),

@@ -44,7 +44,8 @@ impl Ledger {
             self.take_for_push(run);
         }
         let mut open = OpenRun::new(run, self.reach_of(run));
-        (open.is_behind, open.was_at_head) = (self.is_behind(open.reach), was_at_head);
+        open.is_behind = self.is_behind(open.reach);
+        open.was_at_head = was_at_head;
         self.admit(run, open);
     }
 
@@ -82,8 +83,10 @@ impl Ledger {
         let Some(change) = starts.find(|it| Some(&it.commit) == run.commit.as_ref()) else {
             return;
         };
-        (change.impact, change.is_expected) = (Impact::Affected, true);
-        (change.push, change.files) = (run.commit.clone(), ChangedPaths::everything());
+        change.impact = Impact::Affected;
+        change.is_expected = true;
+        change.push = run.commit.clone();
+        change.files = ChangedPaths::everything();
         if run.trigger.is_move() || run.trigger == Trigger::NewBranch {
             let sha = change.commit.clone();
             change.added = vec![LoggedCommit { sha, authors: BTreeSet::new(), is_merge: false }];
@@ -173,13 +176,15 @@ impl Ledger {
         // A run with plan options sets no commit status, so it does not replace that of the push.
         if open.applies_branch() {
             self.mark_tried(open.reach);
-            (self.owes_run, self.blocked_by) = (false, None);
+            self.owes_run = false;
+            self.blocked_by = None;
         }
         if let Some(commit) = run.commit.as_ref().filter(|_| run.scope.is_full()) {
             self.uses.has_had_run = true;
             let known = self.commits.extract_if(.., |it| it.commit == *commit).last();
             let state = known.map_or(State::Tried, |it| it.state);
-            let (commit, run) = (commit.clone(), Some(run.id.clone()));
+            let commit = commit.clone();
+            let run = Some(run.id.clone());
             self.commits.push(KnownCommit { commit, run, reach: open.reach, state });
             self.commits.drain(..self.commits.len().saturating_sub(MOST_LISTED));
         }
@@ -196,7 +201,8 @@ impl Ledger {
         if !(is_upstream || has_authors) || self.inputs.iter().any(|it| it.run == run.id) {
             return;
         }
-        let (commit, authors) = (run.commit.clone(), run.authors.clone());
+        let commit = run.commit.clone();
+        let authors = run.authors.clone();
         self.inputs.push(Input { run: run.id.clone(), commit, authors, is_upstream });
         if self.inputs.len() > MOST_LISTED {
             let oldest = self.inputs.remove(0);

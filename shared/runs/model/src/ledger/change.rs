@@ -251,7 +251,8 @@ impl Change {
     }
 
     pub(super) fn contributions(&self) -> impl Iterator<Item = Contribution> {
-        let (is_declined, is_undone) = (self.state == State::Declined, self.state == State::Undone);
+        let is_declined = self.state == State::Declined;
+        let is_undone = self.state == State::Undone;
         let contribution =
             move |commit, authors| Contribution { commit, authors, is_declined, is_undone };
         let mut others = self.other_authors.clone();

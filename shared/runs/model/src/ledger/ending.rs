@@ -86,7 +86,8 @@ impl Ledger {
         } else if matches!(outcome, Outcome::Failed | Outcome::Declined)
             && let Some(commit) = run.commit.as_ref().filter(|_| run.trigger != Trigger::Upstream)
         {
-            (self.interrupted, self.owes_run) = (None, false);
+            self.interrupted = None;
+            self.owes_run = false;
             if let Some(reach) = self.reach_of_commit(commit) {
                 self.mark_tried(reach);
             }
@@ -162,7 +163,8 @@ impl Ledger {
             self.applied = None;
             return;
         };
-        let (reach, is_empty) = (open.reach, outcome == Outcome::Unchanged);
+        let reach = open.reach;
+        let is_empty = outcome == Outcome::Unchanged;
         self.note_undone_pushes(open);
         self.note_missed_pushes(open, is_empty);
         if is_empty && self.goes_back(reach) && self.applied.is_some() {
@@ -204,7 +206,8 @@ impl Ledger {
         self.changes.retain(|change| !reach.has_lost(change));
         for change in &mut self.changes {
             if reach.contains(change) {
-                (change.state, change.may_rewind) = (State::Applied, false);
+                change.state = State::Applied;
+                change.may_rewind = false;
                 change.other_files = ChangedPaths::default();
                 change.missed_by.clear();
             } else if change.is_in_place() {

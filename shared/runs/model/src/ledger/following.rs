@@ -195,8 +195,10 @@ impl Ledger {
         // If the estate has applied no commit here, it may have done so from the CLI.
         let state = if oldest.state == State::Undone { State::Undone } else { State::Applied };
         for (change, distance) in earlier.iter_mut().rev().zip(1..) {
-            (change.number, change.state) = (Number(oldest.number.0 - distance), state);
-            (change.other_files, change.may_rewind) = (ChangedPaths::default(), false);
+            change.number = Number(oldest.number.0 - distance);
+            change.state = state;
+            change.other_files = ChangedPaths::default();
+            change.may_rewind = false;
         }
         self.changes.splice(0..0, earlier);
     }
@@ -223,7 +225,8 @@ impl Ledger {
         open.has_plan = true;
         open.supersede_if_overtaken();
         open.has_complete_plan |= usage.is_complete;
-        let (reach, files) = (open.reach, open.files.clone());
+        let reach = open.reach;
+        let files = open.files.clone();
         self.judge_again(usage.is_complete.then_some(reach.last));
         // A file that a push itself has stopped using is not one that a later push could drop.
         let push =

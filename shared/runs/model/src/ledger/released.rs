@@ -132,9 +132,11 @@ impl ReleasedChange {
         let commit = self.commit()?.clone();
         let mut change = Change { push: Some(commit.clone()), commit, state, ..Change::default() };
         if matches!(self.source, Source::Commit(_)) {
-            let (sha, authors) = (change.commit.clone(), self.authors.clone());
+            let sha = change.commit.clone();
+            let authors = self.authors.clone();
             change.added = vec![LoggedCommit { sha, authors, is_merge: false }];
-            (change.impact, change.files) = (Impact::Affected, ChangedPaths::everything());
+            change.impact = Impact::Affected;
+            change.files = ChangedPaths::everything();
         }
         Some(change)
     }
@@ -142,7 +144,8 @@ impl ReleasedChange {
 
 impl ReleasedLedger {
     pub fn named_runs(&self) -> BTreeSet<&RunId> {
-        let (listed, open) = (self.unapplied.iter(), self.runs.iter().map(|it| &it.run));
+        let listed = self.unapplied.iter();
+        let open = self.runs.iter().map(|it| &it.run);
         listed.map(|it| &it.run).chain(open).chain(self.applied.iter().map(|it| &it.run)).collect()
     }
 
@@ -229,7 +232,8 @@ impl ReleasedLedger {
             };
             let origin = related.origins.get(&old.run);
             let Some(mut change) = old.converted(state) else {
-                let (run, authors) = (old.run.clone(), old.authors.clone());
+                let run = old.run.clone();
+                let authors = old.authors.clone();
                 let commit = origin.and_then(|it| it.facts().commit);
                 let is_upstream = origin.is_some_and(|it| it.facts().trigger == Trigger::Upstream);
                 ledger.inputs.push(Input { run, commit, authors, is_upstream });
@@ -237,7 +241,8 @@ impl ReleasedLedger {
             };
             if let Some(push) = origin.map(Origin::facts).filter(|it| it.trigger.is_move()) {
                 // A late webhook has named its pusher only there.
-                (change.push, change.pushers) = (push.commit, push.authors);
+                change.push = push.commit;
+                change.pushers = push.authors;
             }
             let before = old.landing.as_ref().map(|it| &it.before);
             change.before = before.or(ledger.changes.last().map(|it| &it.commit)).cloned();

@@ -119,7 +119,8 @@ impl Ledger {
             let old = missed.extract_if(.., |it| it.push == push).last();
             // A push that passes is listed only to correct an earlier note.
             if old.is_some() || new.is_dropped || !new.fixes.is_empty() {
-                let (push, files) = (push.to_owned(), files.clone().shortened(MOST_PATHS));
+                let push = push.to_owned();
+                let files = files.clone().shortened(MOST_PATHS);
                 let rollbacks = old.map_or(0, |old| old.rollbacks);
                 missed.push(MissedPush { push, files, rollbacks, ..new });
             }
@@ -157,8 +158,8 @@ impl Ledger {
         run: &RunFacts,
         earlier: &BTreeMap<EstateReference, Ledger>,
     ) {
-        let (reach, included) =
-            (self.reach_of(run), self.included(run).cloned().collect::<Vec<_>>());
+        let reach = self.reach_of(run);
+        let included = self.included(run).cloned().collect::<Vec<_>>();
         let plan: BTreeMap<_, _> = pushes(included.iter()).into_iter().collect();
         for (estate, ledger) in earlier {
             // Earlier releases noted no missed pushes, so only an apply shows that one has passed.
@@ -213,7 +214,8 @@ impl Ledger {
 
     /// The ways in which [these pushes](Self::missed_by) may need no override after all.
     pub fn doubts(&self, run: &RunFacts, earlier: &EstateReference, ledger: &Ledger) -> Vec<Doubt> {
-        let (plan, mut doubts) = (pushes(self.included(run)), Vec::new());
+        let plan = pushes(self.included(run));
+        let mut doubts = Vec::new();
         for push in self.missed_by(run, earlier) {
             let doubt = |base: &str, head: &str, files: &ChangedPaths, verdict| Doubt {
                 base: base.to_owned(),

@@ -87,12 +87,14 @@ pub fn handle(mut state: StoredRun, event: &Event) -> Transition {
     match (event, state.status) {
         (_, status) if status.is_final() => {}
         (Event::Fetched(archive), _) => {
-            (state.status, state.progress.bundle) = (Status::Fetched, Some(archive.clone()));
+            state.status = Status::Fetched;
+            state.progress.bundle = Some(archive.clone());
         }
         (Event::Planned { changes, result }, _) => record_plan(&mut state, *changes, result),
         (Event::RenderingMissing, Status::WaitingForApproval) => state.status = Status::Planned,
         (Event::Approved, Status::WaitingForApproval) => {
-            (state.status, state.progress.task_token) = (Status::Approved, None);
+            state.status = Status::Approved;
+            state.progress.task_token = None;
         }
         (Event::RenderingMissing | Event::Approved, _) => {}
         (Event::Validated, _) => state.status = Status::Validated,
@@ -177,15 +179,16 @@ fn wake<R>(state: &Run<R>) -> Option<Effect> {
 }
 
 fn record_plan(state: &mut StoredRun, changes: PlanCounts, result: &PlanResult) {
-    (state.status, state.progress.has_changes) = (Status::Planned, true);
+    state.status = Status::Planned;
+    state.progress.has_changes = true;
     state.progress.changes = Some(changes);
     match result {
         PlanResult::Saved(plan) => state.progress.plan = Some(plan.clone()),
         PlanResult::Shown { has_changes } => state.progress.has_changes = *has_changes,
         PlanResult::Rejected { code } => state.progress.code = Some(code.clone()),
         PlanResult::Checked { findings, needs_attention } => {
-            (state.progress.findings, state.progress.has_changes) =
-                (Some(findings.clone()), *needs_attention);
+            state.progress.findings = Some(findings.clone());
+            state.progress.has_changes = *needs_attention;
         }
     }
 }

@@ -27,7 +27,8 @@ impl AnyRequest for RequestCopy {
 impl StoredRun {
     /// The state with which a run begins.
     pub fn new(origin: Origin, write_id: WriteId, now: i64) -> StoredRun {
-        let (bundle, plan) = (origin.archive.clone(), origin.plan.clone());
+        let bundle = origin.archive.clone();
+        let plan = origin.plan.clone();
         Run {
             id: origin.run.clone(),
             estate: origin.estate.clone(),
@@ -63,13 +64,15 @@ impl StoredRun {
 
     /// Marks the state as a new version, which is about to be written.
     pub fn stamp(&mut self, write_id: WriteId, now: i64) {
-        (self.write_id, self.progress.updated) = (write_id, now);
+        self.write_id = write_id;
+        self.progress.updated = now;
     }
 }
 
 impl From<RunState> for StoredRun {
     fn from(state: RunState) -> StoredRun {
-        let (commit, order) = (state.commit().cloned(), state.order);
+        let commit = state.commit().cloned();
+        let order = state.order;
         let new = NewRun {
             run: state.run.clone(),
             estate: state.estate.clone(),
@@ -138,7 +141,8 @@ impl From<RunState> for StoredRun {
 
 impl<R: AnyRequest> From<&Run<R>> for RunState {
     fn from(run: &Run<R>) -> RunState {
-        let (request, progress) = (run.unverified_request().clone(), run.progress.clone());
+        let request = run.unverified_request().clone();
+        let progress = run.progress.clone();
         let (changes, record_changes) = PlanCounts::split(progress.changes);
         let downstream = match run.has_origin && request.options.destroy {
             true => request.downstream,

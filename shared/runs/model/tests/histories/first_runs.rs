@@ -19,7 +19,8 @@ fn step(before: &str, after: &str, files: impl IntoIterator<Item = String>) -> M
 
 /// The hold and the rollback of the first plan, after these moves from the commit `a`.
 fn first_plan(moves: Vec<Move>) -> (Option<HoldReason>, Option<String>) {
-    let (mut log, mut ledger) = (BranchLog::starting_at("a"), Ledger::default());
+    let mut log = BranchLog::starting_at("a");
+    let mut ledger = Ledger::default();
     log.append(moves);
     let estate = Follower { name: "pay", paths: &[DIRECTORY.to_owned()], has_authors: true };
     let run = RunFacts {

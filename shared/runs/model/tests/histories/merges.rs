@@ -49,7 +49,8 @@ fn a_part_of_a_fix_for_staging_alone_does_not_pass_the_missed_push() {
     let histories: [&[&str]; 3] = [&["merge"], &["merge", "part"], &["part"]];
     let missed = histories.map(|applied| {
         let log = &mut BranchLog::starting_at("start");
-        let (mut staging, mut production) = (Ledger::default(), Ledger::default());
+        let mut staging = Ledger::default();
+        let mut production = Ledger::default();
         apply(&mut staging, "staging", log, "start");
         apply(&mut production, "production", log, "start");
         push(log, "both", &["staging", "production"]);

@@ -72,7 +72,8 @@ pub(crate) struct Oracle {
 
 impl Oracle {
     pub(crate) fn new() -> Oracle {
-        let (git, table) = (Repository::new(), StageTable::default());
+        let git = Repository::new();
+        let table = StageTable::default();
         Oracle {
             git,
             table,
@@ -97,7 +98,8 @@ impl Oracle {
 
     /// The objects after a run's apply. It leaves those alone for which it has planned no change.
     fn result(&self, stage: Stage, run: &Shown) -> Objects {
-        let (wanted, now) = (self.wanted(stage, run), self.objects(stage));
+        let wanted = self.wanted(stage, run);
+        let now = self.objects(stage);
         std::array::from_fn(|it| if wanted[it] == run.basis[it] { now[it] } else { wanted[it] })
     }
 
@@ -160,8 +162,10 @@ impl Oracle {
     }
 
     fn check_authors(&mut self, stage: Stage, run: &Shown, authors: &[Commit]) {
-        let (git, estate) = (&self.git, &self.estates[stage as usize]);
-        let (added, wanted) = (git.added(estate.commit, run.commit), self.wanted(stage, run));
+        let git = &self.git;
+        let estate = &self.estates[stage as usize];
+        let added = git.added(estate.commit, run.commit);
+        let wanted = self.wanted(stage, run);
         let mut files = Vec::new();
         for ((file, old), new) in stage.sources().into_iter().zip(estate.objects).zip(wanted) {
             files.extend((old != new && new.is_some()).then_some(file));
@@ -227,7 +231,9 @@ impl Oracle {
     }
 
     pub(crate) fn succeeded(&mut self, stage: Stage, run: &Shown) {
-        let (git, wanted, result) = (&self.git, self.wanted(stage, run), self.result(stage, run));
+        let git = &self.git;
+        let wanted = self.wanted(stage, run);
+        let result = self.result(stage, run);
         if result != wanted {
             self.note_undoing(stage, run);
             self.estates[stage as usize].objects = result;

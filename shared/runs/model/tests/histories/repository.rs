@@ -108,7 +108,8 @@ impl Repository {
 
     /// `None` if the edit is not possible.
     pub(crate) fn edit(&mut self, edit: Edit) -> Option<()> {
-        let (head, parent) = (self.head, self.parent(self.head));
+        let head = self.head;
+        let parent = self.parent(self.head);
         match edit {
             Edit::Change(files) => self.commit(head, head, files),
             Edit::Commits(files) => {

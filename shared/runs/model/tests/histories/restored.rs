@@ -10,7 +10,8 @@ use run_model::reference::EstateReference;
 fn an_empty_or_half_failed_rollback_takes_back_the_restoring_commit() {
     let counts = [Outcome::Failed, Outcome::Unchanged, Outcome::PartlyApplied].map(|outcome| {
         let log = &mut BranchLog::starting_at("start");
-        let (mut staging, mut production) = (Ledger::default(), Ledger::default());
+        let mut staging = Ledger::default();
+        let mut production = Ledger::default();
         apply(&mut staging, "staging", log, "start");
         apply(&mut production, "production", log, "start");
         push(log, "both", &["staging", "production"]);

@@ -24,7 +24,9 @@ impl Family {
         for action in self.opening {
             start.act(*action).expect("a possible opening");
         }
-        let (hasher, mut seen, mut found) = (RandomState::new(), HashSet::new(), BTreeMap::new());
+        let hasher = RandomState::new();
+        let mut seen = HashSet::new();
+        let mut found = BTreeMap::new();
         let mut level = vec![(start, self.opening.to_vec())];
         for depth in 1..=self.depth {
             for (before, history) in std::mem::take(&mut level) {

@@ -117,7 +117,8 @@ impl StageTable {
         if later.iter().all(|it| it.touched(git, Staging).is_empty()) {
             return Need::Continues;
         }
-        let (files, own) = (push.files(git, Staging), push.files(git, Production));
+        let files = push.files(git, Staging);
+        let own = push.files(git, Production);
         if own.is_empty() || touched.iter().any(|it| !files.contains(it)) {
             return Need::Either;
         }

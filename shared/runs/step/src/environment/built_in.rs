@@ -93,7 +93,8 @@ pub fn run(mut call: Call, now: i64) -> Reply {
 
 async fn pass_on(call: &Call) -> io::Result<Reply> {
     let socket = call.environment.get(SOCKET_VARIABLE).ok_or(io::ErrorKind::NotFound)?;
-    let (mut stream, mut reply) = (UnixStream::connect(socket).await?, Vec::new());
+    let mut stream = UnixStream::connect(socket).await?;
+    let mut reply = Vec::new();
     stream.write_all(&serde_json::to_vec(call)?).await?;
     stream.shutdown().await?;
     stream.read_to_end(&mut reply).await?;

@@ -143,7 +143,9 @@ impl EstateInputs {
         let mut store_environment = function.store_environment.clone();
         let mut role = None;
         if let Some(arn) = &access.role {
-            let (clock, name, tags) = (function.clock.clone(), session.name(), session.tags());
+            let clock = function.clock.clone();
+            let name = session.name();
+            let tags = session.tags();
             let assumed =
                 AssumedRole::assume_named(store_environment, clock, arn, name, &tags).await?;
             let credentials = assumed.latest_session().credentials;
@@ -292,7 +294,8 @@ impl EstateInputs {
     /// environment and the checkout are complete.
     pub fn redirect_google_federation(&mut self, bundle: &OpenBundle) -> std::io::Result<()> {
         if let Some(endpoint) = &self.endpoint {
-            let (url, environment) = (endpoint.metadata_url(), self.environment(&self.inherited));
+            let url = endpoint.metadata_url();
+            let environment = self.environment(&self.inherited);
             self.google =
                 Some(Arc::new(GoogleFederation::new(url, &bundle.directory, &environment)?));
         }

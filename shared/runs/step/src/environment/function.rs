@@ -420,7 +420,8 @@ impl FunctionEnvironment {
 
 /// The location of an existing path without symbolic links, relative to `root`.
 pub(crate) fn real_path_in(root: &Path, path: &Path) -> Option<PathBuf> {
-    let (root, path) = (root.canonicalize().ok()?, path.canonicalize().ok()?);
+    let root = root.canonicalize().ok()?;
+    let path = path.canonicalize().ok()?;
     path.strip_prefix(root).ok().map(Path::to_owned)
 }
 

@@ -36,7 +36,8 @@ impl<'a> MirroredArchive<'a> {
     pub(super) fn companions(&self) -> Vec<(&str, MirroredArchive<'a>)> {
         let found = self.companions.iter().filter_map(|ArtifactEntry { key, size }| {
             let rest = key.as_str().strip_prefix(self.key.as_str())?;
-            let (mirror, companions) = (self.mirror, Vec::new());
+            let mirror = self.mirror;
+            let companions = Vec::new();
             Some((rest, MirroredArchive { mirror, key: key.clone(), size: *size, companions }))
         });
         found.collect()

@@ -171,8 +171,10 @@ impl FunctionEnvironment {
         inputs: &EstateInputs,
         hooks: Vec<Arc<dyn Hook>>,
     ) -> Result<OperationContext, FunctionEnvironmentError> {
-        let (project, parallelism) = (self.project()?, self.parallelism()?);
-        let (clock, random) = (self.clock.clone(), self.random.clone());
+        let project = self.project()?;
+        let parallelism = self.parallelism()?;
+        let clock = self.clock.clone();
+        let random = self.random.clone();
         let records = stores.records.clone();
         let opened = Estate::open(records, "", name, clock.clone(), random.clone())
             .map_err(EstateError::from)?

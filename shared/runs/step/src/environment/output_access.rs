@@ -56,7 +56,8 @@ impl OutputAccess for Reader {
 
     async fn require_listing(&self, estate: &EstateName, reason: &str) -> Result<(), String> {
         let deployment = self.function.deployment().await.map_err(|error| error.to_string())?;
-        let (name, reader) = (estate.as_str(), &self.estate);
+        let name = estate.as_str();
+        let reader = &self.estate;
         let upstream = if deployment.estates.contains_key(name) { name } else { estate_of(name) };
         let upstream = EstateName::new(upstream).map_err(|error| error.to_string())?;
         if upstream == *reader || deployment.lists_reader(&upstream, reader) {

@@ -82,7 +82,9 @@ async fn store(
     provider: &ProviderAddress,
     lock: &ProviderLock,
 ) -> Result<(), MirrorError> {
-    let (mirror, key, size) = (source.mirror, &source.key, source.size());
+    let mirror = source.mirror;
+    let key = &source.key;
+    let size = source.size();
     if size < LARGE {
         return Ok(());
     }

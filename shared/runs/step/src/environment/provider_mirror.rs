@@ -87,7 +87,8 @@ pub async fn mirrored_versions(
 
 /// An installer of this platform's packages in `directory`.
 pub fn installer(directory: PathBuf) -> StreamingInstaller {
-    let (platform, limits) = (Platform::current(), PackageLimits::default());
+    let platform = Platform::current();
+    let limits = PackageLimits::default();
     StreamingInstaller { directory, platform, limits, checksums: checksum_store() }
 }
 
@@ -120,7 +121,8 @@ pub async fn install(
         }
     }
     let installer = installer(packages.directory.clone());
-    let (mut missing, mut present) = (Vec::new(), Vec::new());
+    let mut missing = Vec::new();
+    let mut present = Vec::new();
     for ((provider, lock), extended) in locks.0.iter().zip(packages.locks.0.values()) {
         // A lock without checksums matches no package. That is an error only if the provider is started.
         if lock.hashes.is_empty() || provider.is_builtin() {

@@ -64,21 +64,24 @@ impl ProviderSources {
         let failed = |source| MirrorError::Files { path: scratch.display().to_string(), source };
         std::fs::create_dir_all(scratch).map_err(failed)?;
         let staging = tempfile::tempdir_in(scratch).map_err(failed)?;
-        let (version, platform) = (&lock.version, &self.installer.platform);
+        let version = &lock.version;
+        let platform = &self.installer.platform;
         let archive = staging.path().join(package_key(provider, &version.to_string(), platform));
         let unpacked = self.unpacked(provider, version);
         if unpacked.is_none() {
             let mirrored = self.installer.mirror_package(staging.path(), provider, version).await;
             mirrored.map_err(classify)?;
         }
-        let (locked, file) = (lock.clone(), archive.clone());
+        let locked = lock.clone();
+        let file = archive.clone();
         let verify = move || {
             unpacked.map_or(Ok(()), |folder| packing::pack(&folder, &file))?;
             matches_lock(&file, &locked)
         };
         let matches = tokio::task::spawn_blocking(verify).await;
         if !matches.unwrap_or_else(|error| Err(io::Error::other(error))).map_err(failed)? {
-            let (provider, version) = (provider.clone(), Box::new(version.clone()));
+            let provider = provider.clone();
+            let version = Box::new(version.clone());
             return Err(Box::new(InstallError::ChecksumMismatch { provider, version }).into());
         }
         Ok(VerifiedArchive { path: archive, _staging: staging })

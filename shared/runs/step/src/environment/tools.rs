@@ -58,7 +58,8 @@ pub fn mirror_key(sha256: &Sha256) -> Result<Key, StoreError> {
 
 /// Fails unless these bytes are the archive that `deployment.toml` names.
 pub fn verify(tool: &Tool, archive: &[u8]) -> Result<(), ToolError> {
-    let (expected, found) = (tool.sha256.to_string(), hex::encode(digest(&SHA256, archive)));
+    let expected = tool.sha256.to_string();
+    let found = hex::encode(digest(&SHA256, archive));
     if found == expected {
         return Ok(());
     }

@@ -66,7 +66,8 @@ impl Identities {
             .filter_map(|source| Some((source.ty, source.differing_variable(estate)?)))
             .collect();
         let roles = |planning: Option<&String>, applying: Option<&String>, owner| {
-            let (planning, applying) = (Role::parse(planning?)?, Role::parse(applying?)?);
+            let planning = Role::parse(planning?)?;
+            let applying = Role::parse(applying?)?;
             Some(Roles { planning, applying, owner })
         };
         let roles = if estate.plan.role.is_some() {

@@ -47,7 +47,8 @@ pub(super) fn credentials(
 
 /// The expressions of the wanted arguments, at any depth.
 fn expressions(body: &Body, is_wanted: impl Fn(&str) -> bool) -> Vec<&Expression> {
-    let (mut pending, mut found) = (vec![body], Vec::new());
+    let mut pending = vec![body];
+    let mut found = Vec::new();
     while let Some(body) = pending.pop() {
         let wanted = body.attributes.iter().filter(|attribute| is_wanted(&attribute.name));
         found.extend(wanted.map(|attribute| &attribute.expression));

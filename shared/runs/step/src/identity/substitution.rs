@@ -25,7 +25,8 @@ impl Providers for SubstitutingProviders {
         if &*address.ty != "aws" {
             return Ok(provider);
         }
-        let (roles, assumes_role) = (self.roles.clone(), AtomicBool::new(false));
+        let roles = self.roles.clone();
+        let assumes_role = AtomicBool::new(false);
         Ok(Arc::new(SubstitutingProvider { provider, roles, assumes_role }))
     }
 

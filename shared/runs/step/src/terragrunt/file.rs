@@ -57,7 +57,9 @@ impl<'a> Reader<'a> {
         let Some(body) = self.parse(path) else { return (Value::dynamic(), Vec::new()) };
         let directory = path.parent().unwrap_or(path);
         let mut own = File::new(self, path, directory, &body);
-        let (mut merged, mut exposed, mut includes) = (Object::new(), Object::new(), Vec::new());
+        let mut merged = Object::new();
+        let mut exposed = Object::new();
+        let mut includes = Vec::new();
         for block in blocks(&body, "include") {
             let text = |name| {
                 let value = own.evaluate(&block.body.attribute(name)?.expression);
@@ -166,7 +168,8 @@ struct File<'a> {
 
 impl<'a> File<'a> {
     fn new(reader: &'a Reader<'a>, path: &'a Path, directory: &'a Path, body: &'a Body) -> Self {
-        let (parents, include) = (Vec::new(), Value::dynamic());
+        let parents = Vec::new();
+        let include = Value::dynamic();
         File { reader, path, directory, body, parents, include, locals: RefCell::default() }
     }
 
@@ -189,7 +192,8 @@ impl<'a> File<'a> {
             if &*block.type_name == "dependency" {
                 content.insert("outputs".into(), Value::dynamic());
             }
-            let (kind, content) = (block.type_name.clone(), Value::object(content));
+            let kind = block.type_name.clone();
+            let content = Value::object(content);
             match block.labels.first() {
                 Some(label) => {
                     labelled.entry(kind).or_default().insert(label.text.clone(), content)

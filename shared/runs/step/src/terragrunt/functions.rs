@@ -125,7 +125,8 @@ impl Caller<'_> {
     }
 
     fn variables_as_json(&self, path: &Path) -> Option<String> {
-        let (text, sources) = (self.files.read(path).ok()?, Sources::new());
+        let text = self.files.read(path).ok()?;
+        let sources = Sources::new();
         if path.extension().is_some_and(|extension| extension == "json") {
             return String::from_utf8(text).ok();
         }

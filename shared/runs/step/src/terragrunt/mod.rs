@@ -47,13 +47,15 @@ impl Unit {
         let reader = Reader::new(root, &directory, environment);
         let (settings, includes) = reader.configuration(&directory.join(FILE));
         let Reader { read, errors, sources, .. } = reader;
-        let (read, errors) = (read.into_inner().into_keys().collect(), errors.into_inner());
+        let read = read.into_inner().into_keys().collect();
+        let errors = errors.into_inner();
         Unit { root: root.to_owned(), directory, settings, includes, read, errors, sources }
     }
 
     /// This unit's direct and indirect dependencies.
     pub fn all_dependencies(&self, environment: &Environment) -> Vec<Unit> {
-        let (mut seen, mut found) = (BTreeSet::from([self.directory.clone()]), Vec::new());
+        let mut seen = BTreeSet::from([self.directory.clone()]);
+        let mut found = Vec::new();
         let mut waiting = self.dependencies();
         while let Some(directory) = waiting.pop() {
             if seen.insert(directory.clone()) {

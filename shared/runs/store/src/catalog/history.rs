@@ -70,7 +70,8 @@ pub(super) fn by_address(log: &HistoryOutline) -> BTreeMap<String, Vec<RecordEve
                 ChangeKind::Changed => RecordEventKind::Changed,
                 ChangeKind::Removed => RecordEventKind::Removed,
             };
-            let (time, attributes) = (point.time, change.attributes);
+            let time = point.time;
+            let attributes = change.attributes;
             let mut event =
                 RecordEvent { time, kind, attributes, run: None, principal: None, commit: None };
             match (change.by, &point.principal) {

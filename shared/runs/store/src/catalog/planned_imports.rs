@@ -54,7 +54,8 @@ impl PlannedImports {
                 own.retain(|object, _| !removes(object));
                 for (object, address) in imports {
                     if own.len() < MOST || own.contains_key(object) {
-                        let (address, sha) = (address.clone(), sha.clone());
+                        let address = address.clone();
+                        let sha = sha.clone();
                         let import =
                             PlannedImport { address, sha, pull_request: *pull_request, time };
                         own.insert(object.clone(), import);

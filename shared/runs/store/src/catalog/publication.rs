@@ -73,7 +73,8 @@ impl Publication<'_> {
         }
         let mut writes = Vec::new();
         for (number, content) in (0..shards.get()).zip(contents) {
-            let (shard, key) = (Stamped { stamp, content }, keys::catalog_shard(estate, &number)?);
+            let shard = Stamped { stamp, content };
+            let key = keys::catalog_shard(estate, &number)?;
             if shard.replaces(stored.get(usize::from(number)).and_then(Option::as_ref), self.now) {
                 writes.push(async move { shard.write(states, &key).await });
             }

@@ -177,7 +177,8 @@ impl FindingsRecord {
                     entry.finding.acknowledgement = same.finding.acknowledgement;
                 }
                 Some(same) if same.finding.fingerprint == found.fingerprint => {
-                    (entry.announced, entry.reverted) = (same.announced, same.reverted);
+                    entry.announced = same.announced;
+                    entry.reverted = same.reverted;
                     entry.finding.since = same.finding.since;
                     entry.finding.acknowledgement = same.finding.acknowledgement;
                     entry.finding.attribution = same.finding.attribution;

@@ -14,7 +14,8 @@ use views::findings::{changed_paths, overlaps};
 
 /// The reasons why a plan is more than a revert, each as a sentence. They name instances and top-level attributes, and no values.
 pub fn objections(saved: &SavedPlan) -> Vec<String> {
-    let (plan, changes) = (&saved.plan, &saved.plan.changes);
+    let plan = &saved.plan;
+    let changes = &saved.plan.changes;
     let (source, diagnostics) = handlers::source::from_bundle(&saved.bundle);
     if diagnostics.has_errors() || !plan.complete || plan.mode != PlanMode::Normal {
         return vec!["The plan cannot be compared with its configuration.".to_owned()];
@@ -58,7 +59,8 @@ fn update_objection(
     configuration: &Configuration,
 ) -> Option<String> {
     let address = &change.address;
-    let (real, planned) = (change.before.unmark_deep(), change.after.unmark_deep());
+    let real = change.before.unmark_deep();
+    let planned = change.after.unmark_deep();
     let set = changed_paths(&real, &planned);
     let drift = drift.filter(|drift| drift.action == Action::Update && !set.is_empty());
     let (Some(drift), Some(block)) = (drift, configuration.resource(&address.config())) else {

@@ -58,8 +58,9 @@ impl Reverts {
             return;
         }
         self.0.retain(|revert| now - revert.at < WINDOW);
-        let (mut targets, mut findings, mut room) =
-            (BTreeSet::new(), BTreeSet::new(), TARGETS_ROOM);
+        let mut targets = BTreeSet::new();
+        let mut findings = BTreeSet::new();
+        let mut room = TARGETS_ROOM;
         // Never revert a deletion: the object would come back empty, and someone may have deleted it on purpose.
         for finding in new.filter(|it| it.kind == FindingKind::Changed && !it.is_unconfigured()) {
             if self.is_exhausted(finding, &run, now) {

@@ -42,7 +42,8 @@ impl RunStates {
         trigger: DriftTrigger,
     ) -> Option<Origin> {
         let settings = deployment.estate(&estate.0).ok()?;
-        let (repository, branch) = (settings.repository.clone()?, settings.branch.clone());
+        let repository = settings.repository.clone()?;
+        let branch = settings.branch.clone();
         let name = RevisionName::Ref(branch.clone());
         let mut origin = self.new_origin(&NewRun {
             run,

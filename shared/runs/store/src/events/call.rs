@@ -93,7 +93,8 @@ impl Call {
     pub fn parse(event: &Value) -> Result<Call, Skipped> {
         let record = event.get("detail").unwrap_or(event);
         let field = |name: &str| record[name].as_str().ok_or(Skipped::Malformed);
-        let (source, operation) = (field("eventSource")?, field("eventName")?);
+        let source = field("eventSource")?;
+        let operation = field("eventName")?;
         let time: Timestamp = field("eventTime")?.parse().map_err(|_| Skipped::Malformed)?;
         let service = match source.split('.').next().unwrap_or(source) {
             "amazonmq" => "mq",
@@ -109,7 +110,8 @@ impl Call {
         let region = first_text([&record["awsRegion"], &event["region"]]);
         let principal =
             first_text(["arn", "invokedBy", "principalId", "type"].map(|it| &identity[it]));
-        let (account, region) = (account.unwrap_or_default(), region.unwrap_or_default());
+        let account = account.unwrap_or_default();
+        let region = region.unwrap_or_default();
         Ok(Call {
             id: Digest::of(&[&record.to_string()]),
             event: record["eventID"].as_str().map(|id| printable(id, LONGEST_NAME)),
@@ -143,7 +145,8 @@ fn printable(text: &str, longest: usize) -> String {
 fn references(record: &Value, scope: Scope<'_>) -> BTreeMap<Digest, Reference> {
     let resources = record["resources"].as_array().into_iter().flatten().take(MOST_STRINGS);
     let resources = resources.filter_map(|it| Some((it["ARN"].as_str()?, Reference::Subject)));
-    let (mut request, mut response) = (Vec::new(), Vec::new());
+    let mut request = Vec::new();
+    let mut response = Vec::new();
     collect_strings(&record["requestParameters"], Reference::Subject, &mut request);
     collect_strings(&record["responseElements"], Reference::Mention, &mut response);
     let mut references: BTreeMap<_, _> =

@@ -71,7 +71,9 @@ impl<'a> Arn<'a> {
     /// Drops the version of a Lambda function, and the `:*` after a log group.
     pub(super) fn parse(text: &'a str) -> Option<Arn<'a>> {
         let mut parts = text.strip_prefix("arn:")?.splitn(5, ':').skip(1);
-        let (service, region, account) = (parts.next()?, parts.next()?, parts.next()?);
+        let service = parts.next()?;
+        let region = parts.next()?;
+        let account = parts.next()?;
         let mut resource = parts.next()?.trim_end_matches(":*");
         if service == "lambda"
             && resource.starts_with("function:")

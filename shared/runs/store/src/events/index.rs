@@ -47,7 +47,8 @@ impl ResourceIndex {
         let mut resources = Vec::new();
         let mut accounts: BTreeMap<_, BTreeSet<String>> = BTreeMap::new();
         for (address, instance) in &state.instances {
-            let (resource, address) = (&address.resource, address.to_string());
+            let resource = &address.resource;
+            let address = address.to_string();
             let Some(object) = &instance.current else { continue };
             if resource.mode == ResourceMode::Managed
                 && PROVIDERS.contains(&&*object.provider.provider.ty)
@@ -59,7 +60,8 @@ impl ResourceIndex {
                 resources.push((address, &object.provider, identifiers));
             }
         }
-        let (mut addresses, mut digests) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
+        let mut addresses = Vec::new();
+        let mut digests = BTreeMap::<_, Vec<_>>::new();
         let mut part_names = BTreeMap::new();
         for (address, provider, identifiers) in resources {
             // A resource without an ARN is assumed to be in the same account as its provider's other resources, if
@@ -72,7 +74,8 @@ impl ResourceIndex {
             part_names.extend(identifiers.part_name(account).map(|name| (address.clone(), name)));
             addresses.push(address);
         }
-        let (serial, instances) = (state.serial, state.instances.len());
+        let serial = state.serial;
+        let instances = state.instances.len();
         ResourceIndex { updated: now, serial, instances, addresses, digests, part_names }
     }
 

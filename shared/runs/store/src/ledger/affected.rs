@@ -34,7 +34,8 @@ impl RunStates {
             let Some(ledger) = ledgers.get(estate).map(|it| &it.ledger) else { return true };
             let follower = follower(deployment, estate);
             let has = |impact| moves.iter().any(|it| ledger.impact_of(follower, it) == impact);
-            let (is_affected, is_unknown) = (has(Impact::Affected), has(Impact::Unknown));
+            let is_affected = has(Impact::Affected);
+            let is_unknown = has(Impact::Unknown);
             if is_unknown && !is_affected && !ledger.has_had_run() {
                 unplanned.push(estate.clone());
             }

@@ -36,7 +36,8 @@ impl Branch {
     }
 
     pub fn commit(&self, sha: String) -> Commit {
-        let (repository, branch) = (self.repository.clone(), self.name.clone());
+        let repository = self.repository.clone();
+        let branch = self.name.clone();
         Commit { repository, sha, branch, pull_request: None }
     }
 

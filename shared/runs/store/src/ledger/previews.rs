@@ -92,7 +92,8 @@ impl RunStates {
         estates: &[EstateReference],
         mut most_reads: usize,
     ) -> Result<BTreeMap<EstateReference, Previews>, RunStateError> {
-        let (cache, prefix) = (keys::used_paths_cache()?, keys::all_used_paths());
+        let cache = keys::used_paths_cache()?;
+        let prefix = keys::all_used_paths();
         let read = |estate, exists: bool| {
             most_reads = most_reads.checked_sub(1).filter(|_| exists)?;
             Some(async move { self.previews(estate).await.map(Some) })

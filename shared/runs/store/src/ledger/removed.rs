@@ -19,8 +19,8 @@ impl RunStates {
         mut estates: Vec<EstateReference>,
     ) -> Result<Vec<Effect>, RunStateError> {
         estates.retain(|it| !deployment.estates.contains_key(it.0.as_str()) && !is_trial(&it.0));
-        let (event, mut effects) =
-            (Event::CancelledBy(Principal::from_stored(CANCELLED_BY)), Vec::new());
+        let event = Event::CancelledBy(Principal::from_stored(CANCELLED_BY));
+        let mut effects = Vec::new();
         if estates.is_empty() {
             return Ok(effects);
         }

@@ -72,7 +72,9 @@ impl RunStates {
         estate: &EstateReference,
         change: impl Fn(&mut EstateSummary) + Send + Sync,
     ) -> Result<(VersionedSummary, usize), RunStateError> {
-        let (key, mut requests, mut attempts) = (keys::summary(estate)?, 0, 0);
+        let key = keys::summary(estate)?;
+        let mut requests = 0;
+        let mut attempts = 0;
         loop {
             let (stored, version) = stored::read::<EstateSummary>(self.store(), &key).await?;
             requests += 1;
@@ -84,7 +86,8 @@ impl RunStates {
             if stored.as_ref() == Some(&summary) {
                 return Ok((VersionedSummary { version, summary }, requests));
             }
-            (requests, attempts) = (requests + 1, attempts + 1);
+            requests = requests + 1;
+            attempts = attempts + 1;
             match stored::write(self.store(), &key, &summary, &version).await {
                 Ok(version) => return Ok((VersionedSummary { version, summary }, requests)),
                 Err(StoreError::Conflict { .. }) if attempts < ATTEMPTS => {}

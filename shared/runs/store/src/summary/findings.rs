@@ -33,8 +33,9 @@ impl RunStates {
         let room = (ROOM / versions.len()).max(LEAST_ROOM);
         let key = keys::findings_cache()?;
         let (cache, cache_version) = stored::read::<Cache>(self.store(), &key).await?;
-        let (mut cache, mut found, mut stale) =
-            (cache.unwrap_or_default(), BTreeMap::new(), Vec::new());
+        let mut cache = cache.unwrap_or_default();
+        let mut found = BTreeMap::new();
+        let mut stale = Vec::new();
         for estate in estates {
             match (versions.get(&keys::findings(estate)?), cache.get(estate)) {
                 (None, _) => drop(found.insert(estate.clone(), Vec::new())),

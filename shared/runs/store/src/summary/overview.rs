@@ -37,7 +37,8 @@ impl RunStates {
         estates: &[EstateReference],
         budget: &ReadBudget<'_>,
     ) -> Result<Overview, RunStateError> {
-        let (key, prefix) = (keys::summaries_cache()?, keys::summaries());
+        let key = keys::summaries_cache()?;
+        let prefix = keys::summaries();
         let listing = cache::versions(self.store(), &prefix);
         let ((cache, cache_version), versions) =
             try_join(stored::read::<Cache>(self.store(), &key), listing).await?;

@@ -34,7 +34,8 @@ impl RunStates {
         let summaries = overview.map(|overview| overview.estates).unwrap_or_default();
 
         estates.sort_by_cached_key(|estate| turns.get(estate).copied());
-        let (mut chosen, mut others) = (Vec::new(), Vec::new());
+        let mut chosen = Vec::new();
+        let mut others = Vec::new();
         for estate in estates {
             // Give priority to estates whose summary shows a run that may need recovery, but to at most half of the limit: an outdated
             // summary could show such a run forever, and keep the other estates from being checked.

@@ -105,8 +105,9 @@ impl Event {
     /// The last part of the event's key.
     pub fn name(&self) -> String {
         let Event { requested, is_follow_up, detail, .. } = self;
-        let (estate, run, kind) =
-            (encode(&self.estate), encode(self.run.as_str()), self.kind.name());
+        let estate = encode(&self.estate);
+        let run = encode(self.run.as_str());
+        let kind = self.kind.name();
         format!("{estate}/{requested}.{is_follow_up}.{kind}.{detail}.{run}")
     }
 

@@ -217,7 +217,8 @@ impl RunStates {
         commit: &Commit,
         estates: &[EstateReference],
     ) -> Result<(), RunStateError> {
-        let (id, now) = (TallyId::previews(commit), self.clock().seconds());
+        let id = TallyId::previews(commit);
+        let now = self.clock().seconds();
         let add = |members: &mut Option<Members>| {
             let unaffected = &mut members.get_or_insert_with(|| Members::new(commit)).unaffected;
             unaffected.extend(estates.iter().map(|estate| (estate.0.to_string(), now)));

@@ -27,7 +27,8 @@ impl Scene {
     /// Fails a run, and lets Ada retry it. The retry waits for approval.
     async fn retried_by_ada(&self, run: &str) -> String {
         let states = self.environment.run_states().await.unwrap();
-        let (estate, id) = (reference("network"), RunId::from_stored(run));
+        let estate = reference("network");
+        let id = RunId::from_stored(run);
         states.change(&estate, &id, |state| state.status = Status::Failed).await.unwrap();
         let path = format!("/runs/{run}/retry");
         let retry = body(&self.post(ADA, &path, json!({"estate": "network"})).await);
@@ -48,13 +49,15 @@ impl Scene {
     }
 
     async fn add_approver(&self, name: &str, logins: &[&str]) {
-        let (project, root) = (self.environment.project().unwrap(), self.folder.path());
+        let project = self.environment.project().unwrap();
+        let root = self.folder.path();
         let stores = DeploymentStores { project: &project, root, store_environment: &Nowhere };
         let settings = format!(
             "{}[principals.{name}]\nestates = ['*']\nactions = ['read', 'approve']\ngit_logins = {logins:?}\n",
             super::DEPLOYMENT
         );
-        let (store, key) = (stores.settings().await.unwrap(), Key::new("deployment.toml").unwrap());
+        let store = stores.settings().await.unwrap();
+        let key = Key::new("deployment.toml").unwrap();
         store.put(&key, settings.into(), PutMode::Overwrite).await.unwrap();
     }
 }
@@ -88,7 +91,8 @@ async fn a_retry_that_has_become_a_rollback_is_the_request_of_the_person_who_ret
     let scene = scene().await;
     let retry = scene.retried_by_ada(&scene.push_by(&["eve"]).await).await;
     let states = scene.environment.run_states().await.unwrap();
-    let (estate, id) = (reference("network"), RunId::from_stored(&*retry));
+    let estate = reference("network");
+    let id = RunId::from_stored(&*retry);
     states.change_origin(&estate, &id, |it| it.rollback = Some("b".repeat(40))).await.unwrap();
     assert_eq!(scene.approval_by(ADA, &retry).await.status, 403);
 }

@@ -141,7 +141,8 @@ async fn no_form_where_nobody_could_decide_or_nothing_is_shown() {
 async fn what_another_sites_page_has_a_browser_send_is_refused() {
     let (scene, run) = waiting().await;
     let json = format!("{{\"estate\":\"network\",\"plan_digest\":\"{DIGEST}\"}}");
-    let (approve, form) = (format!("/runs/{run}/approve"), form(DIGEST));
+    let approve = format!("/runs/{run}/approve");
+    let form = form(DIGEST);
     let sites: [&[(&str, &str)]; 9] = [
         &[("sec-fetch-site", "cross-site")],
         &[("sec-fetch-site", "same-site")],
@@ -262,7 +263,8 @@ async fn the_first_decision_counts() {
     let (scene, run) = waiting().await;
     let states = scene.environment.run_states().await.unwrap();
     let state = scene.state(&run, "network").await;
-    let (plan, ada) = (state.plan.clone().unwrap(), Principal::from_stored(ADA));
+    let plan = state.plan.clone().unwrap();
+    let ada = Principal::from_stored(ADA);
     approval::record(&states, &state.estate, &state.run, &plan, Decision::Declined, &ada)
         .await
         .unwrap();

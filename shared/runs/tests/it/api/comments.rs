@@ -58,7 +58,8 @@ async fn who_may_plan_has_a_pull_request_planned_again() {
     let [run] = &*begun else { panic!("{begun:?}") };
     assert_ne!(*run, first);
     assert_eq!(scene.asked(), [format!("start {run}")]);
-    let (state, before) = (scene.state(run, "network").await, scene.state(&first, "network").await);
+    let state = scene.state(run, "network").await;
+    let before = scene.state(&first, "network").await;
     assert_eq!((state.mode, &state.source), (Mode::Plan, &before.source));
     assert_eq!(state.author, Author::Login("ADA".into()));
 

@@ -86,7 +86,8 @@ async fn a_retry_needs_the_permissions_of_the_options_in_the_origin() {
     let states = scene.environment.run_states().await.unwrap();
     let earlier = RunId::from_stored(started(&scene).await);
     let mut origin = states.origin(&reference("network"), &earlier).await.unwrap().unwrap();
-    (origin.run, origin.options.destroy) = (RunId::from_stored("destroy"), true);
+    origin.run = RunId::from_stored("destroy");
+    origin.options.destroy = true;
     states.begin_with(origin).await.unwrap();
     scene
         .edit("destroy", |state| (state.status, state.options.destroy) = (Status::Failed, false))

@@ -96,7 +96,8 @@ fn the_schemas_of_responses_are_those_of_their_types() {
         "$comment": "Generated from the types in shared/runs/api/src/responses. Later releases may add fields and values.",
         "$defs": generator.take_definitions(true),
     });
-    let (path, generated) = (format!("{FOLDER}/responses.json"), format!("{schemas:#}\n"));
+    let path = format!("{FOLDER}/responses.json");
+    let generated = format!("{schemas:#}\n");
     if std::env::var_os("UPDATE_GENERATED").is_some() {
         std::fs::write(&path, &generated).unwrap();
     }

@@ -51,7 +51,8 @@ async fn configure(scene: &Scene, deployment: &str) {
         root: scene.folder.path(),
         store_environment: &Nowhere,
     };
-    let (key, text) = (Key::new("deployment.toml").unwrap(), format!("{deployment}{SETTINGS}"));
+    let key = Key::new("deployment.toml").unwrap();
+    let text = format!("{deployment}{SETTINGS}");
     stores.settings().await.unwrap().put(&key, text.into(), PutMode::Overwrite).await.unwrap();
 }
 
@@ -82,7 +83,8 @@ impl Scene {
         scope: Option<&[&str]>,
     ) -> RunReference {
         self.clock.advance(60);
-        let (estate, at) = (reference("network"), self.environment.clock.seconds());
+        let estate = reference("network");
+        let at = self.environment.clock.seconds();
         let name = RevisionName::Ref("main".into());
         let revision = Revision { repository: "a/b/c".into(), branch: "main".into(), name };
         let new = NewRun {
@@ -110,7 +112,8 @@ impl Scene {
     /// Reports a check twice, as after a crash. Returns its status and its transitions, as `+ADDRESS` and `-ADDRESS`.
     async fn reported(&self, run: &RunReference) -> (Status, String) {
         for _ in 0..2 {
-            let (run, outcome) = (run.clone(), Outcome::Planned);
+            let run = run.clone();
+            let outcome = Outcome::Planned;
             let invocation = ReportInvocation { run, outcome, code: None, task_token: None };
             run_control::report::report(&self.environment, invocation, None, async |_| Vec::new())
                 .await
@@ -254,7 +257,8 @@ async fn the_page_says_why_an_estate_cannot_be_repaired() {
 #[tokio::test]
 async fn an_acknowledgement_lasts_until_it_expires_or_the_value_changes() {
     let scene = configured().await;
-    let (first, second) = ([changed("a.a", "1")], [changed("a.a", "2")]);
+    let first = [changed("a.a", "1")];
+    let second = [changed("a.a", "2")];
     scene.finds(&first).await;
     assert_eq!(scene.acknowledge("oncall", &first[0], json!({})).await.status, 200);
     assert_eq!(scene.shown_findings().await[0]["acknowledgement"]["by"], "oncall");
@@ -290,7 +294,8 @@ async fn acknowledging_needs_the_permission_the_current_value_a_reason_and_an_ex
 #[tokio::test]
 async fn a_scan_notifies_only_of_news() {
     let scene = configured().await;
-    let (states, sent) = (scene.environment.run_states().await.unwrap(), Arc::default());
+    let states = scene.environment.run_states().await.unwrap();
+    let sent = Arc::default();
     let found = [changed("a.a", "1")];
     for findings in [&[][..], &found, &found, &[], &[]] {
         let run = scene.checked(findings, None).await;

@@ -121,8 +121,8 @@ impl Https for Site {
                 json!({"keys": [{"kty": "unknown"}, key]})
             }
             _ => {
-                let (form, (challenge, token)) =
-                    (fields(request.body()), self.grant.lock().unwrap().clone());
+                let form = fields(request.body());
+                let (challenge, token) = self.grant.lock().unwrap().clone();
                 let digest = Sha256::digest(&form["code_verifier"]);
                 assert_eq!(URL_SAFE_NO_PAD.encode(digest), challenge);
                 assert_eq!(form["redirect_uri"], format!("{PAGES}/login/callback"));
@@ -138,11 +138,13 @@ impl Https for Site {
 impl Site {
     async fn new() -> Site {
         let scene = scene().await;
-        let (project, root) = (scene.environment.project().unwrap(), scene.folder.path());
+        let project = scene.environment.project().unwrap();
+        let root = scene.folder.path();
         let store_environment = &test_environment::Nowhere;
         let stores = super::DeploymentStores { project: &project, root, store_environment };
         let key = records::Key::new("deployment.toml").unwrap();
-        let (settings, text) = (stores.settings().await.unwrap(), format!("{DEPLOYMENT}{LOGIN}"));
+        let settings = stores.settings().await.unwrap();
+        let text = format!("{DEPLOYMENT}{LOGIN}");
         settings.put(&key, text.into(), records::PutMode::Overwrite).await.unwrap();
         Site {
             scene,
@@ -303,7 +305,8 @@ async fn invalid_id_tokens_start_no_session() {
 async fn a_callback_counts_only_in_the_browser_that_started_the_login() {
     let site = Site::new().await;
     let callback = site.start("/login", |claims| signed(&claims, &site.key)).await;
-    let (mut without_cookie, mut other_state) = (callback.clone(), callback.clone());
+    let mut without_cookie = callback.clone();
+    let mut other_state = callback.clone();
     without_cookie.headers.remove("cookie");
     other_state.query.insert("state".into(), "other".into());
     assert_eq!(site.respond(without_cookie).await.status, 400);

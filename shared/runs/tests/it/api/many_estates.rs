@@ -49,7 +49,8 @@ async fn fleet(estates: usize) -> Fleet {
             "[estates.{estate}]\nrepository = \"github.com/acme/infra\"\npaths = [\"{estate}\"]\n"
         ));
     }
-    let (project, root) = (scene.environment.project().unwrap(), scene.folder.path());
+    let project = scene.environment.project().unwrap();
+    let root = scene.folder.path();
     let stores = DeploymentStores { project: &project, root, store_environment: &Nowhere };
     let key = Key::new("deployment.toml").unwrap();
     stores.settings().await.unwrap().put(&key, settings.into(), PutMode::Overwrite).await.unwrap();
@@ -239,7 +240,8 @@ async fn drift_in_a_thousand_estates_fits_into_a_response() {
 #[tokio::test]
 async fn the_history_of_an_object_is_kept_from_scan_to_scan() {
     let fleet = fleet(10).await;
-    let (both, one) = (fleet.drifted(&["a.x", "a.y"], 5).await, fleet.drifted(&["a.x"], 7).await);
+    let both = fleet.drifted(&["a.x", "a.y"], 5).await;
+    let one = fleet.drifted(&["a.x"], 7).await;
     let mut report = Value::Null;
     for (day, part) in [None, Some(&both), Some(&one), Some(&one)].into_iter().enumerate() {
         for estate in &fleet.estates {
@@ -283,7 +285,8 @@ async fn runs_of_the_first_release_are_summarized_a_few_estates_at_a_time() {
 #[tokio::test]
 async fn a_function_that_dies_between_a_state_and_its_summary_leaves_nothing_wrong() {
     let fleet = fleet(1).await;
-    let (estate, run) = (reference("e0000"), RunId::from_stored("r1"));
+    let estate = reference("e0000");
+    let run = RunId::from_stored("r1");
     let die_after_state = async |to: Status| {
         let died = Arc::new(Notify::new());
         let signal = died.clone();
@@ -321,7 +324,8 @@ async fn a_repeated_step_or_a_reader_repairs_a_summary() {
     };
     fleet.check("e0000", "second", None).await;
     overwrite(before).await;
-    let (estate, run) = (reference("e0000"), RunId::from_stored("second"));
+    let estate = reference("e0000");
+    let run = RunId::from_stored("second");
     fleet.states.change(&estate, &run, status(Status::NothingToDo)).await.unwrap_err();
     assert_eq!(last_check().await, "second");
     overwrite("damaged".into()).await;
@@ -351,7 +355,8 @@ async fn a_long_text_is_shortened_and_can_be_read_in_parts() {
     let shortened = run["text"].as_str().unwrap();
     assert!(shortened.starts_with("start\n") && shortened.ends_with("Plan: 1 to add.\n"));
     assert!(shortened.contains("bytes are omitted here"));
-    let (mut whole, mut next) = (String::new(), run["text_next_offset"].as_u64());
+    let mut whole = String::new();
+    let mut next = run["text_next_offset"].as_u64();
     while let Some(offset) = next {
         let part = body(&fleet.get(GRACE, &format!("/runs/r1?text_offset={offset}"), JSON).await.0);
         whole.push_str(part["text"].as_str().unwrap());
@@ -386,7 +391,8 @@ async fn a_scan_of_a_thousand_estates_reads_the_runs_of_a_hundred() {
     let calls = fleet.store.account().calls;
     let listed = calls.iter().filter(|c| c.method == Method::List && c.target.contains("/recent/"));
     assert_eq!(listed.count(), 100);
-    let (own, recovery) = (5 * 1_000, 100 * 4);
+    let own = 5 * 1_000;
+    let recovery = 100 * 4;
     assert!(calls.len() <= own + recovery + 20, "{}", calls.len());
 }
 

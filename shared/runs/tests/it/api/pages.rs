@@ -58,7 +58,8 @@ async fn the_home_page_lists_each_commit_once() {
     let both = runs(&scene.answer(&push).await);
     scene.wait(&both[0], "network").await;
     let page = scene.page(GRACE, "/", None).await;
-    let (mine, recent) = (section(&page, "mine"), section(&page, "recent"));
+    let mine = section(&page, "mine");
+    let recent = section(&page, "recent");
     assert_eq!(mine.matches("class=\"review\" href=\"./rollouts/ccc").count(), 1, "{mine}");
     assert!(mine.contains(&both[1]) && !recent.contains("rollouts/ccc"), "{mine}");
     assert!(recent.find("rollouts/bbb").unwrap() < recent.find("rollouts/aaa").unwrap());
@@ -69,7 +70,8 @@ async fn a_forged_state_cannot_hide_a_rollback_from_its_page() {
     let scene = scene().await;
     let run = pushed(&scene, "a", "network/a.tf").await;
     let states = scene.environment.run_states().await.unwrap();
-    let (estate, id) = (reference("network"), RunId::from_stored(&*run));
+    let estate = reference("network");
+    let id = RunId::from_stored(&*run);
     states.change_origin(&estate, &id, |it| it.rollback = Some("b".repeat(40))).await.unwrap();
     change(&scene, &run, |state| state.order.rollback = None).await;
     for path in [format!("/runs/{run}"), format!("/rollouts/{}", "a".repeat(40))] {
@@ -112,7 +114,8 @@ async fn a_push_that_does_not_affect_an_estate_is_not_its_last_run() {
     change(&scene, &other, |state| state.status = Status::Fetched).await;
     assert!(section(&scene.page(READER, "/", None).await, "estates").contains(&other));
     let untouched = |state: &mut RunState| {
-        (state.status, state.code) = (Status::NothingToDo, Some(UNTOUCHED.to_owned()));
+        state.status = Status::NothingToDo;
+        state.code = Some(UNTOUCHED.to_owned());
     };
     change(&scene, &other, untouched).await;
     for (path, id) in [("/", "estates"), ("/estates/network", "runs")] {
@@ -126,7 +129,8 @@ async fn a_run_links_to_its_estate_commit_and_pull_request() {
     let scene = scene().await;
     let run = started(&scene).await;
     let page_for = async |repository: &str| {
-        let (sha, branch) = ("c".repeat(40), "main".to_owned());
+        let sha = "c".repeat(40);
+        let branch = "main".to_owned();
         let commit = Commit { repository: repository.into(), sha, branch, pull_request: Some(7) };
         change(&scene, &run, |state| state.source = RunSource::Commit(commit.clone())).await;
         scene.page(READER, "/estates/network", None).await.body

@@ -101,7 +101,8 @@ async fn a_decision_that_the_run_did_not_hear_of_is_passed_on_by_whoever_decides
     scene.wait(&run, "network").await;
     let states = scene.environment.run_states().await.unwrap();
     let state = scene.state(&run, "network").await;
-    let (plan, first) = (state.plan.clone().unwrap(), Principal::from_stored("first"));
+    let plan = state.plan.clone().unwrap();
+    let first = Principal::from_stored("first");
     approval::record(&states, &state.estate, &state.run, &plan, Decision::Approved, &first)
         .await
         .unwrap();

@@ -29,7 +29,8 @@ fn the_settings_may_spell_a_repository_in_several_ways() {
     let text = "[repositories.'GitLab.com/Acme/Infra']\nsubmodules = ['gitlab.com/acme/modules']\n\
                 [repositories.'gitlab.com/Acme/Modules']\n\
                 [estates.app]\nrepository = 'gitlab.com/acme/infra'\n";
-    let (deployment, name) = (Deployment::parse(text).unwrap(), "GitLab.com/Acme/Infra");
+    let deployment = Deployment::parse(text).unwrap();
+    let name = "GitLab.com/Acme/Infra";
     assert_eq!(deployment.following(name, "main").len(), 1);
     assert_eq!(deployment.repositories[name].submodules, ["gitlab.com/Acme/Modules"]);
     assert_eq!(HostKind::of(name), HostKind::GitLab);

@@ -20,7 +20,8 @@ default = { repository = "github.com/acme/infra" }
 
 async fn scheduled() -> Scene {
     let scene = scene().await;
-    let (project, root) = (&scene.environment.project().unwrap(), scene.folder.path());
+    let project = &scene.environment.project().unwrap();
+    let root = scene.folder.path();
     let settings = DeploymentStores { project, root, store_environment: &Nowhere }.settings().await;
     let key = Key::new("deployment.toml").unwrap();
     settings.unwrap().put(&key, SCHEDULED.into(), PutMode::Overwrite).await.unwrap();

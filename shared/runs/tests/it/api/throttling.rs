@@ -147,16 +147,20 @@ struct Outcome {
 
 async fn outcome(command: &str, fault: Fault) -> Outcome {
     let gateway = Gateway::with(fault).await;
-    let (scene, run) = (&gateway.scene, started(&gateway.scene).await);
+    let scene = &gateway.scene;
+    let run = started(&gateway.scene).await;
     scene.wait(&run, "network").await;
-    let (mut path, mut body) = (format!("/runs/{run}/{command}"), json!({"estate": "network"}));
+    let mut path = format!("/runs/{run}/{command}");
+    let mut body = json!({"estate": "network"});
     let mut who = ADA;
     match command {
         "submit" => (path, body["ref"]) = ("/runs".to_owned(), json!("main")),
         "approve" | "reject" => (who, body["plan_digest"]) = (GRACE, json!(DIGEST)),
         "apply" => {
-            (who, path) = (GRACE, "/plans/p1/apply".to_owned());
-            (body["run"], body["plan_digest"]) = (json!(run), json!(DIGEST));
+            who = GRACE;
+            path = "/plans/p1/apply".to_owned();
+            body["run"] = json!(run);
+            body["plan_digest"] = json!(DIGEST);
         }
         "stop" => scene.edit(&run, |state| state.status = Status::Applying).await,
         "retry" => scene.edit(&run, |state| state.status = Status::Failed).await,
@@ -193,7 +197,8 @@ async fn a_repeated_request_does_not_take_another_decision_for_its_own() {
         [(ADA, "approve", DIGEST), (GRACE, "reject", DIGEST), (GRACE, "approve", "other")]
     {
         let gateway = Gateway::with(Fault::Lost).await;
-        let (scene, run) = (&gateway.scene, started(&gateway.scene).await);
+        let scene = &gateway.scene;
+        let run = started(&gateway.scene).await;
         scene.wait(&run, "network").await;
         let body = |digest: &str| json!({"estate": "network", "plan_digest": digest});
         let approval = scene.post(GRACE, &format!("/runs/{run}/approve"), body(DIGEST)).await;
@@ -238,10 +243,12 @@ async fn a_diagnosis_and_an_interrupted_command_do_not_wait_for_a_busy_deploymen
 
 #[tokio::test]
 async fn runs_get_half_of_the_quota_that_they_share_with_the_api() {
-    let (mut scene, lambda) = (scene().await, Site::start_plain());
+    let mut scene = scene().await;
+    let lambda = Site::start_plain();
     scene.environment.store_environment = Arc::new(AwsAt(lambda.url("")));
     let mut request = scene.request(ADA, "/estates", json!({}));
-    (request.method, request.body) = ("GET".to_owned(), Bytes::new());
+    request.method = "GET".to_owned();
+    request.body = Bytes::new();
     request.query = parse_query("pacing=true");
     for (reserved, quota, expected) in [
         (None, Some(10), None),

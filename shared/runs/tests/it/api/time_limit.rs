@@ -74,12 +74,14 @@ impl Document for Count {}
 
 #[tokio::test]
 async fn the_pauses_of_all_writes_share_one_limit() {
-    let (store, pauses) = (Arc::new(MemoryStore::new()), Arc::new(LongestPauses::default()));
+    let store = Arc::new(MemoryStore::new());
+    let pauses = Arc::new(LongestPauses::default());
     let limit = Duration::from_secs(20);
     let states = RunStates::new(store.clone(), pauses.clone(), pauses.clone());
     let states = states.pausing_within(limit);
     for name in ["first", "second"] {
-        let (key, version) = (Key::new(name).unwrap(), Mutex::new(Version::absent()));
+        let key = Key::new(name).unwrap();
+        let version = Mutex::new(Version::absent());
         let lose_twenty_races = |count: &mut Option<Count>| {
             let Count(count) = count.get_or_insert_default();
             *count += 1;

@@ -102,7 +102,8 @@ async fn outlives<T>(
     let started = Arc::new(CountingStore::new(stores.runs().await.unwrap()));
     let finished = Arc::new(AtomicU64::new(0));
     let store: Arc<dyn RecordStore> = {
-        let (life, finished) = (life.clone(), finished.clone());
+        let life = life.clone();
+        let finished = finished.clone();
         Arc::new(ObservedStore::new(started.clone(), move |write: &Write| {
             finished.store(write.number, Ordering::SeqCst);
             if life.ends(write.key.as_str()) { Answer::Withhold } else { Answer::Deliver }
@@ -211,7 +212,8 @@ async fn whoever_looks_at_an_estate_finishes_what_a_delivery_was_kept_from() {
             assert_eq!(response.status, 200, "{response:?}");
         }
         let asked = scene.asked();
-        let (network, service) = (listed(&scene, "network").await, listed(&scene, "service").await);
+        let network = listed(&scene, "network").await;
+        let service = listed(&scene, "service").await;
         let found: BTreeSet<_> =
             network.iter().chain(&service).map(|s| s.run.to_string()).collect();
         assert_eq!(found, written, "at {events}: a run is in no list");

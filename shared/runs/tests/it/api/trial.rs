@@ -28,7 +28,8 @@ impl Scene {
 
 #[tokio::test]
 async fn only_the_secret_of_the_current_grant_starts_a_run() {
-    let (scene, create) = (scene().await, || json!({"stage": "create"}));
+    let scene = scene().await;
+    let create = || json!({"stage": "create"});
     assert_eq!(scene.in_trial("first", "/trial", create()).await.status, 403);
     scene.grant("first", NOW - 2 * 60 * 60).await;
     assert_eq!(scene.in_trial("first", "/trial", create()).await.status, 403, "it has expired");

@@ -251,7 +251,8 @@ async fn a_push_whose_lists_may_be_incomplete_starts_a_run_of_every_estate() {
 
 #[tokio::test]
 async fn a_pull_request_at_gitea_is_planned_again_if_it_returns_to_a_commit() {
-    let (scene, mut started) = (scene().await, Vec::new());
+    let scene = scene().await;
+    let mut started = Vec::new();
     for commit in ["a", "b", "a", "a"] {
         let mut pushed = pull_request("acme/infra");
         pushed["action"] = json!("synchronized");
@@ -357,7 +358,8 @@ async fn a_pull_request_is_planned_for_the_branch_that_it_is_retargeted_to() {
 
 #[tokio::test]
 async fn a_run_shows_the_title_of_its_commit_or_pull_request_as_text() {
-    let (scene, sha) = (scene().await, "a".repeat(40));
+    let scene = scene().await;
+    let sha = "a".repeat(40);
     let mut pushed = push(&sha, &["network/main.tf"]);
     pushed["commits"][0]["id"] = json!(sha);
     pushed["commits"][0]["message"] =
@@ -379,8 +381,8 @@ async fn a_run_shows_the_title_of_its_commit_or_pull_request_as_text() {
         assert!(!page.contains("<b>Add"), "{path}");
     }
 
-    let (states, state) =
-        (scene.environment.run_states().await.unwrap(), scene.state(&run, "network").await);
+    let states = scene.environment.run_states().await.unwrap();
+    let state = scene.state(&run, "network").await;
     let forge = |state: &mut RunState| state.order.title = Some("Forged".to_owned().into());
     states.change(&state.estate, &state.run, forge).await.unwrap();
     assert_eq!(

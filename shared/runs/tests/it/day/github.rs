@@ -58,7 +58,8 @@ pub(super) struct GitHub {
 impl GitHub {
     pub(super) fn new(repository: Repository, time: Time, meter: Meter, size: Size) -> GitHub {
         let repository = Arc::new(Mutex::new(repository));
-        let (spent, lookup_end) = (Arc::default(), Arc::default());
+        let spent = Arc::default();
+        let lookup_end = Arc::default();
         GitHub { repository, spent, lookup_end, time, meter, size, step: String::new() }
     }
 
@@ -72,7 +73,8 @@ impl GitHub {
 
     /// A small team stays within the limits even if its runs share nothing.
     fn require_shared_lookup(&self) {
-        let (now, mut end) = (self.time.elapsed(), self.lookup_end.lock().unwrap());
+        let now = self.time.elapsed();
+        let mut end = self.lookup_end.lock().unwrap();
         if now < *end {
             self.meter.problem("two runs look up the branch at once".to_owned());
         }
@@ -81,7 +83,8 @@ impl GitHub {
 
     /// Spends a request's points, and returns whether all limits allow it.
     fn admits(&self, is_write: bool) -> bool {
-        let (now, mut is_allowed) = (self.time.elapsed(), true);
+        let now = self.time.elapsed();
+        let mut is_allowed = true;
         for (limit, spent) in LIMITS.iter().zip(self.spent.lock().unwrap().iter_mut()) {
             let points = if is_write { limit.write } else { limit.read };
             let expired = spent.partition_point(|time| *time + limit.period <= now);

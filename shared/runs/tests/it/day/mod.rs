@@ -49,7 +49,8 @@ fn no_run_fails_and_no_request_is_refused() {
 fn twice_the_team_makes_twice_the_requests() {
     let size = size_or(FULL / 10, 24);
     let half = Size { estates: size.estates / 2, ..size };
-    let (small, large) = (Team::simulate(half), Team::simulate(size));
+    let small = Team::simulate(half);
+    let large = Team::simulate(size);
     println!("\n{half:?}\n{small}\n{size:?}\n{large}");
     assert_went_well(half, &small);
     assert_went_well(size, &large);

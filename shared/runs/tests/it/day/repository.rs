@@ -71,7 +71,8 @@ impl Repository {
 
     /// Pushes a commit to the branch, and returns the webhook.
     pub(super) fn push(&mut self, changes: Files) -> ApiRequest {
-        let (before, files) = (self.head(), Vec::from_iter(changes.keys().cloned()));
+        let before = self.head();
+        let files = Vec::from_iter(changes.keys().cloned());
         self.main = self.commit(vec![self.main], changes);
         let payload = json!({
             "ref": "refs/heads/main", "before": before, "after": self.head(),
@@ -179,7 +180,8 @@ impl Repository {
 
     fn comparison(&self, range: &str) -> Value {
         let (base, head) = range.split_once("...").unwrap();
-        let (base, head) = (self.history(position(base)), self.history(position(head)));
+        let base = self.history(position(base));
+        let head = self.history(position(head));
         let added = &head - &base;
         let files = self.changes(&added).into_keys().map(|path| json!({"filename": path}));
         json!({

@@ -119,7 +119,8 @@ impl Stack {
         settings: &str,
         repository: Repository,
     ) -> Arc<Stack> {
-        let (meter, mut scene) = (Meter::default(), scene(settings));
+        let meter = Meter::default();
+        let mut scene = scene(settings);
         let bucket = Bucket::new(time.clone(), meter.clone());
         scene.environment.clock = Arc::new(time.clone());
         scene.environment.store_environment = Arc::new(bucket.used_by("Machine"));
@@ -260,7 +261,8 @@ impl Stack {
             }
             Function::Report => {
                 let hosts = &self.hosts(environment, step, tokens).await?;
-                let (executions, sdk) = (self, &SdkConfig::builder().build());
+                let executions = self;
+                let sdk = &SdkConfig::builder().build();
                 let dispatcher = Dispatcher {
                     environment,
                     hosts,

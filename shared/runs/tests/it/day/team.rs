@@ -100,7 +100,8 @@ impl Team {
     }
 
     async fn new(time: Time, size: Size) -> Team {
-        let (mut settings, mut project) = (SETTINGS.to_owned(), String::new());
+        let mut settings = SETTINGS.to_owned();
+        let mut project = String::new();
         let mut files = shared_module(0);
         for estate in 0..size.estates {
             let name = name(estate);
@@ -171,7 +172,8 @@ impl Team {
     /// The pull requests overlap, so each falls behind the branch. `pause` separates all pushes.
     async fn edit_estate(&self, index: usize, pause: Duration) {
         self.stack.time.sleep(pause * u32::try_from(3 * index).unwrap()).await;
-        let (estate, version) = (1 + index % (self.size.estates - 1), 2 * index + 2);
+        let estate = 1 + index % (self.size.estates - 1);
+        let version = 2 * index + 2;
         self.versions.borrow_mut()[estate] = version;
         self.change(&[version - 1, version].map(|it| root_module(estate, it)), pause * 2).await;
     }

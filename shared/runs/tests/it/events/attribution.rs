@@ -36,7 +36,8 @@ impl World {
 #[tokio::test]
 async fn a_finding_names_the_call_that_acted_on_its_attribute() {
     let world = World::new(&[group(1)]).await;
-    let (opened, time) = (world.opened_port(1), world.clock.seconds());
+    let opened = world.opened_port(1);
+    let time = world.clock.seconds();
     world.clock.advance(1);
     let resources = json!({"resourcesSet": {"items": [{"resourceId": group_id(1)}]}});
     let source = json!({"items": [{"groups": {"items": [{"groupId": group_id(1)}]}}]});
@@ -118,7 +119,8 @@ async fn a_call_is_not_blamed_for_a_change_after_a_check_or_before_the_call() {
 #[tokio::test]
 async fn a_scheduled_check_and_a_late_event_attribute_too() {
     let world = World::new(&[group(1)]).await;
-    let (late, port) = (by(BOB, world.opened_port(1)), [changed("ingress", "1")]);
+    let late = by(BOB, world.opened_port(1));
+    let port = [changed("ingress", "1")];
     assert_eq!(world.scheduled_check(&port).await, [None]);
     assert_eq!(world.attributed(&[late], &port).await[0].as_ref().unwrap().principal, BOB);
 

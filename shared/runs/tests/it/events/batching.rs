@@ -51,7 +51,8 @@ async fn a_burst_of_a_thousand_events_causes_at_most_five_checks() {
 #[tokio::test]
 async fn a_check_starts_after_ten_seconds_and_a_repeated_event_starts_no_other() {
     let world = World::new(&[group(1), group(2), group(3)]).await;
-    let (events, sent) = ([world.opened_port(1), world.opened_port(2)], world.clock.seconds());
+    let events = [world.opened_port(1), world.opened_port(2)];
+    let sent = world.clock.seconds();
     world.send(&events[1..]).await;
     world.send(&events).await;
     let check = world.next_check().await.unwrap();
@@ -160,9 +161,11 @@ impl Executions for Mortal<'_> {
 async fn an_event_is_checked_once_whenever_a_function_dies() {
     for writes in 1.. {
         let world = World::new(&[group(1)]).await;
-        let (environment, events) = (&world.scene.environment, [world.opened_port(1)]);
+        let environment = &world.scene.environment;
+        let events = [world.opened_port(1)];
         let life = Arc::new(Life { left: AtomicI64::new(writes), over: Notify::new() });
-        let (executions, observer) = (Mortal(&world.machine, life.clone()), life.clone());
+        let executions = Mortal(&world.machine, life.clone());
+        let observer = life.clone();
         let observe =
             move |_: &Write| if observer.ends() { Answer::Withhold } else { Answer::Deliver };
         let store: Arc<dyn RecordStore> =

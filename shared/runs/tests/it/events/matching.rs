@@ -13,9 +13,11 @@ fn arn(service: &str, resource: &str) -> String {
 
 /// Nearly everything is named `main`.
 fn resources() -> Vec<(String, Value)> {
-    let (sg, rule, policy) =
-        (group_id(1), "sgr-0123456789abcdef0", "arn:aws:iam::aws:policy/Audit");
-    let (instance, table) = ("i-0123456789abcdef0", "rtb-0123456789abcdef0");
+    let sg = group_id(1);
+    let rule = "sgr-0123456789abcdef0";
+    let policy = "arn:aws:iam::aws:policy/Audit";
+    let instance = "i-0123456789abcdef0";
+    let table = "rtb-0123456789abcdef0";
     let others = json!({
         "aws_security_group_rule.old": {"id": "sgrule-1234567", "security_group_id": sg, "source_security_group_id": group_id(2)},
         "aws_vpc_security_group_ingress_rule.new": {"id": rule, "arn": arn("ec2", &format!("security-group-rule/{rule}")), "security_group_id": sg},
@@ -112,7 +114,8 @@ async fn a_call_finds_a_resource_by_the_names_in_its_identity_or_its_arn() {
         json!({"id": format!("ags-{api}-prod"), "arn": arn, "rest_api_id": api, "stage_name": "prod"})
     };
     let domain = |name: &str| arn("es", &format!("domain/{name}"));
-    let (rule, user) = (arn("eks", "access-entry/a/user/ada/1"), "arn:aws:iam::1:user/ada");
+    let rule = arn("eks", "access-entry/a/user/ada/1");
+    let user = "arn:aws:iam::1:user/ada";
     let resources = json!({
         "aws_eks_node_group.a": nodes("a"),
         "aws_eks_node_group.b": nodes("b"),
@@ -239,7 +242,8 @@ async fn only_sessions_of_our_apply_roles_are_skipped() {
         (ACCOUNT, "read", "plumbline-3ee7", false),
         ("444455556666", "stack-ApplyRole", "plumbline-3ee7", false),
     ] {
-        let (mut event, name) = (world.opened_port(1), role.rsplit('/').next().unwrap());
+        let mut event = world.opened_port(1);
+        let name = role.rsplit('/').next().unwrap();
         event["detail"]["userIdentity"] = json!({
             "type": "AssumedRole",
             "arn": format!("arn:aws:sts::{account}:assumed-role/{name}/{session}"),

@@ -111,13 +111,15 @@ fn group(number: usize) -> (String, Value) {
 }
 
 async fn put_settings(environment: &FunctionEnvironment, text: &str) -> Arc<dyn RecordStore> {
-    let (project, root) = (environment.project().unwrap(), environment.scratch.parent().unwrap());
+    let project = environment.project().unwrap();
+    let root = environment.scratch.parent().unwrap();
     let stores = DeploymentStores {
         project: &project,
         root,
         store_environment: &*environment.store_environment,
     };
-    let (key, text) = (Key::new("deployment.toml").unwrap(), text.to_owned());
+    let key = Key::new("deployment.toml").unwrap();
+    let text = text.to_owned();
     stores.settings().await.unwrap().put(&key, text.into(), PutMode::Overwrite).await.unwrap();
     stores.runs().await.unwrap()
 }
@@ -125,7 +127,8 @@ async fn put_settings(environment: &FunctionEnvironment, text: &str) -> Arc<dyn 
 impl World {
     /// The estate `network` has these resources.
     async fn new(resources: &[(String, Value)]) -> World {
-        let (mut scene, clock) = (scene(DEPLOYMENT), Arc::new(SetClock::at(1_000_000)));
+        let mut scene = scene(DEPLOYMENT);
+        let clock = Arc::new(SetClock::at(1_000_000));
         let environment = &mut scene.environment;
         environment.clock = clock.clone();
         let role = format!("arn:aws:iam::{ACCOUNT}:role/stack-ApplyRole");
@@ -195,7 +198,8 @@ impl World {
     /// An EventBridge event for a call such as `ec2:CreateTags`, made now.
     fn event(&self, call: &str, request: Value) -> Value {
         let (service, operation) = call.split_once(':').unwrap();
-        let (number, time) = (self.counter.fetch_add(1, Ordering::SeqCst), self.clock.seconds());
+        let number = self.counter.fetch_add(1, Ordering::SeqCst);
+        let time = self.clock.seconds();
         json!({
             "version": "0", "detail-type": "AWS API Call via CloudTrail", "source": format!("aws.{service}"),
             "account": ACCOUNT, "region": "eu-west-1", "time": moment(time), "resources": [],
@@ -230,7 +234,8 @@ impl World {
                 open.insert(name, (window, until.parse::<jiff::Timestamp>().unwrap().as_second()));
             }
         }
-        let (runs, mut started) = (std::mem::take(&mut *self.machine.runs.lock().unwrap()), vec![]);
+        let runs = std::mem::take(&mut *self.machine.runs.lock().unwrap());
+        let mut started = vec![];
         for run in runs {
             started.push(self.scene.state(&run).await);
         }
@@ -261,7 +266,8 @@ impl World {
 
     /// Ends a check with these findings, and returns those of the estate.
     async fn finds(&self, check: &RunState, findings: &[Finding]) -> Vec<Finding> {
-        let (at, targets) = (self.clock.seconds(), &check.options.targets);
+        let at = self.clock.seconds();
+        let targets = &check.options.targets;
         let findings =
             Vec::from_iter(findings.iter().map(|it| Finding { since: at, ..it.clone() }));
         let scope = (!targets.is_empty()).then_some(targets);
@@ -275,7 +281,8 @@ impl World {
     }
 
     async fn end(&self, run: &RunReference, outcome: Outcome, code: Option<&str>) {
-        let (environment, code) = (&self.scene.environment, code.map(str::to_owned));
+        let environment = &self.scene.environment;
+        let code = code.map(str::to_owned);
         let invocation = ReportInvocation { run: run.clone(), outcome, code, task_token: None };
         run_control::report::report(environment, invocation, None, async |_| Vec::new())
             .await
@@ -284,7 +291,8 @@ impl World {
     }
 
     async fn order(&self, order: OrderAction, run: &RunReference) {
-        let (environment, machine) = (&self.scene.environment, String::new());
+        let environment = &self.scene.environment;
+        let machine = String::new();
         let invocation = OrderInvocation { order, run: run.clone(), machine, task_token: None };
         let coordinator = Coordinator::open(environment, &self.machine).await.unwrap();
         coordinator.handle(invocation).await.unwrap();

@@ -48,7 +48,8 @@ impl World {
 
 /// The messages to the webhook about a run that has ended.
 pub(super) async fn messages(world: &World, run: &RunState) -> Vec<Value> {
-    let (environment, endpoint) = (&world.scene.environment, Arc::new(Endpoint::default()));
+    let environment = &world.scene.environment;
+    let endpoint = Arc::new(Endpoint::default());
     let hosts = RepositoryHosts {
         app_tokens: Default::default(),
         deployment: environment.deployment().await.unwrap(),

@@ -100,7 +100,8 @@ impl Case {
             true => Arc::new(cloud),
             false => identities.substitute(Arc::new(cloud)),
         };
-        let (clock, random) = (Arc::new(SetClock::at(1_000_000)), self.random.clone());
+        let clock = Arc::new(SetClock::at(1_000_000));
+        let random = self.random.clone();
         let files: Arc<Memory> = Arc::new([("main.tf", &*self.main)].into_iter().collect());
         let context = OperationContext {
             estate: Estate::open(self.store.clone(), "", name, clock.clone(), random.clone())
@@ -276,8 +277,8 @@ async fn callers_of_other_clouds_stop_the_plan_if_their_credentials_differ() {
              data \"google_client_openid_userinfo\" \"me\" {}\n",
         )
     };
-    let (object_id, azure) =
-        ("data.azurerm_client_config.me.object_id", "apply.environment.ARM_CLIENT_ID = 'writer'");
+    let object_id = "data.azurerm_client_config.me.object_id";
+    let azure = "apply.environment.ARM_CLIENT_ID = 'writer'";
     case(object_id, azure).assert_stopped(object_id, "ARM_CLIENT_ID").await;
     // The planning principal may be named on purpose, to let it read.
     let named = format!("[data.azurerm_client_config.me.tenant_id, \"{READER}\"]");

@@ -71,8 +71,8 @@ fn a_deployment_has_the_released_settings_and_the_approval_rules_of_its_stages()
 
 #[test]
 fn a_change_to_a_deployment_takes_effect() {
-    let (mut deployment, ada) =
-        (Deployment::parse(SETTINGS).unwrap(), Principal::from_stored("ada"));
+    let mut deployment = Deployment::parse(SETTINGS).unwrap();
+    let ada = Principal::from_stored("ada");
     assert!(!deployment.permits(&ada, Action::Plan, &name("staging")));
     deployment.principals.get_mut("ada").unwrap().actions.insert(Action::Plan);
     assert!(deployment.permits(&ada, Action::Plan, &name("staging")));
@@ -140,7 +140,8 @@ async fn the_api_answers_with_the_stored_settings() {
     let project = environment.project().unwrap();
     let stores =
         DeploymentStores { project: &project, root: folder.path(), surroundings: &Nowhere };
-    let (settings, key) = (stores.settings().await.unwrap(), Key::new(OBJECT).unwrap());
+    let settings = stores.settings().await.unwrap();
+    let key = Key::new(OBJECT).unwrap();
     settings.put(&key, SETTINGS.into(), PutMode::Overwrite).await.unwrap();
     assert_eq!(environment.deployment().await.unwrap(), Deployment::parse(SETTINGS).unwrap());
 

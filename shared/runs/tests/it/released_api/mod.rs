@@ -93,7 +93,8 @@ impl Providers for OwnProviders {
 #[tokio::test]
 async fn a_program_with_its_own_store_and_provider_plans_and_applies() {
     let store = Arc::new(OwnStore(MemoryStore::new()));
-    let (clock, random) = (Arc::new(SetClock::at(1_000_000)), Arc::new(Counter::default()));
+    let clock = Arc::new(SetClock::at(1_000_000));
+    let random = Arc::new(Counter::default());
     let files: Arc<Memory> =
         Arc::new([("main.tf", "resource \"terraform_data\" \"a\" {}")].into_iter().collect());
     let provider = OwnProvider(BuiltinProvider::new(random.clone(), None));

@@ -48,7 +48,8 @@ impl Secrets for AppKey {
 
 #[tokio::test]
 async fn an_app_that_delivers_pushes_needs_the_other_events_too() {
-    let (rig, name) = (rig(GITLAB).await, "github.com/acme/infra");
+    let rig = rig(GITLAB).await;
+    let name = "github.com/acme/infra";
     let mut hosts = rig.host.hosts(&rig.scene.environment).await;
     let settings = format!("[repositories.'{name}']\napp = {{ id = 1, private_key = 'key' }}");
     hosts.deployment = Deployment::parse(&settings).unwrap().into();
@@ -63,7 +64,8 @@ async fn an_app_that_delivers_pushes_needs_the_other_events_too() {
 
 #[tokio::test]
 async fn the_token_of_an_app_is_reused_until_it_is_old_or_refused() {
-    let (rig, name) = (rig(GITLAB).await, "github.com/acme/infra");
+    let rig = rig(GITLAB).await;
+    let name = "github.com/acme/infra";
     let mut hosts = rig.host.hosts(&rig.scene.environment).await;
     let settings = format!("[repositories.'{name}']\napp = {{ id = 1, private_key = 'key' }}");
     hosts.deployment = Deployment::parse(&settings).unwrap().into();

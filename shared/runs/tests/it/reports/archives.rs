@@ -141,7 +141,8 @@ async fn a_configuration_file_that_links_into_a_submodule_is_refused() {
 async fn estates_that_fetch_at_the_same_time_download_the_archive_once() {
     let rig = rig(GITLAB).await;
     rig.archive('a', FILES);
-    let (network, service) = (rig.begin_a("network").await, rig.begin_a("service").await);
+    let network = rig.begin_a("network").await;
+    let service = rig.begin_a("service").await;
     let (started, downloading) = tokio::sync::oneshot::channel();
     let (finish, finished) = tokio::sync::oneshot::channel::<()>();
     rig.host.during("archive.tar.gz", async move {
@@ -165,7 +166,8 @@ async fn estates_that_fetch_at_the_same_time_download_the_archive_once() {
 async fn a_download_waits_for_the_rate_limit_and_a_failed_one_holds_up_no_other_estate() {
     let rig = rig(GITLAB).await;
     rig.archive('a', FILES);
-    let (network, service) = (rig.begin_a("network").await, rig.begin_a("service").await);
+    let network = rig.begin_a("network").await;
+    let service = rig.begin_a("service").await;
     (0..4).for_each(|_| rig.host.once("archive", response(503, &[], &json!({}))));
     assert!(rig.fetch(&network).await.unwrap_err().is_retryable());
     let message = json!({"message": {"error": "This archive has been requested too many times. Try again later."}});
@@ -195,7 +197,8 @@ async fn a_local_clone_lists_and_serves_what_git_archive_omits() {
     git("mv old.tf db.tf");
     git(&format!("update-index --add --cacheinfo 160000,{},vendor", sha('c')));
     git("commit -m second");
-    let (first, second) = (git("rev-parse HEAD~"), git("rev-parse HEAD"));
+    let first = git("rev-parse HEAD~");
+    let second = git("rev-parse HEAD");
 
     let rig = rig(GITHUB).await;
     let settings = format!("[repositories.'{GITHUB}']\napi = 'file://{}'", folder.path().display());

@@ -45,9 +45,11 @@ impl Rig {
     ) -> (Vec<NotifyError>, Option<Delivery>) {
         let run = self.begin(estate, mode, self.commit('a', None), None).await;
         let mut state = self.scene.state(&run).await;
-        (state.status, state.author) = (status, Author::Login(author.to_owned()));
+        state.status = status;
+        state.author = Author::Login(author.to_owned());
         let report = Report::new(&state, "canary-text".into(), Some("https://api.example"));
-        let (outbox, mut failures) = (self.outbox().await, Vec::new());
+        let outbox = self.outbox().await;
+        let mut failures = Vec::new();
         self.host.json("/pulls", &json!([]));
         for notifier in outbox.recipients(&SdkConfig::builder().build(), &as_run(&state)).await {
             failures.extend(notifier.unwrap().notify(&report).await.err());
@@ -65,7 +67,8 @@ impl Rig {
         let planned = |state: &mut RunState| state.findings = Some(check.clone());
         let states = environment.run_states().await.unwrap();
         states.change(&run.estate, &run.run, planned).await.unwrap();
-        let (outbox, sdk) = (self.outbox().await, SdkConfig::builder().build());
+        let outbox = self.outbox().await;
+        let sdk = SdkConfig::builder().build();
         let recipients = async |state| outbox.recipients(&sdk, &state).await;
         let invocation =
             ReportInvocation { run, outcome: Outcome::Planned, code: None, task_token: None };
@@ -132,7 +135,8 @@ async fn an_automatic_revert_is_announced_as_such_and_sets_no_commit_status() {
     let run = rig.begin("service", Mode::Deploy, rig.commit('a', None), None).await;
     let mut state = rig.scene.state(&run).await;
     let cause = json!({"reason": "drift", "estate": "service", "run": "r1", "rollout": "r1"});
-    (state.status, state.order.cause) = (Status::Applied, serde_json::from_value(cause).unwrap());
+    state.status = Status::Applied;
+    state.order.cause = serde_json::from_value(cause).unwrap();
     state.order.trigger = Some(DriftTrigger::AutoRevert);
     let report = Report::new(&state, String::new(), None);
     for notifier in
@@ -161,9 +165,10 @@ async fn an_operation_is_announced_under_its_own_name_and_not_under_its_commits_
     ] {
         let run = rig.begin("service", Mode::Deploy, rig.commit('a', None), None).await;
         let mut state = rig.scene.state(&run).await;
-        (state.status, state.author) = (Status::Failed, Author::Login("ada".into()));
-        (state.order.rollback, state.options) =
-            (rollback, serde_json::from_value(options).unwrap());
+        state.status = Status::Failed;
+        state.author = Author::Login("ada".into());
+        state.order.rollback = rollback;
+        state.options = serde_json::from_value(options).unwrap();
         state.order.title = Some("Add a queue".to_owned().into());
         rig.host.json("/pulls", &json!([]));
         for notifier in

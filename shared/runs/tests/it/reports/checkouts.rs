@@ -34,7 +34,8 @@ impl Rig {
     fn tree_of(&self, digit: char, entries: &[(&str, &str, &str)]) {
         let entry =
             |(path, mode, id): &(&str, &str, &str)| json!({"path": path, "mode": mode, "id": id});
-        let (tree, sha) = (entries.iter().map(entry).collect::<Value>(), sha(digit));
+        let tree = entries.iter().map(entry).collect::<Value>();
+        let sha = sha(digit);
         let page = format!("tree?ref={sha}&recursive=true&per_page=100&pagination=keyset");
         self.host.json(&page, &tree);
         self.host
@@ -308,7 +309,8 @@ async fn a_submodule_is_marked_if_a_program_prepares_an_estate() {
 #[tokio::test]
 async fn a_local_clone_gets_a_submodule_from_the_allowed_clone() {
     let folder = tempfile::tempdir().unwrap();
-    let (infra, modules) = (folder.path().join("infra"), folder.path().join("modules"));
+    let infra = folder.path().join("infra");
+    let modules = folder.path().join("modules");
     let environment: Vec<_> = std::env::vars_os().filter(|(name, _)| name == "PATH").collect();
     let git = |clone: &std::path::Path, arguments: &str| {
         let mut git = std::process::Command::new("git");
@@ -340,7 +342,8 @@ async fn a_local_clone_gets_a_submodule_from_the_allowed_clone() {
         let commit = Commit { sha: git(&infra, "rev-parse HEAD"), ..rig.commit('a', None) };
         let run = rig.begin("network", Mode::Deploy, commit, None).await;
         let hosts = rig.host.hosts(&rig.scene.environment).await;
-        let (deployment, environment) = (&hosts.deployment, environment.clone());
+        let deployment = &hosts.deployment;
+        let environment = environment.clone();
         let clones = Clones { deployment, environment, hosts: &hosts };
         let network = ModuleNetwork { https: rig.host.clone(), reach: Reach::Networks };
         let answer = run_control::fetch::fetch(

@@ -143,8 +143,9 @@ async fn gitlab_may_have_the_pending_status_already() {
 #[tokio::test]
 async fn an_older_report_does_not_overwrite_a_newer_one() {
     let rig = rig(GITHUB).await;
-    let (oldest, older, newer) =
-        (rig.pull_request().await, rig.pull_request().await, rig.pull_request().await);
+    let oldest = rig.pull_request().await;
+    let older = rig.pull_request().await;
+    let newer = rig.pull_request().await;
     rig.host.once("/statuses/", secondary_limit(&[]));
     let delayed = rig.notify(&oldest, Status::Failed).await.1.unwrap();
     rig.notify(&newer, Status::Told).await;
@@ -159,7 +160,8 @@ async fn an_older_report_does_not_overwrite_a_newer_one() {
 #[tokio::test]
 async fn a_slow_request_that_overtakes_a_newer_status_is_followed_by_that_status() {
     let rig = rig(GITHUB).await;
-    let (older, newer) = (rig.pull_request().await, rig.pull_request().await);
+    let older = rig.pull_request().await;
+    let newer = rig.pull_request().await;
     let (notifier, report) = rig.notifier(&rig.outbox().await, &newer, Status::Told).await;
     rig.host.during("/statuses/", async move { notifier.notify(&report).await.unwrap() });
     assert!(rig.notify(&older, Status::Failed).await.0.is_none());
@@ -192,7 +194,8 @@ async fn a_late_preview_of_a_merge_group_does_not_turn_a_declined_commit_green()
 #[tokio::test]
 async fn a_preview_replaces_a_status_and_a_comment_of_an_earlier_release() {
     let rig = rig(GITHUB).await;
-    let (older, newer) = (rig.pull_request().await, rig.pull_request().await);
+    let older = rig.pull_request().await;
+    let newer = rig.pull_request().await;
     rig.notify(&older, Status::Failed).await;
     let store = rig.scene.runs_store().await;
     for (key, record) in store.get_all("~hosts/").await.unwrap() {

@@ -123,7 +123,8 @@ async fn a_file_comes_from_the_archive_only_if_the_host_does_not_serve_it() {
         (GITLAB, "own\n", "other.toml"),
     ] {
         let rig = rig(repository).await;
-        let (host, commit) = (host(&rig).await, sha('a'));
+        let host = host(&rig).await;
+        let commit = sha('a');
         rig.archive('a', &[("plumb.toml", "archived")]);
         serve_trees(&rig);
         for body in [file, link] {

@@ -49,7 +49,8 @@ impl Rig {
     /// Returns the response, and the executions that were woken.
     async fn order(&self, order: OrderAction, run: &RunReference) -> (OrderAnswer, Vec<String>) {
         let machine = Machine::default();
-        let (run, task_token) = (run.clone(), Some("newer".to_owned()));
+        let run = run.clone();
+        let task_token = Some("newer".to_owned());
         let coordinator = Coordinator::open(&self.scene.environment, &machine).await.unwrap();
         let answer =
             coordinator.handle(OrderInvocation { order, run, machine: String::new(), task_token });
@@ -58,7 +59,8 @@ impl Rig {
 
     /// Begins a run of a commit of `network` that no push has started.
     pub(super) async fn submit(&self, digit: char, cause: Option<Cause>) -> RunReference {
-        let (repository, branch) = (GITHUB.to_owned(), "main".to_owned());
+        let repository = GITHUB.to_owned();
+        let branch = "main".to_owned();
         let states = self.scene.environment.run_states().await.unwrap();
         let mut origin = states.new_origin(&NewRun {
             run: RunId::new(&*self.scene.environment.random),
@@ -172,9 +174,10 @@ async fn principals_with_a_login_in_common_are_one_person() {
     let run =
         rig.scene.plan(&success(rig.fetch(&rig.submit('a', None).await).await.unwrap())).await;
     let digest = rig.scene.report(run.run(), Outcome::Waiting, None).await.plan_digest.unwrap();
-    let (environment, state) = (&rig.scene.environment, rig.scene.state(run.run()).await);
-    let (states, deployment) =
-        (environment.run_states().await.unwrap(), environment.deployment().await.unwrap());
+    let environment = &rig.scene.environment;
+    let state = rig.scene.state(run.run()).await;
+    let states = environment.run_states().await.unwrap();
+    let deployment = environment.deployment().await.unwrap();
     let state = states.verify(state.into()).await.unwrap();
     for (name, _) in people {
         let who = Principal::from_stored(name);

@@ -61,7 +61,8 @@ async fn is_author(host: Arc<FakeHost>, login: &str) -> bool {
 
 #[tokio::test]
 async fn a_merge_from_the_branch_has_an_author_only_if_it_changes_something() {
-    let (x, y) = ("x.tf", "y.tf");
+    let x = "x.tf";
+    let y = "y.tf";
     let other_value = MOVED.replace("size = 2", "size = 3");
     let same_line = BY_ADA.replace("size = 2", "size = 3");
     let resolved = "@@ -9,3 +9,3 @@\n a\n-size = 3\n+size = 2\n b";
@@ -84,7 +85,8 @@ async fn a_merge_from_the_branch_has_an_author_only_if_it_changes_something() {
         ("no patches", [&[(x, "")], &[(x, "")], &[(x, "")], &[(x, "")]], true),
     ];
     for (case, comparisons, expected) in cases {
-        let (host, merge) = (with_pull_request(2), signed(commit(&sha('c'), "grace", &['a', 'b'])));
+        let host = with_pull_request(2);
+        let merge = signed(commit(&sha('c'), "grace", &['a', 'b']));
         compare(&host, comparisons, &merge);
         let commits = json!([commit(&sha('a'), "ada", &['0']), merge]);
         host.json("pulls/7/commits?per_page=100&page=1", &commits);
@@ -99,7 +101,8 @@ async fn merging_a_pull_request_makes_an_author_only_if_the_merge_was_edited_by_
     forged["commit"]["verification"]["verified"] = json!(false);
     let mut on_enterprise_server = merge.clone();
     on_enterprise_server["commit"]["committer"] = json!({"name": "GitHub Enterprise"});
-    let (clean, edited): (Files<'_>, Files<'_>) = (&[], &[("x.tf", "")]);
+    let clean: Files<'_> = &[];
+    let edited: Files<'_> = &[("x.tf", "")];
     for (merge, from_ada, expected) in [
         (&merge, clean, false),
         (&signed(merge.clone()), edited, false),

@@ -25,7 +25,8 @@ impl Rig {
     }
 
     fn offer_merge(&self, parents: [char; 2]) {
-        let (merge, parents) = (sha('d'), parents.map(sha));
+        let merge = sha('d');
+        let parents = parents.map(sha);
         self.mergeable(json!(true));
         self.host.json("git/ref/pull/7/merge", &json!({"object": {"sha": merge}}));
         let objects = parents.each_ref().map(|parent| json!({"sha": parent}));
@@ -94,7 +95,8 @@ async fn a_merge_of_other_commits_is_not_planned_and_a_later_run_asks_again() {
 async fn an_outdated_merge_gets_the_later_changes_of_the_branch() {
     let block = |name| format!("resource \"terraform_data\" \"{name}\" {{\n}}\n");
     let file = |first, last| [block(first), block("kept"), block(last)].concat();
-    let (gone, added) = (block("gone"), block("added"));
+    let gone = block("gone");
+    let added = block("added");
     for (last_on_branch, is_merged) in [("last", true), ("conflicting", false)] {
         let mut rig = rig(GITHUB).await;
         rig.follows('a', 'b', BOTH);

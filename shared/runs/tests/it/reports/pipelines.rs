@@ -50,7 +50,8 @@ async fn a_result_also_ends_the_pending_status_in_an_older_pipeline() {
 
 #[tokio::test]
 async fn a_status_is_set_although_its_pipeline_is_unknown_or_takes_none() {
-    let (unlisted, archived) = (Arc::new(FakeHost::default()), with_pipelines(&["main"]));
+    let unlisted = Arc::new(FakeHost::default());
+    let archived = with_pipelines(&["main"]);
     archived.once("/statuses/", response(404, &[], &json!({})));
     for host in [unlisted, archived] {
         assert_eq!(set(&host, None, CommitState::Success).await, json!([null]));

@@ -131,7 +131,8 @@ async fn a_merge_group_is_fetched_only_for_the_estates_that_it_affects() {
 #[tokio::test]
 async fn the_subject_of_a_commit_is_read_once_if_no_delivery_has_named_it() {
     for repository in [GITHUB, GITLAB] {
-        let (rig, commit) = (rig(repository).await, format!("/commits/{}", sha('a')));
+        let rig = rig(repository).await;
+        let commit = format!("/commits/{}", sha('a'));
         rig.host.json(&commit, &json!({"message": "Add a queue\n\nIt is needed."}));
         for estate in ["network", "service"] {
             let run = rig.fetched_push(estate, '0', 'a').await;

@@ -37,7 +37,8 @@ async fn a_range_has_both_names_of_a_renamed_file_and_the_paths_of_both_sides() 
 #[tokio::test]
 async fn a_commit_names_its_author_and_co_authors_but_not_its_committer() {
     let message = "Squash\n\nCo-Authored-By: Bob <bob@example.com>";
-    let (ada, merger) = (json!({"email": "ada@example.com"}), json!({"email": "eve@example.com"}));
+    let ada = json!({"email": "ada@example.com"});
+    let merger = json!({"email": "eve@example.com"});
     let commit = json!({
         "sha": sha('b'), "author": null, "parents": [{}, {}],
         "commit": {"author": ada, "committer": merger, "message": message},

@@ -12,7 +12,8 @@ const OLD: &str = "/repos/acme/infra/issues/comments/9";
 
 #[tokio::test]
 async fn a_write_is_repeated_only_at_the_same_origin_and_not_forever() {
-    let (site, other) = (Site::start_plain(), Site::start_plain());
+    let site = Site::start_plain();
+    let other = Site::start_plain();
     let https = Arc::new(HttpsClient::new(Duration::from_secs(60)));
     let github = GitHub::new(https, GITHUB, Some(&site.url("")), Some(Secret::new("t")));
     site.put("/new", Page::json("{}"));

@@ -70,7 +70,8 @@ async fn upgraded(story: &str) -> Rig {
 
 /// Runs the scheduled check of the branch, which must start nothing.
 async fn check_branch(rig: &Rig, story: &'static str) {
-    let (environment, executions) = (&rig.scene.environment, NoExecutions(story));
+    let environment = &rig.scene.environment;
+    let executions = NoExecutions(story);
     let hosts = rig.host.hosts(environment).await;
     let coordinator = Coordinator::open(environment, &executions).await.unwrap();
     let coordinator = coordinator.with_repositories(&hosts);

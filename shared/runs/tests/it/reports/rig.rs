@@ -141,7 +141,9 @@ impl Rig {
 
     /// Serves the comparison of two commits. Each change is an old and a new path. Without changes, `head` is an ancestor of `base`.
     pub(super) fn compare(&self, base: char, head: char, changes: &[(&str, &str)]) {
-        let (base, head, ahead) = (sha(base), sha(head), usize::from(!changes.is_empty()));
+        let base = sha(base);
+        let head = sha(head);
+        let ahead = usize::from(!changes.is_empty());
         let list = |entry: fn(&str, &str) -> Value| -> Value {
             changes.iter().map(|(old, new)| entry(old, new)).collect()
         };

@@ -139,7 +139,8 @@ impl Estates {
         let file = &run.plan.as_ref().unwrap().artifact;
         let file = artifact::get(&*stores.artifacts, file).await.unwrap();
         let mut plan = UnverifiedPlan::parse(&file).unwrap().contents_for_showing().plan.clone();
-        let (clock, random) = (environment.clock.clone(), environment.random.clone());
+        let clock = environment.clock.clone();
+        let random = environment.random.clone();
         let estate = Estate::open(stores.records, "", run.estate.0.clone(), clock, random).unwrap();
         let mut reading = estate.read().await.unwrap();
         edit(&mut plan, &mut reading);
@@ -325,7 +326,8 @@ async fn a_search_finds_whole_words_within_the_permissions_of_its_reader() {
     estates.deploy("network", "c1", main).await;
     estates.deploy("service", "c1", "resource \"terraform_data\" \"logs\" {}").await;
 
-    let (network, service) = (format!("network {hostile}"), "service terraform_data.logs");
+    let network = format!("network {hostile}");
+    let service = "service terraform_data.logs";
     assert_eq!(estates.search("grace", "Terraform_Data.logs").await, [service, &network]);
     assert_eq!(estates.search("grace", hostile).await, [network]);
     assert!(estates.search("grace", "log").await.is_empty());

@@ -21,11 +21,13 @@ fn project(service_depends_on: &str) -> String {
 
 #[tokio::test]
 async fn a_pull_request_names_the_estates_downstream_and_changes_no_dependencies() {
-    let (scene, proposed, merged) = (three_estates(), project("\"database\""), project(""));
+    let scene = three_estates();
+    let proposed = project("\"database\"");
+    let merged = project("");
     let graph = async || {
         let project = scene.environment.project().unwrap();
-        let (root, store_environment) =
-            (scene.folder.path(), &*scene.environment.store_environment);
+        let root = scene.folder.path();
+        let store_environment = &*scene.environment.store_environment;
         let stores =
             run_store::stores::DeploymentStores { project: &project, root, store_environment };
         let found = stores.runs().await.unwrap().get_all("~order/").await.unwrap();
@@ -71,7 +73,9 @@ async fn an_output_is_used_if_any_expression_may_read_it() {
             UsedOutputs::All,
         ),
     ] {
-        let (scene, project, path) = (three_estates(), project(""), format!("network/{file}"));
+        let scene = three_estates();
+        let project = project("");
+        let path = format!("network/{file}");
         let run = scene.begin("r1", Mode::Deploy).await;
         let files = [("plumb.toml", &*project), ("network/main.tf", data), (&*path, text)];
         let run = success(scene.fetch(&run, &files).await);

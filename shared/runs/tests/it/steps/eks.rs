@@ -14,8 +14,9 @@ const TABLE: &str =
 
 #[tokio::test]
 async fn records_are_where_eks_says_and_a_run_tells_where_it_does_not() {
-    let (aws, bucket, cluster) =
-        (Site::start_plain(), BucketServer::start(), ClusterServer::start());
+    let aws = Site::start_plain();
+    let bucket = BucketServer::start();
+    let cluster = ClusterServer::start();
     let mut scene = scene(DEPLOYMENT);
     let store =
         format!("{{ bucket = '{}', endpoint = '{}' }}", BucketServer::BUCKET, bucket.endpoint());

@@ -48,7 +48,8 @@ async fn get(url: &str) -> String {
 
 /// The access keys that a provisioner's configuration leads to, at first and five minutes later.
 async fn keys_during_an_apply(settings: &str) -> Vec<Value> {
-    let (aws, clock) = (Site::start_plain(), Arc::new(SetClock::at(1_000_000)));
+    let aws = Site::start_plain();
+    let clock = Arc::new(SetClock::at(1_000_000));
     aws.put("/", session("FIRST"));
     let absent = aws.url("/no-metadata-server");
     let source =
@@ -57,7 +58,8 @@ async fn keys_during_an_apply(settings: &str) -> Vec<Value> {
     let nested = json!({"type": "impersonated_service_account", "source_credentials": federated});
     let unrelated = json!({"type": "external_account", "credential_source": {"url": absent}});
     let folder = tempfile::tempdir().unwrap();
-    let (file, seen) = (folder.path().join("google.json"), folder.path().join("seen"));
+    let file = folder.path().join("google.json");
+    let seen = folder.path().join("seen");
     std::fs::write(&file, nested.to_string()).unwrap();
     let mut scene = scene(&format!(
         "{DEPLOYMENT}{settings}\ndurations.terraform_data = '10s'\n[estates.network.environment]\n\

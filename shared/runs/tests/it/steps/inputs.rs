@@ -200,7 +200,8 @@ async fn credentials_for_modules_go_to_their_hosts_alone() {
     assert_eq!(shown(entries, &registry, "ours.example/a/b/c").await, ["Bearer canary-token"]);
     assert!(shown(entries, &registry, "theirs.example/a/b/c").await.is_empty());
 
-    let (ours, theirs) = (Site::start(), Site::start());
+    let ours = Site::start();
+    let theirs = Site::start();
     let entries = format!("modules.git.'{}' = {{ username = 'ci', token = 'a' }}", ours.host());
     let source = |site: &Site| format!("git::{}", site.url("/a.git"));
     let basic = format!("Basic {}", STANDARD.encode("ci:canary-token"));

@@ -49,7 +49,8 @@ impl Clock for QuickClock {
 fn live_scene() -> (Scene, Arc<AtomicUsize>) {
     // Without an estimate, a provisioner needs the long runner.
     let deployment = format!("{DEPLOYMENT}[durations]\nterraform_data = \"10s\"\n");
-    let (mut scene, intervals) = (scene(&deployment), Arc::new(AtomicUsize::new(0)));
+    let mut scene = scene(&deployment);
+    let intervals = Arc::new(AtomicUsize::new(0));
     let environment = &mut scene.environment;
     let args = ["-c", WATCHDOG, "watchdog"].map(Into::into).to_vec();
     environment.watchdog = WatchdogCommand { program: "/bin/sh".into(), args };
@@ -230,8 +231,10 @@ async fn an_apply_succeeds_while_its_progress_cannot_be_written() {
     let started = scene.folder.path().join("started");
     let command = format!("touch {}; echo $((6*7)) rows; WAIT", started.display());
     let run = scene.ready_to_apply("r1", &provisioned("a", "", &command)).await;
-    let (refused, is_broken) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicBool::new(true)));
-    let (count, fails) = (refused.clone(), is_broken.clone());
+    let refused = Arc::new(AtomicUsize::new(0));
+    let is_broken = Arc::new(AtomicBool::new(true));
+    let count = refused.clone();
+    let fails = is_broken.clone();
     bucket.intercept(move |request| {
         let is_refused = request.is_write() && fails.load(Ordering::SeqCst) && started.exists();
         count.fetch_add(usize::from(is_refused), Ordering::SeqCst);
@@ -350,7 +353,8 @@ async fn a_stop_between_two_invocations_ends_the_paused_transaction() {
 async fn a_stopped_apply_that_gets_no_build_ends_its_transaction_in_lambda() {
     let (mut scene, _) = live_scene();
     let configuration = provisioned("a", "", "WAIT").replace("depends_on = []", "count = 12");
-    let (run, first) = (scene.ready_to_apply("r1", &configuration).await, build(&scene));
+    let run = scene.ready_to_apply("r1", &configuration).await;
+    let first = build(&scene);
     let (answer, ()) =
         tokio::join!(apply_on(&scene.environment, invocation(&run), &first), async {
             scene.log_with(&run, "(local-exec): Executing").await;

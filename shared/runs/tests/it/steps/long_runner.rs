@@ -65,7 +65,8 @@ async fn approved(scene: &Scene) -> RunReference {
 #[tokio::test]
 async fn slow_changes_are_applied_on_the_long_runner_and_the_report_says_so() {
     let scene = scene(&format!("{DEPLOYMENT}{SLOW}"));
-    let (environment, run) = (&scene.environment, approved(&scene).await);
+    let environment = &scene.environment;
+    let run = approved(&scene).await;
     let answer =
         apply_on(environment, invocation(&run), &lambda(&scene).with_long_runner(LONG)).await;
     assert_eq!(answer.unwrap(), StepAnswer::LongRunner { run: run.clone() });
@@ -117,7 +118,8 @@ async fn an_apply_fails_instead_of_looping_if_the_long_runner_was_turned_off_aft
 #[tokio::test]
 async fn a_plan_that_runs_out_of_time_moves_to_the_long_runner_or_fails() {
     let scene = scene(DEPLOYMENT);
-    let (environment, run) = (&scene.environment, fetched(&scene).await);
+    let environment = &scene.environment;
+    let run = fetched(&scene).await;
     let answer =
         plan_on(environment, invocation(&run), &expired(&scene).with_long_runner(LONG)).await;
     assert_eq!(answer.unwrap(), StepAnswer::LongRunner { run: run.clone() });
@@ -132,7 +134,8 @@ async fn a_plan_that_runs_out_of_time_moves_to_the_long_runner_or_fails() {
 #[tokio::test]
 async fn after_a_validation_on_the_long_runner_neither_validate_nor_apply_tries_lambda() {
     let scene = scene(DEPLOYMENT);
-    let (environment, run) = (&scene.environment, approved(&scene).await);
+    let environment = &scene.environment;
+    let run = approved(&scene).await;
     success(stays(validate_on(environment, invocation(&run), &build(&scene)).await.unwrap()));
     let runner = lambda(&scene).with_long_runner(LONG);
     let moves = StepAnswer::LongRunner { run: run.clone() };
@@ -151,7 +154,8 @@ async fn a_parallelism_that_is_not_a_positive_number_fails_the_run() {
 
 /// A run whose slow apply has moved to the long runner, which has not started yet.
 async fn waiting_for_a_build(scene: &Scene) -> RunReference {
-    let (run, runner) = (approved(scene).await, lambda(scene).with_long_runner(LONG));
+    let run = approved(scene).await;
+    let runner = lambda(scene).with_long_runner(LONG);
     let answer = apply_on(&scene.environment, invocation(&run), &runner).await;
     assert_eq!(answer.unwrap(), StepAnswer::LongRunner { run: run.clone() });
     run
@@ -195,7 +199,8 @@ async fn a_run_waits_eight_hours_for_the_builds_of_others() {
 #[tokio::test]
 async fn a_run_that_waits_for_a_build_can_be_cancelled() {
     let scene = scene(&format!("{DEPLOYMENT}{SLOW}"));
-    let (environment, run) = (&scene.environment, waiting_for_a_build(&scene).await);
+    let environment = &scene.environment;
+    let run = waiting_for_a_build(&scene).await;
     let cancel = Event::CancelledBy(Principal::from_stored("ada"));
     environment.run_states().await.unwrap().handle(&run.estate, &run.run, &cancel).await.unwrap();
     let cancelled = Answer::Failed { run: run.clone(), code: "cancelled".into() };

@@ -176,7 +176,8 @@ async fn a_plan_of_another_archive_or_with_other_options_is_not_applied() {
 #[tokio::test]
 async fn a_plan_of_another_estate_is_not_applied() {
     let scene = without_approvals();
-    let (run, key) = (scene.planned("r1").await, scene.environment.key().await.unwrap());
+    let run = scene.planned("r1").await;
+    let key = scene.environment.key().await.unwrap();
     let database = EstateName::new("database").unwrap();
     let other = scene.with_changed_plan(&run, &key, |plan| plan.estate = database.clone()).await;
     let answer = scene.apply(&other).await;
@@ -189,7 +190,8 @@ async fn a_plan_of_another_estate_is_not_applied() {
 #[tokio::test]
 async fn a_run_for_an_earlier_plan_applies_that_plan_only() {
     let scene = without_approvals();
-    let (first, second) = (scene.planned("r1").await, scene.planned("r2").await);
+    let first = scene.planned("r1").await;
+    let second = scene.planned("r2").await;
     let states = scene.environment.run_states().await.unwrap();
     let made = states.origin(&first.estate, &first.run).await.unwrap().unwrap();
     let origin = made.applying(RunId::from_stored("r3"), first.plan.unwrap(), made.requested);

@@ -83,8 +83,10 @@ async fn what_is_not_known_yet_or_is_missing_concerns_an_estate() {
 #[tokio::test]
 async fn a_push_that_is_delivered_late_does_not_undo_a_later_one() {
     for (later, outdated) in [("modules/vpc/main.tf", true), ("README.md", false)] {
-        let (scene, hosted) = (planned_once().await, Hosted::with(FILES));
-        let (commits, files) = (json!([{"sha": "later"}]), json!([{"filename": later}]));
+        let scene = planned_once().await;
+        let hosted = Hosted::with(FILES);
+        let commits = json!([{"sha": "later"}]);
+        let files = json!([{"filename": later}]);
         hosted.commit(
             "later",
             &json!({"ahead_by": 1, "behind_by": 0, "commits": commits, "files": files}),

@@ -44,7 +44,8 @@ impl Scene {
 
     /// Every stored file, with its content.
     fn stored(&self) -> BTreeMap<PathBuf, Vec<u8>> {
-        let (mut files, mut open) = (BTreeMap::new(), vec![self.folder.path().to_owned()]);
+        let mut files = BTreeMap::new();
+        let mut open = vec![self.folder.path().to_owned()];
         while let Some(path) = open.pop() {
             if path.is_file() {
                 files.insert(path.clone(), std::fs::read(path).unwrap());

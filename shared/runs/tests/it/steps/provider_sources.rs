@@ -186,7 +186,8 @@ async fn a_package_that_fails_verification_is_not_stored() {
 #[tokio::test]
 async fn an_interrupted_download_repeats_the_step() {
     let it = Registered::new();
-    let (site, path) = (&it.registry.site, release("1.0.0").archive_path(&it.platform));
+    let site = &it.registry.site;
+    let path = release("1.0.0").archive_path(&it.platform);
     site.put(path.clone(), site.page(&path).cut_after(10));
     assert!(it.fetch("r1", Mode::Deploy, Some(&it.true_lock())).await.unwrap_err().is_retryable());
     assert_eq!(it.mirrored().await, [""; 0]);
@@ -254,8 +255,10 @@ fn a_source_names_its_providers_in_full_and_is_reached_securely() {
 
 #[tokio::test]
 async fn an_archive_with_directory_entries_matches_the_checksum_of_its_files() {
-    let (it, folder) = (Registered::new(), tempfile::tempdir().unwrap());
-    let (name, options) = ("terraform-provider-x_v1.0.0", zip::write::SimpleFileOptions::default());
+    let it = Registered::new();
+    let folder = tempfile::tempdir().unwrap();
+    let name = "terraform-provider-x_v1.0.0";
+    let options = zip::write::SimpleFileOptions::default();
     let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
     zip.add_directory("docs", options).unwrap();
     zip.start_file(name, options).unwrap();

@@ -23,7 +23,8 @@ async fn a_rewritten_state_changes_neither_the_plan_nor_the_digest_that_is_shown
     let scene = scene(DEPLOYMENT);
     let run = scene.planned("r1").await;
     assert!(matches!(scene.render(&run).await, Answer::ApprovalRequired { .. }));
-    let (plan, other) = (run.plan.clone().unwrap(), scene.planned("r2").await.plan);
+    let plan = run.plan.clone().unwrap();
+    let other = scene.planned("r2").await.plan;
     let empty = PlanReport { id: Some(plan.id.to_string()), ..PlanReport::default() };
     let part = serde_json::to_vec(&StepReport { plan: Some(empty), ..StepReport::new() }).unwrap();
     let part = scene.stored_note(&run, part).await;

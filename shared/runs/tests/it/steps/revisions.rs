@@ -55,7 +55,8 @@ async fn any_branch_is_planned_but_only_the_estates_is_applied_and_no_fork_is_ei
 
 #[tokio::test]
 async fn a_run_keeps_its_commit_when_the_branch_moves() {
-    let (scene, hosted) = (scene(DEPLOYMENT), hosted());
+    let scene = scene(DEPLOYMENT);
+    let hosted = hosted();
     let run = scene.begin_at("r1", Mode::Plan, named(Ref("main".into()))).await;
     success(scene.fetch_from(&hosted, &run).await.unwrap());
     hosted.points("ref/heads/main", "commit", "without-an-archive");

@@ -11,7 +11,8 @@ async fn the_state_goes_where_the_deployment_says_and_nowhere_that_a_commit_says
     let server = BucketServer::start();
     server.put("taken", "something else");
     let mirror = |key: &str| {
-        let (bucket, endpoint) = (BucketServer::BUCKET, server.endpoint());
+        let bucket = BucketServer::BUCKET;
+        let endpoint = server.endpoint();
         format!(
             "mirror.s3 = {{ bucket = '{bucket}', key = '{key}', endpoint = '{endpoint}', path_style = true }}"
         )

@@ -20,7 +20,8 @@ fn state(serial: u64, value: &str) -> String {
 
 /// A root module whose backend lacks only its key.
 fn in_bucket(server: &BucketServer) -> String {
-    let (bucket, endpoint) = (BucketServer::BUCKET, server.endpoint());
+    let bucket = BucketServer::BUCKET;
+    let endpoint = server.endpoint();
     format!(
         "terraform {{\n  backend \"s3\" {{\n    bucket = {bucket:?}\n    endpoints = {{ s3 = {endpoint:?} }}\n    use_path_style = true\n  }}\n}}\n{OUTPUT}"
     )
@@ -51,7 +52,8 @@ async fn refusal(scene: &Scene, answer: Answer) -> String {
 }
 
 async fn estate(scene: &Scene, name: &str) -> Estate {
-    let (environment, name) = (&scene.environment, EstateName::new(name).unwrap());
+    let environment = &scene.environment;
+    let name = EstateName::new(name).unwrap();
     let records = environment.stores(&name).await.unwrap().records;
     Estate::open(records, "", name, environment.clock.clone(), environment.random.clone()).unwrap()
 }
@@ -60,7 +62,8 @@ async fn estate(scene: &Scene, name: &str) -> Estate {
 async fn a_read_only_estate_is_planned_from_terraforms_state_and_never_applied() {
     let server = BucketServer::start();
     server.put("env:/prod/net", state(3, "old"));
-    let (scene, main) = (deployed("read_only = true\nworkspace = 'prod'"), in_bucket(&server));
+    let scene = deployed("read_only = true\nworkspace = 'prod'");
+    let main = in_bucket(&server);
     for (id, mode) in [("r1", Mode::Plan), ("r2", Mode::Deploy), ("r3", Mode::Drift)] {
         let Answer::NothingToDo { run } = plan(&scene, id, mode, &main).await else {
             panic!("{id} failed or would be applied")
@@ -81,7 +84,8 @@ async fn a_read_only_estate_is_planned_from_terraforms_state_and_never_applied()
 async fn changes_by_terraform_after_the_migration_stop_plan_and_apply() {
     let server = BucketServer::start();
     server.put("net", state(3, "old"));
-    let (scene, main) = (deployed(""), in_bucket(&server));
+    let scene = deployed("");
+    let main = in_bucket(&server);
     let migrated = engine_model::state_file::read(state(3, "old").as_bytes()).unwrap();
     let by = Principal::from_stored("ada");
     estate(&scene, "network").await.take_over(&migrated, "net", &by).await.unwrap();
@@ -200,7 +204,8 @@ async fn the_backends_state_is_kept_as_the_mirror() {
 #[tokio::test]
 async fn an_estate_that_is_proven_new_is_created_by_its_apply() {
     let server = BucketServer::start();
-    let (scene, main) = (deployed(""), in_bucket(&server));
+    let scene = deployed("");
+    let main = in_bucket(&server);
     let run = success(plan(&scene, "r1", Mode::Deploy, &main).await);
     let estate = estate(&scene, "network").await;
     assert!(estate.origin().await.unwrap().is_none());

@@ -31,7 +31,8 @@ struct StopsMeanwhile {
 impl Clock for StopsMeanwhile {
     fn now(&self) -> Timestamp {
         if !self.stopped.swap(true, Ordering::SeqCst) {
-            let (states, run) = (self.states.clone(), self.run.clone());
+            let states = self.states.clone();
+            let run = self.run.clone();
             let stopping = std::thread::spawn(move || {
                 let runtime = tokio::runtime::Runtime::new().unwrap();
                 runtime.block_on(states.change(&run.estate, &run.run, stop)).unwrap();
@@ -54,7 +55,8 @@ async fn a_run_that_is_stopped_while_apply_gets_ready_changes_nothing() {
     scene.approve(&run).await;
     let run = success(scene.validate(&run).await);
     let states = scene.environment.run_states().await.unwrap();
-    let (clock, stopped) = (scene.environment.clock.clone(), AtomicBool::new(false));
+    let clock = scene.environment.clock.clone();
+    let stopped = AtomicBool::new(false);
     let meanwhile = StopsMeanwhile { clock, states, run: run.clone(), stopped };
     scene.environment.clock = Arc::new(meanwhile);
     let Answer::Failed { code, run } = scene.apply(&run).await else { panic!("it is applied") };
@@ -71,7 +73,8 @@ async fn nobody_is_asked_to_approve_a_run_that_was_stopped() {
     let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
     let states = scene.environment.run_states().await.unwrap();
     states.change(&run.estate, &run.run, stop).await.unwrap();
-    let (outcome, task_token) = (Outcome::Waiting, Some("token".to_owned()));
+    let outcome = Outcome::Waiting;
+    let task_token = Some("token".to_owned());
     let invocation = ReportInvocation { run: run.clone(), outcome, code: None, task_token };
     let told = async |_state: Run| Vec::<Result<Box<dyn Notifier>, NotifyError>>::new();
     let asked = run_control::report::report(&scene.environment, invocation, None, told).await;

@@ -15,7 +15,8 @@ async fn planned(scene: &Scene, name: &str) -> RunReference {
 #[tokio::test]
 async fn neither_another_bundle_nor_another_plan_file_is_applied() {
     let scene = scene(DEPLOYMENT);
-    let (honest, other) = (planned(&scene, "r1").await, planned(&scene, "r2").await);
+    let honest = planned(&scene, "r1").await;
+    let other = planned(&scene, "r2").await;
     scene.approve(&honest).await;
     let with_other_files = RunReference { bundle: other.bundle, ..honest };
     let mut with_other_plan = with_other_files.clone();

@@ -82,7 +82,8 @@ async fn a_sweep_is_told_once_and_ends_what_did_not_come_to_its_end() {
 
 #[tokio::test]
 async fn a_superseded_or_cancelled_check_does_not_fail_its_scan() {
-    let (scene, mut runs) = (scene(DEPLOYMENT), Vec::new());
+    let scene = scene(DEPLOYMENT);
+    let mut runs = Vec::new();
     for code in ["superseded", "cancelled"] {
         let run = scene.begin(code, Mode::Drift).await;
         scene.report(&run, Outcome::Failed, Some(code)).await;

@@ -62,17 +62,20 @@ async fn download_of(
     archive: Vec<u8>,
     respond: impl Fn(&Received) -> Option<Response> + Send + Sync + 'static,
 ) -> StepError {
-    let (server, provider) = (BucketServer::start(), ProviderAddress::implied("aws"));
+    let server = BucketServer::start();
+    let provider = ProviderAddress::implied("aws");
     server.put(&package_key(&provider, "1.0.0", &Platform::current()), archive);
     server.intercept(move |request| respond(request).filter(|_| request.is_read()));
     let mut settings = S3Settings::new(BucketServer::BUCKET);
-    (settings.endpoint, settings.path_style) = (Some(server.endpoint()), true);
+    settings.endpoint = Some(server.endpoint());
+    settings.path_style = true;
     settings.region = Some("eu-west-1".into());
     // The store retries by itself for three times as long.
     settings.timeouts.answer = Duration::from_secs(5);
     let connection = S3Connection::new(settings, &OneBucket.aws(None).await).unwrap();
     let mut locks = Locks::default();
-    let (version, constraints) = ("1.0.0".parse().unwrap(), "".parse().unwrap());
+    let version = "1.0.0".parse().unwrap();
+    let constraints = "".parse().unwrap();
     let hashes = ["h1:bG9ja2Vk".parse().unwrap()].into();
     locks.0.insert(provider, ProviderLock { version, constraints, hashes });
     let root = tempfile::tempdir().unwrap();

@@ -54,7 +54,8 @@ impl Scene {
 
     /// The files of all stores, except caches that are checked against a listing.
     fn stored_files(&self) -> BTreeMap<PathBuf, Vec<u8>> {
-        let (mut files, mut open) = (BTreeMap::new(), vec![self.folder.path().to_owned()]);
+        let mut files = BTreeMap::new();
+        let mut open = vec![self.folder.path().to_owned()];
         while let Some(path) = open.pop() {
             if path.is_file() {
                 files.insert(path.clone(), std::fs::read(path).unwrap());
@@ -81,7 +82,8 @@ async fn removal_deletes_all_of_a_trial_and_nothing_of_an_estate() {
         }
     }
     let own = scene.environment.stores(&estate()).await.unwrap();
-    let (records, artifacts) = (own.records, own.artifacts);
+    let records = own.records;
+    let artifacts = own.artifacts;
     let stores = TrialStores { runs: scene.runs_store().await, records, artifacts };
     assert_eq!(stores.stored_runs().await.unwrap().len(), 4);
     assert!(stores.remove().await.unwrap() > 0);

@@ -19,7 +19,8 @@ fn a_configuration_can_give_a_session_no_other_tags() {
 
 #[test]
 fn every_role_has_the_boundary_and_the_path_but_never_a_name() {
-    let (full, plain) = (Stack::full(), Stack::with(&[]));
+    let full = Stack::full();
+    let plain = Stack::with(&[]);
     for (name, role) in full.of_type("AWS::IAM::Role") {
         assert_eq!(role["PermissionsBoundary"], arn("PermissionsBoundaryArn"), "{name}");
         let folder = match name {

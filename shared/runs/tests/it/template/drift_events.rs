@@ -49,7 +49,8 @@ fn only_aws_can_send_an_event() {
 
 #[test]
 fn a_burst_takes_two_executions_and_a_failing_batch_is_set_aside() {
-    let (queue, mapping) = (properties("DriftEventQueue"), properties("DriftEventMapping"));
+    let queue = properties("DriftEventQueue");
+    let mapping = properties("DriftEventMapping");
     assert_eq!(mapping["ScalingConfig"]["MaximumConcurrency"], 2);
     assert_eq!(queue["SqsManagedSseEnabled"], true);
     assert_eq!(queue["RedrivePolicy"]["deadLetterTargetArn"], arn("Undelivered"));

@@ -35,7 +35,8 @@ fn a_permission_that_the_template_leaves_out_is_an_error() {
 fn every_key_matches_the_pattern_of_its_row() {
     let digest = "d".repeat(64);
     for row in TABLE {
-        let (pattern, store) = (iam_pattern(row), row.pattern.split('/').next().unwrap());
+        let pattern = iam_pattern(row);
+        let store = row.pattern.split('/').next().unwrap();
         for format in row.formats {
             let key = format!("{store}/{}", format.replace(['{', '}'], ""));
             let in_folder = format!("{key}/{digest}");

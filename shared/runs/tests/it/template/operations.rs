@@ -54,7 +54,8 @@ fn the_api_gets_its_reserved_concurrency_and_knows_of_it() {
 
 #[test]
 fn an_imported_bucket_and_keys_are_not_replaced_by_the_update_that_follows() {
-    let (stack, retained) = (super::template(), super::read_template("templates/retained.yaml"));
+    let stack = super::template();
+    let retained = super::read_template("templates/retained.yaml");
     let resources = stack["Resources"].as_object().unwrap().iter();
     for (name, resource) in
         resources.filter(|(_, it)| it["DeletionPolicy"] == "RetainExceptOnCreate")

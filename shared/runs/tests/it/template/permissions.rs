@@ -34,7 +34,8 @@ fn the_documented_access_to_the_bucket_holds_for_any_account_policy_and_estate_n
     for row in table("| Key | Contents | Read by | Written by |") {
         for estate in ["network", "bundles", "notes", "state", "recent", "plans"] {
             for key in row[0].split(' ') {
-                let (resource, is_record) = (example(key, estate), key.starts_with("records/"));
+                let resource = example(key, estate);
+                let is_record = key.starts_with("records/");
                 for account in POLICIES {
                     let who = |action| who(&stack, account, action, &resource);
                     assert_eq!(who("s3:GetObject"), row[2], "read {key}, {estate}, {account:?}");
@@ -111,7 +112,8 @@ fn roles_that_run_providers_can_only_describe_the_secrets_of_others() {
             }
         }
     }
-    let (stack, parameter) = (Stack::full(), arn("ApplySecretArns"));
+    let stack = Stack::full();
+    let parameter = arn("ApplySecretArns");
     for action in PARAMETER_ACTIONS.split(' ') {
         assert_eq!(administrators(&stack, &format!("ssm:{action}"), &parameter), "apply");
     }
@@ -237,7 +239,8 @@ fn assert_out_of_reach(stack: &Stack, set: &str) {
         let path = policy["Path"].as_str().unwrap_or_else(|| panic!("{name} has no path"));
         add(&["iam:CreatePolicyVersion"], format!("arn:aws:iam::111122223333:policy{path}name"));
     }
-    let (states, machine) = (prefix("states"), format!("{:-<80}", "Run"));
+    let states = prefix("states");
+    let machine = format!("{:-<80}", "Run");
     let actions = ["states:UpdateStateMachine", "states:StartExecution"];
     add(&actions, format!("{states}:stateMachine:{machine}"));
     let actions = ["states:GetExecutionHistory", "states:StopExecution", "states:RedriveExecution"];

@@ -53,7 +53,8 @@ fn examples(standard: &str, protected: &str) -> Vec<(String, Owner)> {
         if format.ends_with('/') {
             format.push('x');
         }
-        let (key, other) = (fill(&format, standard), fill(&format, protected));
+        let key = fill(&format, standard);
+        let other = fill(&format, protected);
         let is_below = |prefix: &str| key.starts_with(prefix);
         let owner = if is_below("records/~shared/") {
             Owner::Publisher
@@ -85,7 +86,8 @@ fn examples(standard: &str, protected: &str) -> Vec<(String, Owner)> {
 
 #[test]
 fn each_role_reaches_only_the_keys_of_its_set() {
-    let (plain, stack) = (Stack::protecting("", 1), Stack::protecting(PARAMETER, 1));
+    let plain = Stack::protecting("", 1);
+    let stack = Stack::protecting(PARAMETER, 1);
     let examples = examples("vault-staging", "vault");
     for name in functions().chain(["Run"]) {
         let is_worker = workers().any(|worker| worker == name);
@@ -171,7 +173,8 @@ fn who(stack: &Stack, set: &str, account: AccountPolicy, action: &str, resource:
 
 #[test]
 fn protected_keys_secrets_and_roles_are_divided_like_the_others_and_denied_to_them() {
-    let (plain, stack) = (Stack::full(), Stack::protecting(PARAMETER, 1));
+    let plain = Stack::full();
+    let stack = Stack::protecting(PARAMETER, 1);
     for (names, actions) in [
         ("PlanKey", "kms:GenerateMac kms:VerifyMac"),
         (
@@ -185,12 +188,14 @@ fn protected_keys_secrets_and_roles_are_divided_like_the_others_and_denied_to_th
         ),
     ] {
         for name in names.split(' ') {
-            let (original, twin) = (arn(name), arn(&format!("Protected{name}")));
+            let original = arn(name);
+            let twin = arn(&format!("Protected{name}"));
             for (action, account) in
                 actions.split(' ').flat_map(|it| POLICIES.map(|account| (it, account)))
             {
                 let who = |stack, set, resource| who(stack, set, account, action, resource);
-                let (expected, case) = (who(&plain, "", &original), (name, action, account));
+                let expected = who(&plain, "", &original);
+                let case = (name, action, account);
                 assert_eq!(who(&stack, "", &original), expected, "{case:?}");
                 assert_eq!(who(&stack, "Protected", &twin), expected, "{case:?}");
                 assert_eq!(who(&stack, "", &twin), "", "{case:?}");
@@ -202,7 +207,8 @@ fn protected_keys_secrets_and_roles_are_divided_like_the_others_and_denied_to_th
         }
     }
     for list in ["WebhookSecretArns", "TokenSecretArns", "LoginSecretArns"] {
-        let (account, action) = (AccountPolicy::Administrator, "secretsmanager:GetSecretValue");
+        let account = AccountPolicy::Administrator;
+        let action = "secretsmanager:GetSecretValue";
         assert_eq!(who(&stack, "Protected", account, action, &arn(list)), "");
     }
     assert!(stack.allows(
@@ -229,8 +235,8 @@ fn neither_a_wildcard_nor_a_parent_path_reaches_a_protected_arn() {
         let users = |set, id| who(&stack, set, AccountPolicy::Absent, "sts:AssumeRole", &role(id));
         assert_eq!([users("", "444455556666"), users("", "777788889999")], ["Apply", ""]);
         assert_eq!(users("Protected", "777788889999"), "Apply");
-        let (account, root) =
-            (AccountPolicy::Administrator, "arn:aws:ssm:r:111122223333:parameter/");
+        let account = AccountPolicy::Administrator;
+        let root = "arn:aws:ssm:r:111122223333:parameter/";
         assert_eq!(who(&stack, "", account, "ssm:GetParametersByPath", root), by_path);
     }
 }

@@ -66,7 +66,8 @@ fn accepted(values: impl IntoIterator<Item = String>) -> BTreeSet<String> {
 
 /// The keys of an estate whose records have the name `records`, with `label` as its users' text.
 fn keys_of(estate: &EstateName, records: &EstateName, label: &str) -> Vec<String> {
-    let (keys, run) = (EstateKeys::new("records", records).unwrap(), RunId::from_stored(ID));
+    let keys = EstateKeys::new("records", records).unwrap();
+    let run = RunId::from_stored(ID);
     let mut built = vec![
         keys.estate(),
         keys.snapshot(),
@@ -132,7 +133,8 @@ fn seeds() -> std::ops::Range<u64> {
 
 #[test]
 fn an_estate_has_its_keys_on_its_own_workers_only_or_is_refused() {
-    let (plain, mut faults) = (Stack::protecting("", 1), Vec::new());
+    let plain = Stack::protecting("", 1);
+    let mut faults = Vec::new();
     for seed in seeds() {
         let dice = &mut Dice(seed << 32);
         let mut entries: Vec<_> = (0..=seed % 7).map(|_| dice.entry()).collect();
@@ -141,10 +143,11 @@ fn an_estate_has_its_keys_on_its_own_workers_only_or_is_refused() {
         let entries: Vec<_> =
             entries.iter().map(String::as_str).filter(|it| valid.contains(&written(it))).collect();
         let parameter = written(&entries.join(","));
-        let (stack, selected) =
-            (Stack::protecting(&parameter, 1), ProtectedEstates::parse(&parameter));
+        let stack = Stack::protecting(&parameter, 1);
+        let selected = ProtectedEstates::parse(&parameter);
         for _ in 0..10 {
-            let (name, workspace) = (dice.name(&entries), dice.name(&entries));
+            let name = dice.name(&entries);
+            let workspace = dice.name(&entries);
             let records = name.clone() + &dice.pick(&["", "..="]).replace('=', &workspace);
             let is_meant =
                 entries.iter().any(|it| matches(it, &name) || matches(&format!("{it}..*"), &name));
@@ -169,7 +172,8 @@ fn an_estate_has_its_keys_on_its_own_workers_only_or_is_refused() {
 
 #[test]
 fn no_part_of_a_key_is_accepted_as_a_name_if_it_would_match_other_estates() {
-    let (plain, estate) = (Stack::protecting("", 1), EstateName::new("Other").unwrap());
+    let plain = Stack::protecting("", 1);
+    let estate = EstateName::new("Other").unwrap();
     let mut keys = keys_of(&estate, &estate, "label");
     keys.extend(["bundles", "notes"].map(|it| format!("artifacts/{it}/{ID}{ID}")));
     let parts = keys.iter().flat_map(|key| key.split(['/', '.']));

@@ -160,7 +160,8 @@ impl Repository for GitHub {
     }
 
     async fn file(&self, sha: &str, path: &str, limit: u64) -> Result<Option<Bytes>, HostError> {
-        let (path, sha) = (segments(path), percent_encoded(sha));
+        let path = segments(path);
+        let sha = percent_encoded(sha);
         let path = format!("{}/contents/{path}?ref={sha}", self.repository);
         let body = self.api.get_bytes(&path, limit.saturating_add(limit / 2)).await?;
         // GitHub follows a link to a file. Other links and large files come without content.

@@ -32,7 +32,8 @@ impl App {
     /// A client that authenticates as the app itself.
     pub(super) async fn own_client(&self) -> Result<GitHub, RepositoryError> {
         let name = &self.table.private_key;
-        let (key, now) = (self.secrets.read(name).await?, self.clock.seconds());
+        let key = self.secrets.read(name).await?;
+        let now = self.clock.seconds();
         let claims = json!({"iss": self.table.id, "iat": now - SKEW, "exp": now + LIFETIME});
         let proof = backends::web_token::sign(&claims, key.expose(), None);
         let proof = proof.ok_or_else(|| RepositoryError::AppKey(name.clone()))?;

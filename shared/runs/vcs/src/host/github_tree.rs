@@ -15,7 +15,8 @@ pub(super) async fn list(
     repository: &str,
     sha: &str,
 ) -> Result<Option<Vec<TreeEntry>>, HostError> {
-    let (mut all, mut waiting) = (Vec::new(), vec![(String::new(), sha.to_owned())]);
+    let mut all = Vec::new();
+    let mut waiting = vec![(String::new(), sha.to_owned())];
     for _ in 0..MOST_DIRECTORIES {
         let Some((prefix, id)) = waiting.pop() else { break };
         let entries = match get(api, repository, &id, "?recursive=1").await? {

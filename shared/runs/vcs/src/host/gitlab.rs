@@ -130,7 +130,9 @@ impl Repository for GitLab {
     }
 
     async fn additions(&self, base: &str, head: &str) -> Result<Additions, HostError> {
-        let (project, base, head) = (&self.project, percent_encoded(base), percent_encoded(head));
+        let project = &self.project;
+        let base = percent_encoded(base);
+        let head = percent_encoded(head);
         let path = format!("{project}/repository/compare?from={base}&to={head}");
         let Compared { commits, diffs, compare_timeout } = self.api.get(&path).await?;
         let comparison = if commits.is_empty() && diffs.is_empty() && !compare_timeout {
@@ -144,13 +146,15 @@ impl Repository for GitLab {
     }
 
     async fn history(&self, sha: &str, page: usize) -> Result<Vec<HistoryCommit>, HostError> {
-        let (project, sha) = (&self.project, percent_encoded(sha));
+        let project = &self.project;
+        let sha = percent_encoded(sha);
         let path = format!("{project}/repository/commits?ref_name={sha}&per_page=100&page={page}");
         Ok(self.api.get::<Vec<ListedCommit>>(&path).await?.into_iter().map(Into::into).collect())
     }
 
     async fn file(&self, sha: &str, path: &str, limit: u64) -> Result<Option<Bytes>, HostError> {
-        let (path, sha) = (percent_encoded(path), percent_encoded(sha));
+        let path = percent_encoded(path);
+        let sha = percent_encoded(sha);
         let path = format!("{}/repository/files/{path}/raw?ref={sha}", self.project);
         let content = self.api.get_bytes(&path, limit).await?;
         // GitLab serves a link as the path of its target, which has no line break.
@@ -176,7 +180,8 @@ impl Repository for GitLab {
             self.project,
             percent_encoded(sha)
         );
-        let (mut path, mut tree) = (first.clone(), Vec::new());
+        let mut path = first.clone();
+        let mut tree = Vec::new();
         for _ in 0..TREE_PAGES {
             let response =
                 self.api.exchange(&Method::GET, &path, Bytes::new(), MAX_RESPONSE_BYTES).await?;
@@ -208,12 +213,14 @@ impl RepositoryHost for GitLab {
         description: &str,
         link: Option<&str>,
     ) -> Result<(), HostError> {
-        let (api, project) = (&self.api, &*self.project);
+        let api = &self.api;
+        let project = &*self.project;
         Status { api, project, commit, name: context, state, description, link }.set().await
     }
 
     async fn pull_request_of(&self, commit: &Commit) -> Result<Option<u64>, HostError> {
-        let (project, sha) = (&self.project, percent_encoded(&commit.sha));
+        let project = &self.project;
+        let sha = percent_encoded(&commit.sha);
         let path = format!("{project}/repository/commits/{sha}/merge_requests");
         let found: Vec<MergeRequest> = self.api.get(&path).await?;
         let merged = |request: &&MergeRequest| {
@@ -260,7 +267,8 @@ impl RepositoryHost for GitLab {
         existing: Option<u64>,
         text: &str,
     ) -> Result<(), HostError> {
-        let (notes, body) = (self.notes(pull_request), json!({"body": text}));
+        let notes = self.notes(pull_request);
+        let body = json!({"body": text});
         match existing {
             Some(ours) => {
                 let path = format!("{notes}/{ours}");

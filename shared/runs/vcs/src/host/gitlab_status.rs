@@ -124,7 +124,8 @@ impl Status<'_> {
 
     /// Sets the status in each pipeline of a commit in which it is pending.
     async fn end_pending(&self, sha: &str) -> Result<(), HostError> {
-        let (commit, name) = (percent_encoded(sha), percent_encoded(self.name));
+        let commit = percent_encoded(sha);
+        let name = percent_encoded(self.name);
         let path = format!("repository/commits/{commit}/statuses?name={name}&per_page=100");
         let jobs: Vec<Job> = self.read(&path).await?;
         let waiting = jobs.into_iter().filter(|job| job.status == "pending");

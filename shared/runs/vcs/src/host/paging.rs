@@ -98,7 +98,8 @@ impl Api {
         prefix: &str,
         enough: usize,
     ) -> Result<Vec<MarkedComment>, HostError> {
-        let (mut found, mut earlier) = (Vec::new(), 0);
+        let mut found = Vec::new();
+        let mut earlier = 0;
         for number in 1..=COMMENT_PAGES {
             let page: Page<Comment> = self.page(path, number).await?;
             let is_last = self.is_last(&page, earlier);

@@ -37,7 +37,8 @@ impl Command {
         if is_ours(text) {
             return None;
         }
-        let (mut fence, mut unknown) = (None, None);
+        let mut fence = None;
+        let mut unknown = None;
         for line in text.lines().map(str::trim_end) {
             match (fence, code_fence(line)) {
                 (None, None) => match Command::of_line(line) {

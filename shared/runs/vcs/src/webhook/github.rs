@@ -220,7 +220,8 @@ impl<'a> GitHubWebhook<'a> {
         // GitHub caps a commit's lists, and leaves them empty if they take too long to compute.
         let all_files = |commit: &PushedCommit| (1..FILES).contains(&commit.file_count());
         let whole = all_commits && push.commits.iter().all(all_files);
-        let (authors, title) = (authors(&push.commits), title(&push.commits, &push.after));
+        let authors = authors(&push.commits);
+        let title = title(&push.commits, &push.after);
         let files = whole.then(|| files(push.commits));
         let trigger = Trigger {
             commit: self.commit(push.after, branch, None),

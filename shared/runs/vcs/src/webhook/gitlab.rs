@@ -217,7 +217,8 @@ impl<'a> GitLabWebhook<'a> {
         if request.source_project_id != Some(request.target_project_id) {
             return Ok(Event::Nothing("merge requests from forks are not planned"));
         }
-        let (sha, branch) = (request.last_commit.id, request.target_branch);
+        let sha = request.last_commit.id;
+        let branch = request.target_branch;
         let trigger = Trigger {
             commit: self.commit(sha, branch, Some(request.iid)),
             files: None,

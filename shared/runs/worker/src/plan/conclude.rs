@@ -50,7 +50,8 @@ pub(super) async fn conclude(
         planned_outputs::offer(step, &saved.plan, module, prepared.state_name.clone());
     }
     let view = PlanView::new(&saved.plan);
-    let (changes, has_changes) = (counts(&view), view.is_applyable());
+    let changes = counts(&view);
+    let has_changes = view.is_applyable();
     let is_read_only = prepared.checkout.settings.estate.read_only;
     let mut has_work = has_changes || step.state.request.options.unresolved().is_some();
     if !has_work && saved.plan.mode == PlanMode::Destroy {
@@ -65,7 +66,8 @@ pub(super) async fn conclude(
         false => None,
     };
 
-    let (is_judged, mut too_long) = (has_changes && purpose != Purpose::Check, None);
+    let is_judged = has_changes && purpose != Purpose::Check;
+    let mut too_long = None;
     if is_judged {
         verdicts.extend(evaluate_policy(step, deployment, prepared, &saved).await);
         let checked = checks::run(step, deployment, &prepared.checkout, &saved, output);
@@ -73,8 +75,8 @@ pub(super) async fn conclude(
         verdicts.extend(found);
         output = checked;
         if let Some(runner) = runner.filter(|_| !is_read_only) {
-            let (durations, time) =
-                (deployment.durations(&step.run.estate.0), runner.longest_invocation());
+            let durations = deployment.durations(&step.run.estate.0);
+            let time = runner.longest_invocation();
             let calls =
                 handlers::apply::long_calls(&prepared.context, &saved, &durations, time).await?;
             too_long = (!calls.is_empty()).then(|| calls_too_long(&calls, runner));

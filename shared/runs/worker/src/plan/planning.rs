@@ -46,7 +46,8 @@ pub(super) async fn plan(
     purpose: Purpose,
     prepared: &mut Prepared,
 ) -> Result<ControlFlow<Answer, Planned>, StepError> {
-    let (kind, options) = (step.state.kind(), step.options());
+    let kind = step.state.kind();
+    let options = step.options();
     let request = request(step, deployment, purpose, prepared).await?;
     // Advice against `-target` does not apply to targets that the deployment has chosen.
     let advice = request.options.targeting_warning().filter(|_| kind.has_chosen_targets());

@@ -45,7 +45,8 @@ pub(super) async fn prepare(
     purpose: Purpose,
     access: DiskAccess,
 ) -> Result<ControlFlow<Answer, Prepared>, StepError> {
-    let (environment, estate) = (step.environment, step.run.estate.0.clone());
+    let environment = step.environment;
+    let estate = step.run.estate.0.clone();
     let mut checkout = Box::pin(Checkout::open(step, deployment)).await?;
     // Unreviewed code and the commands that prepare a checkout may write anywhere.
     if step.state.kind() == RunKind::Preview || checkout.bundle.settings.is_prepared() {
@@ -102,7 +103,8 @@ pub(super) async fn prepare(
     let is_scratch = (purpose == Purpose::Draft || is_new)
         && context.estate.read_header().await.map_err(RunError::from)?.is_none();
     if is_scratch {
-        (context.estate, context.contract) = (state.terraform.scratch_estate()?, None);
+        context.estate = state.terraform.scratch_estate()?;
+        context.contract = None;
     }
     let directory = bundle.root.join(&bundle.settings.directory);
     let state_name = StateName::new(state.backend(), &inputs.workspace, &directory, &bundle.root);

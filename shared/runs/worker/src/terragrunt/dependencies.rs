@@ -57,7 +57,8 @@ impl Dependency {
         let by_directory = json!({"type": BackendSettings::LOCAL, "config": {"path": path}});
         let note: Json = serde_json::from_str(&self.backend).unwrap_or_default();
         let by_backend = Some(&note["backend"]).filter(|it| it["type"] != BackendSettings::LOCAL);
-        let (mut outputs, mut planned) = (Outputs::new(), None);
+        let mut outputs = Outputs::new();
+        let mut planned = None;
         for backend in by_backend.into_iter().chain([&by_directory]) {
             let config = values::json::decode(backend["config"].to_string().as_bytes());
             let request = RemoteStateRequest {
@@ -135,8 +136,8 @@ fn with_placeholders(value: &Value) -> Value {
 }
 
 fn output_json(value: &Value) -> Result<String, String> {
-    let (sensitive, value) =
-        (value.deep_marks().is_secret(), with_placeholders(&value.unmark_deep()));
+    let sensitive = value.deep_marks().is_secret();
+    let value = with_placeholders(&value.unmark_deep());
     let ty = value.ty();
     let json = to_json(&value, &ty).map_err(|error| error.to_string())?;
     Ok(format!(r#"{{"sensitive":{sensitive},"type":{},"value":{json}}}"#, type_to_json(&ty)))

@@ -58,7 +58,8 @@ impl<'a> Terragrunt<'a> {
         let function = step.environment;
         // The path of a socket must be short, so this is not in the scratch directory.
         let folder = tempfile::tempdir().map_err(machine)?;
-        let (socket, bin) = (folder.path().join("socket"), folder.path().join("bin"));
+        let socket = folder.path().join("socket");
+        let bin = folder.path().join("bin");
         let terraform = BuiltIn::Terraform.install(function, folder.path()).map_err(machine)?;
         std::fs::create_dir(&bin)
             .and_then(|()| std::fs::write(bin.join("git"), GIT))

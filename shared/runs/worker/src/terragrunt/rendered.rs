@@ -211,7 +211,8 @@ impl TerraformBlock {
         ];
         for (kind, hooks) in hooks {
             for (name, hook) in hooks.iter().flatten() {
-                let (plans, applies) = (has(&hook.commands, PLAN), has(&hook.commands, last));
+                let plans = has(&hook.commands, PLAN);
+                let applies = has(&hook.commands, last);
                 let is_lost =
                     if kind == "before_hook" { applies && !plans } else { applies || plans };
                 if is_lost && hook.condition != Some(false) {
@@ -222,7 +223,8 @@ impl TerraformBlock {
             }
         }
         for (name, block) in self.extra_arguments.iter().flatten() {
-            let (plans, applies) = (has(&block.commands, PLAN), has(&block.commands, APPLY));
+            let plans = has(&block.commands, PLAN);
+            let applies = has(&block.commands, APPLY);
             match block.has_effect() {
                 Ok(true) if plans != applies => found.push(format!(
                     "its extra_arguments {name:?} set variables for only one of `plan` and `apply`, but the plan is what is applied. List both in `commands`"

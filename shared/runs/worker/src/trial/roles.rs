@@ -58,7 +58,8 @@ pub(super) async fn try_all(
 }
 
 fn untried((estate, settings): (&String, &DeployedEstate)) -> Vec<RoleAttempt> {
-    let (plan, apply) = (&settings.plan.role, &settings.apply.role);
+    let plan = &settings.plan.role;
+    let apply = &settings.apply.role;
     let roles = match plan == apply {
         true => vec![(plan, Purpose::Shared)],
         false => vec![(plan, Purpose::Plan), (apply, Purpose::Apply)],
@@ -136,7 +137,8 @@ impl Session<'_> {
                 let keys = output
                     .credentials
                     .ok_or_else(|| Assumption::Failed("STS returned no credentials".to_owned()))?;
-                let (id, secret) = (keys.access_key_id, keys.secret_access_key);
+                let id = keys.access_key_id;
+                let secret = keys.secret_access_key;
                 Ok(Some(Credentials::new(id, secret, Some(keys.session_token), None, "trial")))
             }
             Err(error) => match error.code() {

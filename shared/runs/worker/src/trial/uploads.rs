@@ -46,7 +46,8 @@ fn refused<T>(result: Result<T, StoreError>, condition: &str) -> Tried {
 
 async fn streamed(step: &Step<'_>) -> Tried {
     let content: Bytes = (0..=250).cycle().take(STREAMED_BYTES).collect();
-    let (store, key) = (&step.stores.artifacts, run_store::trial::upload_key(&step.run.run)?);
+    let store = &step.stores.artifacts;
+    let key = run_store::trial::upload_key(&step.run.run)?;
     let file = step.environment.scratch.join("trial-upload");
     tokio::fs::create_dir_all(&step.environment.scratch).await?;
     tokio::fs::write(&file, &content).await?;

@@ -19,7 +19,8 @@ use views::run_report::{DiffRow, PlanReport, RunReport};
 const TRIGGERING: &str = "module.service.aws_lb.front";
 
 fn triggered() -> InvocationTrigger {
-    let (resource, event) = (TRIGGERING.parse().unwrap(), ActionEvent::AfterCreate);
+    let resource = TRIGGERING.parse().unwrap();
+    let event = ActionEvent::AfterCreate;
     InvocationTrigger::Lifecycle(LifecycleTrigger { resource, event, block: 0, position: 0 })
 }
 
@@ -79,7 +80,8 @@ fn every_view_shows_arguments_and_hides_secrets() {
 
 #[test]
 fn the_json_of_a_plan_flags_every_secret_argument() {
-    let (plan, mut out) = (invoking(triggered()), Vec::new());
+    let plan = invoking(triggered());
+    let mut out = Vec::new();
     views::plan_json::write_plan(&PlanView::new(&plan), &PlanDocument::default(), &mut out)
         .unwrap();
     let document: serde_json::Value = serde_json::from_slice(&out).unwrap();

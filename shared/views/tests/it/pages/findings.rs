@@ -24,7 +24,8 @@ fn finding(kind: FindingKind, address: &str, attribute: &str, values: (&str, &st
 }
 
 fn attribution(principal: &str, call: &str) -> Attribution {
-    let (principal, call) = (principal.to_owned(), call.to_owned());
+    let principal = principal.to_owned();
+    let call = call.to_owned();
     let event = Some("5f1c9d0e-7b1a-4c55-9a0e-2d3f6b8c4e71".to_owned());
     Attribution { principal, call, time: NOW - DAY, event, ..Attribution::default() }
 }
@@ -56,7 +57,8 @@ fn estate(name: &str, findings: Vec<Finding>) -> EstateDrift {
     let check = |days: i64| {
         let objects = if days < 2 { objects } else { 0 };
         let outcome = if objects > 0 { DriftOutcome::Drifted } else { DriftOutcome::Clean };
-        let (run, at) = (format!("r{days}"), NOW - days * DAY);
+        let run = format!("r{days}");
+        let at = NOW - days * DAY;
         (DriftLook { run, at, outcome, objects, code: None, link: None }, Vec::new())
     };
     EstateDrift { findings, ..EstateDrift::new(name, (0..7).map(check).collect()) }
@@ -78,7 +80,8 @@ pub(super) fn forty_estates(text: &str) -> DriftReport {
     let scaled = finding(Unmanaged, "aws_autoscaling_group.web", "desired_capacity", ("2", "6"));
     let tag =
         |key: &str| finding(Changed, "aws_s3_bucket.logs", &format!("tags.{key}"), ("null", "1"));
-    let (by, reason) = ("grace".to_owned(), text.to_owned());
+    let by = "grace".to_owned();
+    let reason = text.to_owned();
     let acknowledged = Finding {
         acknowledgement: Some(Acknowledgement { by, reason, until: NOW + 7 * DAY }),
         ..finding(
@@ -88,7 +91,8 @@ pub(super) fn forty_estates(text: &str) -> DriftReport {
             ("\"m7g.large\"", "\"m7g.xlarge\""),
         )
     };
-    let (event, other_principals) = (Some(text.to_owned()), vec![text.to_owned()]);
+    let event = Some(text.to_owned());
+    let other_principals = vec![text.to_owned()];
     let named = Finding {
         attribution: Some(Attribution { event, other_principals, ..attribution(text, text) }),
         configuration: Some(edit(&text.replace('`', ""), Some(text))),
@@ -98,8 +102,8 @@ pub(super) fn forty_estates(text: &str) -> DriftReport {
     let mut tags: Vec<_> = (0..10).map(|number| tag(&format!("Team{number}"))).collect();
     tags[0].automatic_revert = Some(AutomaticRevert::LimitReached { limit: 3 });
     let mut failed = estate("identity", Vec::new());
-    (failed.looks[0].outcome, failed.looks[0].code) =
-        (DriftOutcome::NotChecked, Some("credentials".into()));
+    failed.looks[0].outcome = DriftOutcome::NotChecked;
+    failed.looks[0].code = Some("credentials".into());
     let mut estates = vec![
         estate("network", vec![port, Finding { muted: true, ..tag("CostCentre") }, scaled.clone()]),
         estate("shop", vec![Finding { action: Action::Create, ..gone }, replaced]),
@@ -226,11 +230,13 @@ fn a_revert_comes_first_unless_it_replaces_the_object() {
 #[test]
 fn text_names_the_findings_that_need_no_attention_on_request() {
     let text = |quiet| {
-        let (report, mut text) = (forty_estates("Load test"), Vec::new());
+        let report = forty_estates("Load test");
+        let mut text = Vec::new();
         report.write_text_with(Colour::Plain, &str::to_owned, quiet, &mut text).unwrap();
         String::from_utf8(text).unwrap()
     };
-    let (counted, listed) = (text(QuietFindings::Counted), text(QuietFindings::Listed));
+    let counted = text(QuietFindings::Counted);
+    let listed = text(QuietFindings::Listed);
     assert!(
         counted.contains("1 muted, 1 not managed. `plumb drift -all` lists them."),
         "{counted}"

@@ -3,7 +3,8 @@
 /// Splits a page into its tags, each as `<name attribute …>` without values, and its text. The
 /// contents of scripts and styles are skipped.
 pub(super) fn read(page: &str) -> (Vec<String>, String) {
-    let (mut tags, mut text) = (Vec::new(), String::new());
+    let mut tags = Vec::new();
+    let mut text = String::new();
     let mut rest = page;
     while let Some(at) = rest.find('<') {
         text.push_str(&rest[..at]);

@@ -104,7 +104,8 @@ fn a_page_of_the_api_has_a_form_that_decides_about_the_plan_that_it_shows() {
     let mut harmless = scenes::waiting();
     let plan = harmless.plan.as_mut().unwrap();
     plan.changes.retain(|change| change.danger == Danger::None);
-    (plan.counts.replace, plan.counts.destroy) = (0, 0);
+    plan.counts.replace = 0;
+    plan.counts.destroy = 0;
     let button = "class=\"approve\">Approve: 4 to add, 4 to change</button>";
     assert!(decision_page(&harmless).contains(button));
 }
@@ -277,7 +278,8 @@ fn a_comment_says_what_is_lost_first() {
 fn a_plan_that_leaves_something_out_says_so() {
     let mut run = scenes::waiting();
     let plan = run.plan.as_mut().unwrap();
-    (plan.complete, plan.targeted) = (false, true);
+    plan.complete = false;
+    plan.targeted = true;
     let mut text = Vec::new();
     write_summary(plan, Colour::Plain, &mut text).unwrap();
     for rendered in [String::from_utf8(text).unwrap(), page(&run), comment(&run, options())] {

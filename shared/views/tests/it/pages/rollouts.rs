@@ -17,7 +17,8 @@ fn headline(what: &str, who: &str) -> Headline {
 }
 
 fn estate(stage: &str, layer: &str, status: &str) -> RolloutEstate {
-    let (name, address) = (format!("{stage}-{layer}"), "module.logs.aws_cloudwatch_log_group.this");
+    let name = format!("{stage}-{layer}");
+    let address = "module.logs.aws_cloudwatch_log_group.this";
     let value = RowValue::Change("30".into(), "90".into());
     let row = DiffRow {
         mark: Mark::Change,
@@ -62,7 +63,8 @@ fn rollout(title: &str) -> RolloutPage {
         ["network", "data", "app"]
             .map(|it| estate("production", it, "queued (after stage staging)")),
     );
-    let (commit, headline) = ("1a2b3c4".into(), Some(headline(title, "ada")));
+    let commit = "1a2b3c4".into();
+    let headline = Some(headline(title, "ada"));
     RolloutPage {
         commit,
         headline,
@@ -81,7 +83,8 @@ pub(super) fn home_page(title: &str) -> String {
     let mut runs: Vec<RunRow> =
         rollout(title).estates.into_iter().filter_map(|it| it.run).collect();
     for run in &mut runs[1..] {
-        (run.status, run.changes) = ("queued (after another run)".into(), String::new());
+        run.status = "queued (after another run)".into();
+        run.changes = String::new();
     }
     let estate = |run: &RunRow| EstateRow {
         name: run.estate.clone(),
@@ -118,8 +121,8 @@ fn a_headline_stays_text() {
 #[test]
 fn errors_come_first_and_the_button_repeats_what_is_dangerous() {
     let mut page = rollout(TITLE);
-    (page.estates[0].caution, page.estates[0].plan) =
-        (Some("rollback".into()), scenes::waiting().plan);
+    page.estates[0].caution = Some("rollback".into());
+    page.estates[0].plan = scenes::waiting().plan;
     page.estates[5].errors = vec![Message { error: true, text: "No such role".into() }];
     let page = site("grace").rollout_page(&page).html;
     let (before, rest) = page.split_once("class=\"approve bad\">").unwrap();

@@ -403,10 +403,12 @@ pub(super) fn with_texts(mut run: RunReport, text: &str) -> RunReport {
     run.status = own();
     run.run = Some(own());
     for fact in &mut run.facts {
-        (fact.name, fact.value) = (own(), own());
+        fact.name = own();
+        fact.value = own();
     }
     for step in &mut run.path {
-        (step.name, step.note) = (own(), own());
+        step.name = own();
+        step.note = own();
     }
     if let Some(next) = &mut run.next {
         next.sentence = own();

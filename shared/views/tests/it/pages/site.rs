@@ -11,7 +11,8 @@ use views::run_report::Tone;
 const NOW: i64 = 1_768_800_000;
 
 pub(super) fn site(user: &str) -> Site {
-    let (principal, user) = (user.to_owned(), user.to_owned());
+    let principal = user.to_owned();
+    let user = user.to_owned();
     Site { root: "./".into(), principal, user, has_session: true, ..Site::default() }
 }
 

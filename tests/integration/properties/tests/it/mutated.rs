@@ -33,7 +33,8 @@ fn mutate(input: &mut Vec<u8>, random: &mut Random) {
         3 | 4 => input[at] = SPECIAL[random.below(SPECIAL.len())],
         5 => drop(input.drain(at..end)),
         6 => {
-            let (copy, to) = (input[at..end].to_vec(), random.below(input.len()));
+            let copy = input[at..end].to_vec();
+            let to = random.below(input.len());
             input.splice(to..to, copy);
         }
         _ => input.truncate(at),
@@ -50,7 +51,8 @@ fn holds_for_mutants(target: &str, property: fn(&[u8]) -> bool) {
         seeds.push(seed);
     }
     let mutants = std::env::var("MUTANTS").map_or(MUTANTS, |count| count.parse().unwrap());
-    let (mut random, mut accepted) = (Random(0x9e37_79b9_7f4a_7c15), 0);
+    let mut random = Random(0x9e37_79b9_7f4a_7c15);
+    let mut accepted = 0;
     for _ in 0..mutants {
         let mut input = seeds[random.below(seeds.len())].clone();
         for _ in 0..=random.below(2) {

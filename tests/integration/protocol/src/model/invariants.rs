@@ -39,7 +39,8 @@ pub(crate) fn serializable(model: &Model, state: &State) -> Result<(), Invariant
                 }
             }
             for record in 0..RECORDS {
-                let (own, other) = (state.changed[reader][record], state.changed[writer][record]);
+                let own = state.changed[reader][record];
+                let other = state.changed[writer][record];
                 if own != 0 && other != 0 {
                     before[reader.min(writer)][reader.max(writer)] |=
                         (own < other) == (reader < writer);

@@ -15,7 +15,8 @@ fn the_same_seed_takes_the_same_course() {
     let seeds = if std::env::var_os("PLUMB_TEST_SOAK").is_some() { 30 } else { 4 };
     for seed in 0..seeds {
         let run = || Simulation::new(seed).run().unwrap();
-        let (one, other) = (run(), run());
+        let one = run();
+        let other = run();
         assert_eq!(one.steps, other.steps, "seed {seed}");
         assert_eq!(one.trace.fingerprint(), other.trace.fingerprint(), "seed {seed}");
     }
@@ -47,8 +48,9 @@ fn check(
     reached: Vec<Situation>,
     is_enough: fn(&[Situation]) -> bool,
 ) -> Vec<Situation> {
-    let (seeds, failures, reached) =
-        (Mutex::new(seeds), Mutex::new(Vec::new()), Mutex::new(reached));
+    let seeds = Mutex::new(seeds);
+    let failures = Mutex::new(Vec::new());
+    let reached = Mutex::new(reached);
     let next = || {
         let is_over = failures.lock().unwrap().len() >= 5 || is_enough(&reached.lock().unwrap());
         if is_over { None } else { seeds.lock().unwrap().next() }
@@ -82,7 +84,8 @@ fn what_must_always_hold_holds_for_every_seed() {
     let (reached, required) = match (number("SIMULATION_FIRST"), number("SIMULATION_SEEDS")) {
         (None, None) => (check_until_all_are_reached(), 1),
         (first, seeds) => {
-            let (first, seeds) = (first.unwrap_or(1), seeds.unwrap_or(MOST_SEEDS));
+            let first = first.unwrap_or(1);
+            let seeds = seeds.unwrap_or(MOST_SEEDS);
             (
                 check(first..first + seeds, Vec::new(), |_| false),
                 (seeds / SEEDS_PER_SITUATION).min(5),

@@ -52,7 +52,8 @@ fn cycles(files: &[(PathBuf, String)], allowed: &[Import]) -> BTreeMap<String, B
     let mut cycles = BTreeMap::new();
     for (from, targets) in &imports {
         for (to, causes) in targets {
-            let (mut reached, mut open) = (BTreeSet::new(), vec![to]);
+            let mut reached = BTreeSet::new();
+            let mut open = vec![to];
             while let Some(module) = open.pop() {
                 let next = imports.get(module).into_iter().flat_map(BTreeMap::keys);
                 open.extend(next.filter(|it| reached.insert(*it)));

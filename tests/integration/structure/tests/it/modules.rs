@@ -36,7 +36,8 @@ impl<'a> Modules<'a> {
 
     /// Reads tokens up to the end of the module at `path`.
     fn read(&mut self, path: &Path<'a>, tokens: &mut &[&'a str]) {
-        let (mut module, mut depth) = (Module::default(), 0);
+        let mut module = Module::default();
+        let mut depth = 0;
         loop {
             match **tokens {
                 ["mod", name, "{", ..] => {

@@ -285,7 +285,8 @@ fn an_action_that_was_cut_off_is_in_doubt_and_not_invoked_again() {
     for (event, made) in [("before_create", false), ("after_create", true)] {
         let settled = planned(event);
         let before = settled.calls().iter().filter(|call| call.phase != "started").count();
-        let (mut cut_off, mut finished) = (0, 0);
+        let mut cut_off = 0;
+        let mut finished = 0;
         for call in 1.. {
             let estate = settled.copy();
             let number = (before + call).to_string();

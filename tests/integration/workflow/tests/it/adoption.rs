@@ -55,7 +55,8 @@ fn assert_doubted(killed: &Estate, apply: &[&str], environment: &[(&str, &str)],
 #[test]
 fn an_object_that_does_not_fit_the_call_is_a_candidate() {
     let killed = killed(TAGS, &[IDENTITY]);
-    let (foreign, late) = (killed.copy(), killed.copy());
+    let foreign = killed.copy();
+    let late = killed.copy();
     foreign.drift("new", "tags", json!({"team": "search", "owner": "payments"}));
     edit_record(&late, |record| {
         record["claim"]["started"] = json!(record["claim"]["started"].as_i64().unwrap() - 3601);
@@ -72,7 +73,8 @@ fn adoption_finishes_the_create() {
     let killed = killed(TAGS, &[IDENTITY]);
     killed.drift("new", "tags", Value::Null);
     // A run that takes over knows the object's configuration only from the crashed run's claim.
-    let (resumed, taken_over) = (killed.copy(), killed.copy());
+    let resumed = killed.copy();
+    let taken_over = killed.copy();
     assert!(resumed.run_with(RESUME, &[IDENTITY]).status.success());
     taken_over.configure(&thing("size = 2"));
     taken_over.run_with(&["plan", "-out=other.bin"], &[IDENTITY]);
@@ -98,7 +100,8 @@ fn a_crash_while_the_create_is_finished_neither_records_nor_loses_the_object() {
     killed.run_with(&["plan", "-out=plan.bin"], &[IDENTITY]);
     kill_during(&killed, RESUME, &|| !killed.names().is_empty());
     killed.drift("new", "tags", Value::Null);
-    let (resumed, taken_over) = (killed.copy(), killed.copy());
+    let resumed = killed.copy();
+    let taken_over = killed.copy();
     for (estate, apply) in [(&resumed, RESUME), (&taken_over, TAKE_OVER)] {
         kill_during(estate, apply, &|| !estate.thing("new")["tags"].is_null());
         assert!(estate.recorded().is_empty());
@@ -173,7 +176,8 @@ fn the_doubt_of_an_object_without_a_key_lists_similar_objects() {
 /// A copy of `killed` with the claim and the object of a record that release bdb9b435 wrote for the same configuration.
 fn as_released(killed: &Estate, fixture: &str) -> Estate {
     let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/claims-bdb9b435");
-    let (estate, mut released) = (killed.copy(), read_json(&fixtures.join(fixture)));
+    let estate = killed.copy();
+    let mut released = read_json(&fixtures.join(fixture));
     if let Some(object) = released.get_mut("object") {
         object["values"]["id"] = json!(id(&estate));
     }

@@ -52,8 +52,8 @@ fn each_used_alias_starts_one_and_few_are_alive_at_a_time() {
     let estate = estate(|n| thing(&format!("t{n}"), n, if n == 9 { "" } else { "test_thing.t9" }));
     assert_eq!(processes(&estate, &["validate"]), (1, 1));
     // The apply starts each provider once more, to validate the plan.
-    let (plan, apply) =
-        (["plan", "-parallelism=3", "-out=plan"], ["apply", "-parallelism=3", "plan"]);
+    let plan = ["plan", "-parallelism=3", "-out=plan"];
+    let apply = ["apply", "-parallelism=3", "plan"];
     for (arguments, starts) in [(plan, ALIASES), (apply, 2 * ALIASES)] {
         let (started, alive) = processes(&estate, &arguments);
         assert!(started == starts && alive <= 3, "{arguments:?}: {started} started, {alive} alive");

@@ -29,7 +29,8 @@ pub(crate) fn die_everywhere(
 ) -> usize {
     let before = settled.calls().iter().filter(|call| call.phase != "started").count();
     let parallelism = format!("-parallelism={parallelism}");
-    let (next, over) = (AtomicUsize::new(1), AtomicBool::new(false));
+    let next = AtomicUsize::new(1);
+    let over = AtomicBool::new(false);
     let last = AtomicUsize::new(0);
     let work = || {
         while !over.load(Ordering::SeqCst) {

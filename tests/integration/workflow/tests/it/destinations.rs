@@ -95,13 +95,14 @@ fn only_its_own_plan_repeats_a_create_that_a_release_has_claimed() {
     let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures");
     let killed = killed(HERE);
     for fixture in ["claims-bdb9b435/applying.json", "claims-5fbe3a42/applying.json"] {
-        let (mut released, own) =
-            (read_json(&fixtures.join(fixture)), read_json(&record_file(&killed)));
+        let mut released = read_json(&fixtures.join(fixture));
+        let own = read_json(&record_file(&killed));
         for field in ["transaction", "attempt", "started", "provider"] {
             released["claim"][field] = own["claim"][field].clone();
         }
         std::fs::write(record_file(&killed), released.to_string()).unwrap();
-        let (taken_over, resumed) = (killed.copy(), killed.copy());
+        let taken_over = killed.copy();
+        let resumed = killed.copy();
         remove_object(&taken_over, "new");
         taken_over.run_with(TAKE_OVER, &CLOUD).assert_failed(&["does not say where the call went"]);
         assert_eq!((taken_over.in_doubt().len(), taken_over.started("create")), (1, 1));

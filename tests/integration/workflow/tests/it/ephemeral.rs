@@ -91,7 +91,8 @@ fn another_process_that_goes_on_opens_it_again() {
     let ended = || estate.calls().iter().filter(|call| call.phase != "started").count();
     let planned = ended();
     estate.succeed(&["validate", "-plan=plan.bin"]);
-    let (validation, before) = (ended() - planned, estate.calls().len());
+    let validation = ended() - planned;
+    let before = estate.calls().len();
     // The process is killed at the first create, while the token is open.
     let death = ("TEST_PROVIDER_KILL_PARENT_AFTER", &*(ended() + validation + 4).to_string());
     let ran = estate.run_with(&["apply", "-parallelism=1", "plan.bin"], &[tokens, death]);

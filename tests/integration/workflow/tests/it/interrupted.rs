@@ -42,7 +42,8 @@ fn interrupt(child: &Child) {
 /// Interrupts an apply, and reads its output until it has noticed: two signals in quick succession may arrive as one.
 fn interrupt_once(child: &mut Child) {
     interrupt(child);
-    let (stdout, mut said) = (child.stdout.as_mut().unwrap(), Vec::new());
+    let stdout = child.stdout.as_mut().unwrap();
+    let mut said = Vec::new();
     while !said.ends_with(b"Gracefully shutting down") {
         let mut byte = [0];
         stdout.read_exact(&mut byte).unwrap();

@@ -119,7 +119,8 @@ fn a_redefinition_that_showed_no_change_keeps_a_newer_value() {
             + &thing("y", "y", &format!("size = {y}"))
             + &output(value)
     };
-    let (plain, rewritten) = ("test_thing.x.size", "try(test_thing.x.size, 0)");
+    let plain = "test_thing.x.size";
+    let rewritten = "try(test_thing.x.size, 0)";
     let estate = planned(&with(1, 1, plain), &with(1, 2, rewritten), &with(2, 1, plain));
     estate.succeed(&["apply", "new"]);
     estate.succeed(&["apply", "old"]);

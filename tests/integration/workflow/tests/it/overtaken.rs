@@ -21,7 +21,8 @@ fn planned(before: &str, after: &str) -> Estate {
 #[test]
 fn new_protection_and_changed_dependencies_refuse_a_plan() {
     let x = || thing("x", "");
-    let (literal, referring) = (thing("y", "kind = \"x\""), thing("y", "kind = test_thing.x.name"));
+    let literal = thing("y", "kind = \"x\"");
+    let referring = thing("y", "kind = test_thing.x.name");
     let renamed = "resource \"test_thing\" \"z\" { name = \"x\" }\nmoved {\nfrom = test_thing.x\nto = test_thing.z\n}\n";
     for (before, ours, theirs, says) in [
         (

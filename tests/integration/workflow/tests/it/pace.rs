@@ -77,7 +77,8 @@ impl Pace {
         seconds: u32,
         environment: &[(&str, &str)],
     ) -> Vec<Ran> {
-        let (mut parts, mut idle) = (Vec::new(), 0);
+        let mut parts = Vec::new();
+        let mut idle = 0;
         loop {
             let before = changes_started(estate);
             let ran = self.part(estate, seconds, environment);

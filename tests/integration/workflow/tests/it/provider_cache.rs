@@ -27,7 +27,8 @@ fn schema_calls(estate: &Estate, environment: &[(&str, &str)]) -> usize {
 #[test]
 fn a_schema_is_requested_once_and_is_the_same_from_the_cache() {
     for protocol in PROTOCOLS {
-        let (estate, environment) = (estate(), [("TEST_PROVIDER_PROTOCOL", protocol)]);
+        let estate = estate();
+        let environment = [("TEST_PROVIDER_PROTOCOL", protocol)];
         let fresh = estate.trace(&["providers", "schema", "-json"], &environment);
         let cached = estate.trace(&["providers", "schema", "-json"], &environment);
         assert_eq!((fresh.calls("GetProviderSchema"), cached.calls("")), (1, 0));

@@ -52,7 +52,8 @@ fn the_old_object_goes_first() {
     assert!(planned.flat().contains("forces replacement"), "{}", planned.said());
     estate.succeed(&["apply", "plan.bin"]);
     assert_eq!(estate.thing("one")["kind"], "new");
-    let (delete, create) = (last(&estate, "delete", "one"), last(&estate, "create", "one"));
+    let delete = last(&estate, "delete", "one");
+    let create = last(&estate, "create", "one");
     let update = last(&estate, "update", "user");
     assert!(delete.1 < create.0 && create.1 < update.0);
     assert_eq!(estate.thing("user")["tags"]["uses"], estate.thing("one")["id"]);
@@ -65,7 +66,8 @@ fn the_new_object_comes_first_where_the_configuration_says_so() {
     estate.configure(&thing("new", true, ""));
     estate.succeed(&["apply", "-auto-approve"]);
     assert_eq!(estate.thing("one")["kind"], "new");
-    let (delete, create) = (last(&estate, "delete", "one"), last(&estate, "create", "one"));
+    let delete = last(&estate, "delete", "one");
+    let create = last(&estate, "create", "one");
     let update = last(&estate, "update", "user");
     assert!(create.1 < update.0 && update.1 < delete.0, "users move before the old object goes");
     estate.assert_settled();

@@ -181,7 +181,8 @@ impl Clone {
     #[track_caller]
     fn succeed(&self, mut command: Command) -> String {
         let Output { status, stdout, stderr } = command.output().unwrap();
-        let (stdout, stderr) = (String::from_utf8_lossy(&stdout), String::from_utf8_lossy(&stderr));
+        let stdout = String::from_utf8_lossy(&stdout);
+        let stderr = String::from_utf8_lossy(&stderr);
         assert!(status.success(), "{command:?}\n{stdout}\n{stderr}");
         stdout.into_owned()
     }

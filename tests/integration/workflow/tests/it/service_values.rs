@@ -5,7 +5,8 @@ use serde_json::json;
 
 #[test]
 fn only_an_unset_value_that_a_service_sets_may_change_before_its_object_is_deleted() {
-    let (replace, destroy) = ("-replace=test_thing.db", "-destroy");
+    let replace = "-replace=test_thing.db";
+    let destroy = "-destroy";
     for (arguments, option, attribute, passes) in [
         ("", replace, "engine_version", true),
         ("", destroy, "engine_version", true),

@@ -62,7 +62,8 @@ fn assert_once(estate: &Estate, seed: u64) -> BTreeSet<String> {
 
 /// Asserts that every object was created or is reported as in doubt, and that none was created twice.
 fn assert_nothing_is_lost(estate: &Estate, last: &Ran, count: usize, seed: u64) {
-    let (there, doubt) = (assert_once(estate, seed), estate.in_doubt());
+    let there = assert_once(estate, seed);
+    let doubt = estate.in_doubt();
     let recorded = estate.recorded();
     assert!(there.is_superset(&recorded), "seed {seed}: {}", last.said());
     let accounted: BTreeSet<String> = recorded.union(&doubt).cloned().collect();

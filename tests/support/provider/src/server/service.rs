@@ -657,8 +657,10 @@ impl Provider for Service {
         let mut logged = self.begin("invoke", &request.action_type, act.name.clone())?;
         let password = config.attribute("password");
         logged.call.password = password.and_then(|p| Some(p.as_str()?.to_owned()));
-        let (world, mut call) = (logged.world.clone(), logged.call.clone());
-        let (parent_killer, stop) = (self.parent_killer.clone(), self.stop());
+        let world = logged.world.clone();
+        let mut call = logged.call.clone();
+        let parent_killer = self.parent_killer.clone();
+        let stop = self.stop();
         let (say, said) = tokio::sync::mpsc::channel(16);
         tokio::spawn(async move {
             let event = |ty| Ok(wire::invoke_action::Event { r#type: Some(ty) });

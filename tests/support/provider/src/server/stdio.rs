@@ -60,7 +60,8 @@ where
     }
 
     fn call(&mut self, request: http::Request<Body>) -> Self::Future {
-        let (pipe, lines) = (self.pipe.clone(), self.lines);
+        let pipe = self.pipe.clone();
+        let lines = self.lines;
         let response = self.provider.call(request);
         Box::pin(async move {
             for (channel, name) in CHANNELS {

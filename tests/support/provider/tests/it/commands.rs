@@ -28,7 +28,8 @@ async fn run(
 
 #[tokio::test]
 async fn a_command_has_our_environment_and_its_own_and_its_output_comes_line_by_line() {
-    let (host, folder) = (host(), tempfile::tempdir().unwrap());
+    let host = host();
+    let folder = tempfile::tempdir().unwrap();
     let script =
         "echo $GIVEN; test -n \"$PATH\" && pwd; echo err >&2; cat; printf 'no end'; exit 3";
     let (end, lines) = run(&host, &shell(&folder, script)).await;
@@ -43,7 +44,8 @@ async fn a_command_has_our_environment_and_its_own_and_its_output_comes_line_by_
 
 #[tokio::test]
 async fn what_ends_no_line_is_shown_after_a_moment() {
-    let (host, folder) = (host(), tempfile::tempdir().unwrap());
+    let host = host();
+    let folder = tempfile::tempdir().unwrap();
     let script = "printf 'wait...'; for i in $(seq 3000); do [ -e shown ] && break; sleep 0.02; done; echo done";
     let lines = Mutex::new(Vec::new());
     let show = |line: &str| {
@@ -56,7 +58,8 @@ async fn what_ends_no_line_is_shown_after_a_moment() {
 
 #[tokio::test]
 async fn what_cannot_be_started_says_why() {
-    let (host, folder) = (host(), tempfile::tempdir().unwrap());
+    let host = host();
+    let folder = tempfile::tempdir().unwrap();
     let of = |program: &str| CommandRequest { program: program.into(), ..shell(&folder, "true") };
     let missing = run(&host, &of("no-such-program")).await.0.unwrap_err();
     assert_eq!(
@@ -80,7 +83,8 @@ fn child(folder: &TempDir) -> Option<i32> {
 #[tokio::test]
 async fn a_command_that_is_stopped_or_dropped_ends_with_all_that_it_started() {
     for stopped in [true, false] {
-        let (host, folder) = (host(), tempfile::tempdir().unwrap());
+        let host = host();
+        let folder = tempfile::tempdir().unwrap();
         let command = shell(&folder, ENDLESS);
         let begun = async {
             while child(&folder).is_none() {
@@ -104,7 +108,8 @@ async fn a_command_that_is_stopped_or_dropped_ends_with_all_that_it_started() {
 
 #[tokio::test]
 async fn what_a_command_leaves_running_stays() {
-    let (host, folder) = (host(), tempfile::tempdir().unwrap());
+    let host = host();
+    let folder = tempfile::tempdir().unwrap();
     let (end, _) =
         run(&host, &shell(&folder, "sleep 600 > /dev/null 2>&1 & echo $! > child")).await;
     assert_eq!(end, Ok(CommandEnd::Exited(0)));

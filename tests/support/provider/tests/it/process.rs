@@ -114,7 +114,8 @@ async fn an_impostor_is_refused() {
 #[tokio::test]
 async fn one_that_dies_is_reported_by_the_call_without_its_debug_log() {
     for (last, quoted) in [("[DEBUG] waiting", ""), ("panic: no memory", "panic: no memory")] {
-        let (host, program) = (host(), command(&[]).program);
+        let host = host();
+        let program = command(&[]).program;
         let script = format!("echo '[DEBUG] password: hunter2\n{last}' >&2; exec {program:?}");
         let logging =
             PluginCommand { program: "/bin/sh".into(), args: vec!["-c".into(), script.into()] };
@@ -163,7 +164,8 @@ async fn a_schema_is_asked_for_once() {
 
 #[tokio::test]
 async fn outside_the_cli_a_plugins_background_processes_end_with_it() {
-    let (host, file) = (host(), tempfile::NamedTempFile::new().unwrap());
+    let host = host();
+    let file = tempfile::NamedTempFile::new().unwrap();
     let script = r#"(sleep 600 & echo $! >"$1"); exec "$0""#;
     let args = ["-c", script, crate::scene::PROGRAM, file.path().to_str().unwrap()];
     let plugin = PluginCommand { program: "/bin/sh".into(), args: args.map(Into::into).into() };

@@ -306,7 +306,9 @@ impl State {
     fn review(&self, body: &Value) -> Answer {
         let asked = &body["spec"]["resourceAttributes"];
         let text = |name: &str| asked[name].as_str().unwrap_or_default().to_owned();
-        let (verb, resource, namespace) = (text("verb"), text("resource"), text("namespace"));
+        let verb = text("verb");
+        let resource = text("resource");
+        let namespace = text("namespace");
         let scoped = match namespace.is_empty() {
             true => format!("all {resource}"),
             false => resource.clone(),

@@ -90,7 +90,8 @@ impl<'a> Attempts<'a> {
         source: Source,
         estate: EstateReference,
     ) -> Result<(Unpacked<'a>, RunSource), StepError> {
-        let (root, sources) = (self.sandbox.checkout(), self.sandbox.target.sources.clone());
+        let root = self.sandbox.checkout();
+        let sources = self.sandbox.target.sources.clone();
         match source {
             Source::Head(head) => {
                 let source = RunSource::Commit(head.clone());
@@ -114,7 +115,8 @@ impl<'a> Attempts<'a> {
         records: Option<Arc<dyn RecordStore>>,
     ) -> Result<Step<'a>, StepError> {
         let environment = &self.sandbox.environment;
-        let (clock, random) = (environment.clock.clone(), environment.random.clone());
+        let clock = environment.clock.clone();
+        let random = environment.random.clone();
         let states = RunStates::new(Arc::new(MemoryStore::new()), clock, random);
         let stores = run_step::dry_run::stores(records, self.artifacts.clone());
         Step::begin_dry_run(environment, states, stores, (estate, source)).await
@@ -165,7 +167,8 @@ impl<'a> Attempts<'a> {
         let records = self.sandbox.records(&estate.0).await;
         let records = records.map_err(FunctionEnvironmentError::from)?;
         let mut step = self.begin(estate, source, records).await?;
-        let (mut problems, mut interruptions) = (Vec::new(), Vec::new());
+        let mut problems = Vec::new();
+        let mut interruptions = Vec::new();
         let fetching = unpacked.fetch(&mut step, &self.network, &mut problems, &mut interruptions);
         let result = match Box::pin(fetching).await {
             Ok(fetched) => {
@@ -202,7 +205,8 @@ impl<'a> Attempts<'a> {
         tried: &mut Tried,
     ) -> Result<(), StepError> {
         let Fetched { bundle, settings, source, loaded, .. } = &fetched;
-        let (estate, configuration) = (step.run.estate.0.clone(), source.configuration.clone());
+        let estate = step.run.estate.0.clone();
+        let configuration = source.configuration.clone();
         let is_whole = *loaded == Loaded::Everything;
         causes.add_missing_paths(&fetched.missing_paths);
         tried.packages = Packages::locked(estate.as_str(), &bundle.locks);

@@ -253,8 +253,8 @@ impl<'a> Causes<'a> {
         is_refused: bool,
         is_certain: bool,
     ) {
-        let (outcome, detail) =
-            (if is_refused { Failed } else { Warned }, sentence(&error.to_string()));
+        let outcome = if is_refused { Failed } else { Warned };
+        let detail = sentence(&error.to_string());
         match error {
             // A setting that is missing here may come from a run's environment.
             BackendError::Setting { name, .. } if is_certain || backend.names().any(|it| it == name) => {

@@ -44,7 +44,8 @@ pub(super) async fn check(
     let environment = session.environment.inherited.clone();
     let clones = Clones { deployment: &target.deployment, environment, hosts };
     let repositories = OpenedRepositories::new(&clones);
-    let (mut packages, mut rules) = (Packages::default(), MuteRules::new(&target.deployment));
+    let mut packages = Packages::default();
+    let mut rules = MuteRules::new(&target.deployment);
     let mut count = Count::new(target.deployment.estates.len());
     let mut record = |name: &str, tried: Tried| {
         count.add_one();

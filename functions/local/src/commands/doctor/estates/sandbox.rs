@@ -47,11 +47,12 @@ impl<'a> Sandbox<'a> {
     ) -> Result<Sandbox<'a>, Box<dyn Error>> {
         let folder = tempfile::Builder::new().prefix("plumb-doctor-").tempdir()?;
         let root = folder.path();
-        let (directory, scratch) = (root.join("store"), root.join("scratch"));
+        let directory = root.join("store");
+        let scratch = root.join("scratch");
         let table = StoreTable::Dir(DirectoryTable { path: Some(directory.clone()) });
         let project = Project { store: table, ..Project::default() };
-        let (own, store_environment) =
-            (&session.environment.inherited, session.store_environment());
+        let own = &session.environment.inherited;
+        let store_environment = session.store_environment();
         let step = StepFolder::in_scratch(&scratch);
         step.reset()?;
         let (variables, inherited, local) = if target.bucket.is_some() {
@@ -110,7 +111,8 @@ impl<'a> Sandbox<'a> {
     ) -> Result<(CommitEstates, Option<StateSourceError>), FunctionEnvironmentError> {
         let without_records = self.environment.known_estates(bundle)?;
         let project = Arc::new(without_records.project.clone());
-        let (mut owners, mut error) = (Owners::new(without_records), None);
+        let mut owners = Owners::new(without_records);
+        let mut error = None;
         if self.store == Store::Readable && !self.target.has_records_in_cluster {
             let mut known = self.environment.known_estates(bundle)?;
             known.project.store = self.target.project.store.clone();

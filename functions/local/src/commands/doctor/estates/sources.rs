@@ -40,7 +40,8 @@ pub(super) fn group(target: &Target, heads: Heads) -> (Vec<Group<'_>>, Vec<(&str
     let by_branch: BTreeMap<_, _> =
         heads.iter().map(|head| ((&head.repository, &head.branch), head)).collect();
     let mut by_commit = BTreeMap::new();
-    let (mut uploaded, mut without_source) = (Vec::new(), Vec::new());
+    let mut uploaded = Vec::new();
+    let mut without_source = Vec::new();
     let skipped = |message: &str, fix: &str| AREA.cause(Outcome::NotChecked, message, fix);
     for (name, estate) in &target.deployment.estates {
         let name = name.as_str();

@@ -28,7 +28,8 @@ pub(super) fn check(
     problems: &mut Vec<Problem>,
     causes: &mut Causes<'_>,
 ) {
-    let (bundle, settings) = (&fetched.bundle, &fetched.settings.estate);
+    let bundle = &fetched.bundle;
+    let settings = &fetched.settings.estate;
     let environment = Environment::of_plan(name, settings, sandbox.inherited());
     let unit = Unit::read(&bundle.root, &bundle.directory, &environment);
     let programs = Programs { sandbox, name, settings };

@@ -78,11 +78,14 @@ impl Trial<'_> {
     }
 
     async fn remove(&self) -> Result<Removal, StoreError> {
-        let (clock, artifacts) = (&self.session.clock, &*self.stores.artifacts);
-        let (end, mut unfinished) = (clock.elapsed() + LONGEST_WAIT, 0);
+        let clock = &self.session.clock;
+        let artifacts = &*self.stores.artifacts;
+        let end = clock.elapsed() + LONGEST_WAIT;
+        let mut unfinished = 0;
         for run in self.stores.stored_runs().await? {
             while !trial::is_finished(artifacts, &run).await? {
-                let (path, body) = (format!("/runs/{run}/cancel"), json!({"estate": ESTATE}));
+                let path = format!("/runs/{run}/cancel");
+                let body = json!({"estate": ESTATE});
                 // The request fails if the run is applying or has just ended. Such a run finishes without help.
                 let refusal = self.api.post(&path, &body).await.err();
                 if refusal.as_ref().and_then(status_of) == Some(StatusCode::NOT_FOUND) {

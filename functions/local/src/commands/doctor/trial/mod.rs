@@ -77,8 +77,8 @@ impl<'a> Trial<'a> {
     ) -> Result<Trial<'a>, Box<dyn Error>> {
         let store_environment = &*session.store_environment();
         let deployment = DeploymentStores { project, root, store_environment };
-        let (estate, directories) =
-            (EstateName::new(ESTATE)?, StoreDirectories { root, beside: root });
+        let estate = EstateName::new(ESTATE)?;
+        let directories = StoreDirectories { root, beside: root };
         let own = Stores::open(project, &estate, directories, Opening::Existing, store_environment)
             .await?;
         let stores = TrialStores {
@@ -89,8 +89,8 @@ impl<'a> Trial<'a> {
         let mut random = [0; 32];
         session.random.fill(&mut random);
         let secret = run_model::artifact::digest(&random);
-        let (grant, settings) =
-            (Grant::new(&secret, session.clock.seconds()), deployment.settings().await?);
+        let grant = Grant::new(&secret, session.clock.seconds());
+        let settings = deployment.settings().await?;
         trial::put_grant(&*settings, &grant).await?;
         Ok(Trial { session, api: api.in_trial(Secret::new(&secret)), grant, settings, stores })
     }

@@ -52,7 +52,8 @@ fn time_limit(stage: Stage) -> Duration {
 impl Trial<'_> {
     /// Runs every stage that can run, and returns the probes of their steps.
     pub(super) async fn run_stages(&self, findings: &mut Findings) -> Vec<Probe> {
-        let (mut probes, mut can_continue) = (Vec::<Probe>::new(), true);
+        let mut probes = Vec::<Probe>::new();
+        let mut can_continue = true;
         for stage in STAGES {
             let title = title(stage);
             if !can_continue {
@@ -110,7 +111,8 @@ impl Trial<'_> {
     /// Waits for the end of a run, and approves its plan.
     async fn follow(&self, stage: Stage, run: &RunId) -> Result<(), Problem> {
         let clock = &self.session.clock;
-        let (end, mut is_approved) = (clock.elapsed() + time_limit(stage), false);
+        let end = clock.elapsed() + time_limit(stage);
+        let mut is_approved = false;
         loop {
             clock.sleep(PAUSE).await;
             if self.session.stop.is_stopping() {

@@ -60,7 +60,8 @@ mod tests {
                 is_early: run >= 1_000,
             };
             let mut batches = Batches::new((0..1_100).map(plan).collect());
-            let (mut decided, mut refusals) = (Vec::<usize>::new(), Vec::new());
+            let mut decided = Vec::<usize>::new();
+            let mut refusals = Vec::new();
             while let Some(request) = batches.next_request() {
                 let mut refused = Vec::new();
                 for (index, plan) in request["plans"].as_array().unwrap().iter().enumerate() {
@@ -72,7 +73,8 @@ mod tests {
                         Some("no time")
                     };
                     if let Some(error) = error.map(str::to_owned) {
-                        let (estate, out_of_time) = (String::new(), index >= reached);
+                        let estate = String::new();
+                        let out_of_time = index >= reached;
                         refused.push(RefusedPlan { estate, run, error, out_of_time });
                     }
                 }

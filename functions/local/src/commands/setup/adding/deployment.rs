@@ -28,7 +28,9 @@ pub(super) fn extend(
     let parse = |text: &str| Deployment::parse(text).map_err(|error| unusable(path, &error));
     let mut document = Document::read(path)?;
     let old = parse(&document.original)?;
-    let (mut added, mut left_out, mut tables) = (Vec::new(), Vec::new(), Vec::new());
+    let mut added = Vec::new();
+    let mut left_out = Vec::new();
+    let mut tables = Vec::new();
     for table in layout.project.estates.values().filter(|it| !old.estates.contains_key(&it.name)) {
         if !wanted.contains(table.name.as_str()) {
             left_out.push(table.name.clone());

@@ -69,7 +69,8 @@ impl Document {
     /// The text with all insertions, which get the file's own line breaks.
     pub(super) fn text(&self) -> String {
         let line_break = if self.original.contains("\r\n") { "\r\n" } else { "\n" };
-        let (mut text, mut copied) = (String::new(), 0);
+        let mut text = String::new();
+        let mut copied = 0;
         for (&offset, inserted) in &self.insertions {
             text += &self.original[copied..offset];
             text += &inserted.replace('\n', line_break);

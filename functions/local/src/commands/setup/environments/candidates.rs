@@ -269,7 +269,8 @@ impl SettingsFile {
     /// Files are alternatives if they set mostly the same things, or have the same name in sibling folders. The part of the path in
     /// which they differ names the environment.
     fn role(&self, directory: &Path, others: &[&SettingsFile]) -> Role {
-        let (parent, folder) = (self.folder(), self.folder_name(directory));
+        let parent = self.folder();
+        let folder = self.folder_name(directory);
         let stem = Some(self.stem()).filter(|stem| !stem.is_empty());
         let is_shared = SHARED.contains(&self.stem());
         let is_named_after_module = directory.file_name().is_some_and(|name| name == self.stem());

@@ -60,8 +60,8 @@ pub(super) struct Root<'a> {
 pub(super) fn find(root: &Root<'_>, files: &[SettingsFile], found: &Found) -> Environments {
     let candidates = candidates::of(root.repository, (root.directory, root.module), files, found);
     let block = BackendSettings::of_storage(root.module.settings.storage.as_ref());
-    let (of_backends, of_variables) =
-        (names(&candidates, Kind::Backend), names(&candidates, Kind::Variables));
+    let of_backends = names(&candidates, Kind::Backend);
+    let of_variables = names(&candidates, Kind::Variables);
     let workspaces = root.workspaces(&block);
     let may_have_workspaces = workspaces.is_none() && root.uses_workspace(&block);
     let settings = |name: Option<&str>| root.settings(&candidates, name);
@@ -110,7 +110,8 @@ pub(super) fn find(root: &Root<'_>, files: &[SettingsFile], found: &Found) -> En
         let mut plain = settings(own);
         if may_have_workspaces && block.kind != BackendSettings::LOCAL {
             if is_for_workspaces(&block) {
-                (plain.workspace, plain.doubt) = (Some(String::new()), Some(Doubt::Workspaces));
+                plain.workspace = Some(String::new());
+                plain.doubt = Some(Doubt::Workspaces);
             } else {
                 plain.workspace = Some(DEFAULT_WORKSPACE.to_owned());
                 found
@@ -246,7 +247,8 @@ impl Root<'_> {
             });
             shared.into_iter().chain(own).map(|it| it.path.clone()).collect::<Vec<_>>()
         };
-        let (mut var_files, mut backend_files) = (chosen(Kind::Variables), chosen(Kind::Backend));
+        let mut var_files = chosen(Kind::Variables);
+        let mut backend_files = chosen(Kind::Backend);
         if let [only] =
             candidates.iter().filter(|it| it.kind == Kind::Backend).collect::<Vec<_>>()[..]
         {
@@ -273,7 +275,8 @@ impl Root<'_> {
     }
 
     fn missing_variables(&self, files: &[String]) -> Vec<std::sync::Arc<str>> {
-        let (disk, sources) = (Disk::new(self.repository.join(self.directory)), Sources::new());
+        let disk = Disk::new(self.repository.join(self.directory));
+        let sources = Sources::new();
         let inputs = VariableInputs {
             files: files.iter().map(Into::into).collect(),
             ..VariableInputs::default()

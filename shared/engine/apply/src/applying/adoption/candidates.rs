@@ -50,7 +50,8 @@ impl Settling<'_> {
         };
         let ty = self.address.resource.ty.clone();
         let request = ListRequest { ty, config, include_resource, limit };
-        let (mut count, mut has_failed) = (0, false);
+        let mut count = 0;
+        let mut has_failed = false;
         let mut take = |listed: ListedObject| {
             count += 1;
             has_failed |= listed.diagnostics.iter().any(|reported| reported.is_error());
@@ -69,7 +70,8 @@ impl Settling<'_> {
     pub(crate) async fn list_candidates(&self, create: &UnansweredCreate<'_>) -> Vec<Candidate> {
         let planned = create.planned.filter(|_| create.claim.can_be_looked_up());
         let Some(planned) = planned else { return Vec::new() };
-        let (mut similar, started) = (Vec::new(), create.started());
+        let mut similar = Vec::new();
+        let started = create.started();
         let take = |listed: ListedObject| {
             let is_new = |o: &Value| !CreationTime::of(self.schema, o).precedes(started);
             let object = listed.object.filter(is_new);
@@ -157,7 +159,8 @@ impl Settling<'_> {
 fn missing_arguments(object: &Value, create: &PlannedObject) -> Option<usize> {
     let mut missing = 0;
     for (name, _) in create.config.as_map()?.iter().filter(|(_, value)| !is_blank(value)) {
-        let (found, planned) = (object.attribute(name)?, create.planned.attribute(name)?);
+        let found = object.attribute(name)?;
+        let planned = create.planned.attribute(name)?;
         if !planned.is_null() && contradicts(&found, &planned) {
             return None;
         }

@@ -59,7 +59,8 @@ pub(super) fn unconfirmed(reread: &Reread, found: &Value, create: &PlannedObject
 /// The code of a Lambda function cannot be read back, but its checksum can.
 pub(super) fn other_code(config: &Value, found: &Value) -> Option<Arc<str>> {
     let text = |object: &Value, name| Some(object.attribute(name)?.unmark().as_str()?.to_owned());
-    let (planned, found) = (text(config, "source_code_hash")?, text(found, "code_sha256")?);
+    let planned = text(config, "source_code_hash")?;
+    let found = text(found, "code_sha256")?;
     (planned != found).then(|| "source_code_hash".into())
 }
 
@@ -78,9 +79,10 @@ impl Settling<'_> {
         updated: &Value,
     ) -> Vec<Arc<str>> {
         let differs = |name: &str, found: &Value| {
-            let (config, planned) =
-                (create.config.attribute(name)?, create.planned.attribute(name)?);
-            let (found, updated) = (self.without_initial(name, found), updated.attribute(name)?);
+            let config = create.config.attribute(name)?;
+            let planned = create.planned.attribute(name)?;
+            let found = self.without_initial(name, found);
+            let updated = updated.attribute(name)?;
             let is_computed = self.schema.block.attributes.get(name).is_some_and(|a| a.computed);
             Some(if is_blank(&config) && self.starts_empty(name) {
                 !is_blank(&found)
@@ -115,7 +117,8 @@ mod tests {
 
     #[test]
     fn configured_content_that_cannot_be_read_and_missing_tags_are_unconfirmed() {
-        let (text, unset) = (Value::string, Value::null(Type::String));
+        let text = Value::string;
+        let unset = Value::null(Type::String);
         let object = |delay: Value, tags_all: Value| {
             let flag = ("force_destroy", Value::from(true));
             Value::object([("key", text("ssh")), flag, ("delay", delay), ("tags_all", tags_all)])

@@ -106,7 +106,8 @@ impl Settling<'_> {
 
     /// The turns of the parents that the update edits.
     pub(crate) fn turns_to_finish(&self, finishing: &Finishing) -> BTreeSet<Turn> {
-        let (provider, ty) = (&self.configured.provider, &*self.address.resource.ty);
+        let provider = &self.configured.provider;
+        let ty = &*self.address.resource.ty;
         let FinalPlan { prior, planned, .. } = &finishing.plan;
         Edit { provider, ty, before: Some(prior), after: Some(planned) }.turns()
     }

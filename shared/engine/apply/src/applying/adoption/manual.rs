@@ -20,7 +20,8 @@ pub(crate) async fn complete_adopted(
     let plan = settling.plan_update(&nothing, &config.unmark_deep()).await;
     let create = PlannedObject::new(config, plan.as_ref().map_or(config, |plan| &plan.planned));
     let reread = settling.read_as_planned(imported, &create, Seeding::KeepingNames).await?;
-    let (address, mut warnings) = (settling.address, Vec::new());
+    let address = settling.address;
+    let mut warnings = Vec::new();
     let unread = reread.unread.iter().map(|(name, _)| &**name);
     let is_configured = |name: &&str| config.attribute(name).is_some_and(|value| !value.is_null());
     let unread: Vec<&str> = unread.filter(is_configured).collect();

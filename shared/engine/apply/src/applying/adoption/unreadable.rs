@@ -69,7 +69,8 @@ impl Settling<'_> {
         create: &PlannedObject,
         seeding: Seeding,
     ) -> Option<Value> {
-        let (config, planned) = (create.config.attribute(name)?, create.planned.attribute(name)?);
+        let config = create.config.attribute(name)?;
+        let planned = create.planned.attribute(name)?;
         let attribute = self.schema.block.attributes.get(name);
         let is_left_to_provider =
             attribute.is_some_and(|a| a.computed && (!a.optional || planned.is_null()));

@@ -53,7 +53,8 @@ pub(super) fn contradictions(config: &Value, found: &Value, schema: &TypedSchema
 
 /// The object without the write-only values of `config`, and with the flags that keep later reads from returning them.
 pub(super) fn conceal(config: &Value, object: &Value, schema: &TypedSchema) -> Value {
-    let (mut concealment, object) = (Concealment::default(), object.unmark_deep());
+    let mut concealment = Concealment::default();
+    let object = object.unmark_deep();
     for (path, value) in configured(config, schema) {
         concealment.twins.extend(plain_twin(&path));
         concealment.flags.extend(sibling(&path, |name| Some(format!("has_{name}"))));

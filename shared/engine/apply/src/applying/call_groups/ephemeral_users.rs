@@ -31,7 +31,8 @@ pub(in crate::applying) fn shared_values(
         apply.ids().filter_map(|id| add_consumer(&mut edges, apply.vertex(id))).collect();
 
     // Add the reverse of every edge between an ephemeral value and its consumers. Values that are used together then form one cycle.
-    let (derived, consumed) = (flows.depending(sources), flows.reachable(consumers));
+    let derived = flows.depending(sources);
+    let consumed = flows.reachable(consumers);
     for from in flows.ids().filter(|id| consumed[id.index()]) {
         let inputs: Vec<_> = flows.dependencies(from).filter(|on| derived[on.index()]).collect();
         inputs.into_iter().for_each(|on| flows.connect(on, from));
@@ -87,7 +88,8 @@ fn source_name(vertex: &Vertex) -> Option<String> {
 
 /// Adds the edges along which an ephemeral value can flow in a module. `depends_on` and conditions carry no value.
 fn add_values(edges: &mut ConfigurationEdges<'_>, node: &ModuleNode) {
-    let (path, module) = (&node.path, &node.module);
+    let path = &node.path;
+    let module = &node.module;
     for (name, local) in &module.locals {
         let id = edges.graph.add(Vertex::Local(path.clone(), name.clone()));
         edges.refer(id, node, &local.expression);

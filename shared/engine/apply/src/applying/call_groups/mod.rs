@@ -73,7 +73,8 @@ impl CallGroups {
 
     /// Marks these groups and all that they wait for, by index.
     pub(super) fn reachable(&self, indexes: impl Iterator<Item = usize>) -> Vec<bool> {
-        let (mut pending, mut seen) = (Vec::from_iter(indexes), vec![false; self.groups.len()]);
+        let mut pending = Vec::from_iter(indexes);
+        let mut seen = vec![false; self.groups.len()];
         while let Some(index) = pending.pop() {
             if !std::mem::replace(&mut seen[index], true) {
                 pending.extend(&self.groups[index].prerequisites);
@@ -116,12 +117,14 @@ impl CallGroups {
         timeline: &Timeline,
     ) {
         let count = self.groups.len();
-        let (mut calls, mut ends) = (vec![0; count], vec![Duration::ZERO; count]);
+        let mut calls = vec![0; count];
+        let mut ends = vec![Duration::ZERO; count];
         // The longest chain of calls within its group that ends at each vertex, and the longest of each group.
         let mut chain_to = vec![Cost::default(); graph.len()];
         let mut chains = vec![Cost::default(); count];
         for id in timeline.order.iter().copied() {
-            let (own, cost) = (self.index_of(id), costs.of(id));
+            let own = self.index_of(id);
+            let cost = costs.of(id);
             let earlier = graph.dependencies(id).filter(|on| self.index_of(*on) == own);
             let before = earlier.map(|on| chain_to[on.index()]).max_by_key(|chain| chain.duration);
             let before = before.unwrap_or_default();

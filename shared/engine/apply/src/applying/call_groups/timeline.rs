@@ -22,7 +22,8 @@ impl Timeline {
             graph.ids().map(|id| graph.dependencies(id).count()).collect();
         let mut ready: VecDeque<_> = graph.ids().filter(|id| waiting[id.index()] == 0).collect();
         let mut timeline = Timeline { ends: vec![Duration::ZERO; graph.len()], order: Vec::new() };
-        let (mut running, mut now) = (BinaryHeap::new(), Duration::ZERO);
+        let mut running = BinaryHeap::new();
+        let mut now = Duration::ZERO;
         // To stay on the safe side, all limited calls are taken to share one limit.
         let mut next_limited = Duration::ZERO;
         loop {

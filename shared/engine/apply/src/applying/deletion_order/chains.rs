@@ -39,7 +39,8 @@ pub(super) struct Chains<'a> {
 
 impl<'a> Chains<'a> {
     pub(super) fn new(parts: &'a [Part<'a>], dependencies: &Dependencies<'a>) -> Self {
-        let (mut links, mut pending) = (Graph::new(), Vec::new());
+        let mut links = Graph::new();
+        let mut pending = Vec::new();
         let mut instances = HashMap::<_, Vec<_>>::default();
         for (index, part) in parts.iter().enumerate() {
             pending.push(links.add(Link::Dependent(index)));
@@ -148,7 +149,8 @@ fn merge_cycles(links: &mut Graph<Link>) {
     }
     for id in links.ids() {
         for dependency in links.dependencies(id).collect::<Vec<_>>() {
-            let (from, on) = (merged[id.index()], merged[dependency.index()]);
+            let from = merged[id.index()];
+            let on = merged[dependency.index()];
             links.disconnect(id, dependency);
             if from != on {
                 links.connect(from, on);
@@ -159,7 +161,8 @@ fn merge_cycles(links: &mut Graph<Link>) {
 
 /// The links that `starts` reach, each after its neighbours.
 fn farthest_first(next: &[Vec<VertexId>], starts: impl Iterator<Item = VertexId>) -> Vec<VertexId> {
-    let (mut order, mut seen) = (Vec::new(), vec![false; next.len()]);
+    let mut order = Vec::new();
+    let mut seen = vec![false; next.len()];
     let mut path: Vec<_> = starts.map(|id| (id, next[id.index()].iter())).collect();
     while let Some((id, rest)) = path.last_mut() {
         if let Some(&on) = rest.find(|on| !seen[on.index()]) {

@@ -51,7 +51,8 @@ pub(super) fn order(graph: &mut Graph<Vertex>, plan: &Plan, parts: &[Part<'_>]) 
         return;
     }
     let deposed = deposed_after_change(graph, parts);
-    let (joins, recorded) = (&mut Joins::new(graph), Dependencies::recorded(plan));
+    let joins = &mut Joins::new(graph);
+    let recorded = Dependencies::recorded(plan);
     // A destroy may follow records that Terraform has already updated from the configuration.
     let required = if plan.mode == PlanMode::Destroy {
         Edges::new()
@@ -126,7 +127,8 @@ pub(super) fn wait_for_removed(
     }
     let mut edges = Edges::new();
     for block in graph.ids().filter(|id| matches!(graph.vertex(*id), Vertex::Expansion(_))) {
-        let (mut pending, mut seen) = (vec![block], HashSet::default());
+        let mut pending = vec![block];
+        let mut seen = HashSet::default();
         while let Some(id) = pending.pop() {
             edges.extend(by_module.get(&id).into_iter().flatten().map(|done| (block, *done)));
             if !matches!(graph.vertex(id), Vertex::Resource(_) | Vertex::Keyed(..)) {

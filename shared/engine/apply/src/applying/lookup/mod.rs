@@ -169,7 +169,8 @@ impl Settling<'_> {
     }
 
     async fn fill(&self, template: &str, new: &NewObject<'_>) -> Option<String> {
-        let (mut id, mut rest) = (String::new(), template);
+        let mut id = String::new();
+        let mut rest = template;
         while let Some((literal, tail)) = rest.split_once('{') {
             let (name, tail) = tail.split_once('}')?;
             id.push_str(literal);

@@ -129,7 +129,8 @@ impl Parents {
 
     /// Notes that the record of an instance has a new object, or new values.
     pub(super) fn recorded(&self, change: &ResourceInstanceChange) {
-        let (address, mut state) = (&change.address, self.state());
+        let address = &change.address;
+        let mut state = self.state();
         if change.action.creates() && !change.after.is_null() && change.deposed.is_none() {
             state.before.remove(address);
             state.created.insert(address.clone());
@@ -196,7 +197,8 @@ impl Parents {
 
     async fn read_after(&self, walk: &ApplyWalk, address: ResourceInstance) {
         let Some(stored) = self.records.known_object(&address) else { return };
-        let (provider, ty) = (&stored.provider.provider, &address.resource.ty);
+        let provider = &stored.provider.provider;
+        let ty = &address.resource.ty;
         let Some(_permit) = walk.context.permit_to_call(provider, ty).await else { return };
         // A stop ends the wait for the user's limits, which must still hold.
         let has_limits = || !walk.context.environment.providers.call_limits().limits.is_empty();
@@ -229,7 +231,8 @@ impl Parents {
         let writes: Vec<_> = after.iter().map(|(at, value)| self.record(walk, at, value)).collect();
         let parallelism = walk.context.environment.parallelism.max(1);
         let written: Vec<_> = stream::iter(writes).buffered(parallelism).collect().await;
-        let (mut values, mut unrecorded) = (Vec::new(), HashSet::default());
+        let mut values = Vec::new();
+        let mut unrecorded = HashSet::default();
         for (address, written) in after.into_keys().zip(written) {
             match written {
                 Written::Nothing => {}
@@ -271,10 +274,12 @@ impl Parents {
             let state = self.state();
             state.before.keys().chain(state.after.keys()).cloned().collect()
         };
-        let (mut own, mut outside) = (Vec::new(), Vec::new());
+        let mut own = Vec::new();
+        let mut outside = Vec::new();
         for address in addresses {
             let Some(recorded) = self.recorded_or_planned(walk, &address) else { continue };
-            let (before, value) = (self.value_before(&address), &recorded.object.value);
+            let before = self.value_before(&address);
+            let value = &recorded.object.value;
             let state = self.state();
             let result = walk.records.is_touched(&address).then_some(value);
             let Some(after) = state.after.get(&address).or(result) else { continue };
@@ -305,9 +310,11 @@ impl Parents {
         let is_behind =
             walk.records.is_touched(address) || self.state().of_earlier_calls.contains(address);
         let before = self.value_before(address).filter(|_| !is_behind);
-        let (recorded, now) = (object.value.unmark_deep(), after.unmark_deep());
+        let recorded = object.value.unmark_deep();
+        let now = after.unmark_deep();
         let before = before.map_or_else(|| recorded.clone(), |value| value.unmark_deep());
-        let (ty, arguments) = (&*address.resource.ty, self.log.arguments(address));
+        let ty = &*address.resource.ty;
+        let arguments = self.log.arguments(address);
         for path in changed_paths(None, &before, &now) {
             if arguments.at(ty, &path.0) != Setting::Configured || is_filled_by_children(ty, &path)
             {
@@ -404,7 +411,8 @@ fn child(
     change: &ResourceInstanceChange,
     config: Option<&Value>,
 ) -> Option<Child> {
-    let (address, provider) = (&change.address, &change.provider.provider);
+    let address = &change.address;
+    let provider = &change.provider.provider;
     let has_effects = address.resource.mode == ResourceMode::Managed
         && !matches!(change.action, Action::NoOp | Action::Forget)
         && has_remote_effects(provider);

@@ -192,7 +192,8 @@ impl Windows {
         for id in slow.map(|(id, _)| *id).collect::<Vec<_>>() {
             let Some(running) = self.running.get_mut(&id) else { continue };
             running.is_slow = true;
-            let (key, started) = (running.read.service.clone(), running.started);
+            let key = running.read.service.clone();
+            let started = running.started;
             if self.slowed.insert(key.0.clone()) {
                 self.separate_services_of(&key.0);
             }

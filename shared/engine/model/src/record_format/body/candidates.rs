@@ -67,7 +67,8 @@ impl InstanceBody {
             .take_if(|o| claim.holds_found_object(o.status == ObjectStatusBody::Tainted));
         let Some(found) = found else { return false };
         if self.deposed.is_empty() {
-            (self.kind, self.revision) = (RecordKind::Tombstone, String::new());
+            self.kind = RecordKind::Tombstone;
+            self.revision = String::new();
         }
         let has_sensitive_values = !found.sensitive_paths.is_empty();
         let candidate = Candidate::recorded_by_name(found.values.get(), has_sensitive_values);

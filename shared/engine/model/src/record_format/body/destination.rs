@@ -31,7 +31,8 @@ impl Destination {
     /// How a provider that reaches `now` would miss this call, as a clause that follows "because".
     pub fn difference(&self, now: &Destination) -> Option<String> {
         let other = |what: &str, then: &Option<Coordinate>, now: &Option<Coordinate>| {
-            let (then, now) = (then.as_ref()?, now.as_ref());
+            let then = then.as_ref()?;
+            let now = now.as_ref();
             if now.is_some_and(|now| now.digest == then.digest) {
                 return None;
             }
@@ -70,7 +71,8 @@ mod tests {
 
     #[test]
     fn a_region_counts_only_if_the_call_depended_on_it() {
-        let (north, south) = (at("1", Some("north")), at("1", Some("south")));
+        let north = at("1", Some("north"));
+        let south = at("1", Some("south"));
         assert_eq!(north.difference(&north), None);
         assert!(north.difference(&south).unwrap().contains("region north"));
         assert_eq!(at("1", None).difference(&south), None);

@@ -145,7 +145,8 @@ pub struct GuardedFiles<'a> {
 
 impl FileSystem for GuardedFiles<'_> {
     fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
-        let (content, path) = (self.files.read(path)?, key(path));
+        let content = self.files.read(path)?;
+        let path = key(path);
         let is_guarded = self.planned.calls.contains(&call_key(&self.site, &path))
             && !self.exempt.contains(&path);
         match self.planned.contents.get(&path) {

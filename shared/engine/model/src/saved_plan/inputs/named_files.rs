@@ -53,7 +53,8 @@ impl<'a> NamedFiles<'a> {
         for (place, value) in strings(result) {
             let is_argument = place.get(arguments).is_some_and(|given| !given.is_null());
             let Some(text) = value.as_str().filter(|_| !is_argument) else { continue };
-            let (names, mut paths) = (names_in(text), BTreeSet::new());
+            let names = names_in(text);
+            let mut paths = BTreeSet::new();
             for base in [""].into_iter().chain(directory).map(Path::new) {
                 for name in &names {
                     self.add(&normal(&base.join(name)), &mut paths);
@@ -162,7 +163,8 @@ fn normal(path: &Path) -> PathBuf {
 
 /// The strings in a value, each with its path and the marks of all that contains it.
 pub(super) fn strings(value: &Value) -> Vec<(values::Path, Value)> {
-    let (mut open, mut found) = (vec![(values::Path::root(), value.clone())], Vec::new());
+    let mut open = vec![(values::Path::root(), value.clone())];
+    let mut found = Vec::new();
     while let Some((path, value)) = open.pop() {
         value.for_each_child(|step, child| {
             open.push((path.child(step), child.clone().with_marks(value.marks())));

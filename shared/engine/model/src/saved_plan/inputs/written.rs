@@ -154,7 +154,8 @@ impl Usage<'_> {
 impl WrittenFiles<'_> {
     /// The file of each archive and the files of each program, by data source instance.
     pub fn find(&self) -> (BTreeMap<String, WrittenFile>, BTreeMap<String, Vec<WrittenFile>>) {
-        let (mut archives, mut programs) = (BTreeMap::new(), BTreeMap::new());
+        let mut archives = BTreeMap::new();
+        let mut programs = BTreeMap::new();
         if self.waiters.is_empty() {
             return (archives, programs);
         }
@@ -181,7 +182,8 @@ impl WrittenFiles<'_> {
         let place = values::Path::attribute(path_argument(&address.resource)?);
         let arguments = self.plan.refreshed.get(address)?.configuration.as_ref()?;
         let value = archive_path(&address.resource, arguments)?;
-        let (path, block) = (value.as_str()?, address.config());
+        let path = value.as_str()?;
+        let block = address.config();
         let users = usage.users.of(&block);
         let is_used = match self.plan.reads.instances.get(address) {
             // If only the archive's hash is read, a provisioner's script may still upload it.
@@ -204,7 +206,8 @@ impl WrittenFiles<'_> {
         address: &ResourceInstance,
         usage: &Usage<'_>,
     ) -> Option<Vec<WrittenFile>> {
-        let (block, named) = (address.config(), &usage.named);
+        let block = address.config();
+        let named = &usage.named;
         let users = usage.users.of(&block);
         let waiting = Vec::from_iter(users.iter().filter(|user| user.awaited.contains(&block)));
         let read = self.plan.reads.instances.get(address);
@@ -301,7 +304,8 @@ pub fn data_sources_behind<'a>(
     let dependencies: BTreeMap<_, _> = data
         .filter_map(|(at, read)| Some((at.config(), &*read.current.as_ref()?.dependencies)))
         .collect();
-    let (mut pending, mut found) = (Vec::from_iter(blocks), BTreeSet::new());
+    let mut pending = Vec::from_iter(blocks);
+    let mut found = BTreeSet::new();
     while let Some(block) = pending.pop() {
         if let Some(behind) = dependencies.get(block)
             && found.insert(block)

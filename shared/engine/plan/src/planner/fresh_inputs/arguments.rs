@@ -109,8 +109,8 @@ impl FreshInputs {
         if differing.is_empty() {
             return Some(());
         }
-        let (vertex, has_list) =
-            (Vertex::Provider(address.clone()), listed(caller, address).is_some());
+        let vertex = Vertex::Provider(address.clone());
+        let has_list = listed(caller, address).is_some();
         caller.environment.clock.sleep(VOLATILITY_PAUSE).await;
         let second = self.scope(caller, &vertex, DataSources::ReadAgain).await?;
         let again = differences(planned, &arguments(&second.context, address).await);
@@ -165,7 +165,8 @@ impl FreshInputs {
         address: &ProviderConfigAddress,
         fresh: &Scoped,
     ) -> Option<Providers> {
-        let (recorded, block) = (&caller.inputs.planned.as_ref()?.providers, address.to_string());
+        let recorded = &caller.inputs.planned.as_ref()?.providers;
+        let block = address.to_string();
         let own = recorded.range(block.clone()..).take_while(|(name, _)| name.starts_with(&block));
         // An instance adds only its key to the block's address.
         let own = own.filter(|(name, _)| **name == block || name[block.len()..].starts_with('['));
@@ -189,7 +190,8 @@ impl FreshInputs {
 }
 
 async fn arguments(context: &Arc<EvalContext>, address: &ProviderConfigAddress) -> Providers {
-    let (context, address) = (context.clone(), address.clone());
+    let context = context.clone();
+    let address = address.clone();
     evaluating(move || of_provider(&context, &address)).await
 }
 

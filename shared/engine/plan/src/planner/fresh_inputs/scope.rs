@@ -117,13 +117,15 @@ impl Scope {
     }
 
     async fn read_again(&self, resource: &ConfigResource) -> Option<()> {
-        let (context, working) = (&self.context, &self.context.working);
+        let context = &self.context;
+        let working = &self.context.working;
         let declared = Arc::new(Declared::of(context, resource)?);
         for module in working.module_instances(&resource.module).iter() {
             let absolute = resource.resource.absolute(module);
             let expansion = declared.expand(context, module).await?;
             for key in expansion.keys() {
-                let (data, address) = (expansion.data(&key), absolute.instance(key));
+                let data = expansion.data(&key);
+                let address = absolute.instance(key);
                 let declared = declared.for_instance(context, &address, &data).await?;
                 let value = match self.read_instance(&declared, &address, data).await? {
                     Some(fresh) => Some(fresh),
@@ -148,10 +150,12 @@ impl Scope {
             return Some(None);
         }
         let config = {
-            let (context, declared) = (self.context.clone(), declared.clone());
+            let context = self.context.clone();
+            let declared = declared.clone();
             let module = address.module.clone();
             evaluating(move || {
-                let (body, schema) = (&declared.block()?.config, &declared.schema.block);
+                let body = &declared.block()?.config;
+                let schema = &declared.schema.block;
                 context.evaluate(&module, &data, None, |e| e.body(body, schema))
             })
             .await?
@@ -179,7 +183,8 @@ impl Scope {
         let Some(planned) = self.inputs.planned.get(address) else { return fresh };
         let mut value = fresh.clone();
         for path in changed_paths(Some(&declared.schema.block), planned, &fresh) {
-            let (place, now) = ((address.clone(), path.clone()), path.get(&fresh));
+            let place = (address.clone(), path.clone());
+            let now = path.get(&fresh);
             write(&self.changed).insert(place.clone(), now.clone());
             if path.get(planned).iter().chain(&now).any(|part| part.deep_marks().is_sensitive()) {
                 continue;

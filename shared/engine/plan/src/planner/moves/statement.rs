@@ -83,7 +83,8 @@ fn implied_module(
     if configuration.dialect() != Dialect::OpenTofu {
         return None;
     }
-    let (mut caller, mut moved) = (Some(&configuration.root), ModuleInstance::root());
+    let mut caller = Some(&configuration.root);
+    let mut moved = ModuleInstance::root();
     for (depth, step) in recorded.0.iter().enumerate() {
         let key = implied_key(&step.key, || {
             caller?.module.module_calls.get(&step.name).map(|call| &call.repetition)
@@ -153,7 +154,8 @@ impl Statement {
     /// Whether the other move must be made first, because this one starts at its destination or one
     /// is nested in the other.
     pub(super) fn depends_on(&self, other: &Statement) -> bool {
-        let ((from, to), (other_from, other_to)) = (self.ends(), other.ends());
+        let (from, to) = self.ends();
+        let (other_from, other_to) = other.ends();
         if from.continues(&other_to) {
             return true;
         }

@@ -61,7 +61,8 @@ struct Validation<'a> {
 
 impl Validation<'_> {
     fn check(&mut self, statement: &Statement, module: &ModuleInstance) {
-        let (from, to) = (statement.from.within(module), statement.to.within(module));
+        let from = statement.from.within(module);
+        let to = statement.to.within(module);
         let at = statement.span;
         if from == to {
             self.error(at, "Redundant move statement", format!(

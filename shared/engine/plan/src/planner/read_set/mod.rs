@@ -86,7 +86,8 @@ struct Search<'a> {
 
 /// The read set of a plan's changes, imports and invocations, and its other assumptions.
 pub(super) fn reads(walk: &PlanWalk, plan: &Plan) -> (Reads, Assumptions) {
-    let (changes, invocations) = (&plan.changes.resources, &plan.changes.actions.all);
+    let changes = &plan.changes.resources;
+    let invocations = &plan.changes.actions.all;
     let logs = walk.context.logs.take();
     let mut search = Search::new(walk, &logs, Use::Planned);
     plan.effective_changes().for_each(|change| search.arguments(change));
@@ -512,7 +513,8 @@ fn each_of(reader: &Reader) -> Option<(Reader, Arc<str>)> {
         Reader::Instance(address) => (Reader::Expansion(address.containing()), &address.key),
         Reader::Action(address) => (Reader::ActionExpansion(address.containing()), &address.key),
         Reader::Named(module, Named::Variable(_)) | Reader::ProviderKeys(module) => {
-            let (parent, step) = (module.parent()?, module.0.last()?);
+            let parent = module.parent()?;
+            let step = module.0.last()?;
             (Reader::Call(parent, step.name.clone()), &step.key)
         }
         _ => return None,

@@ -248,7 +248,8 @@ impl Walk {
     }
 
     async fn visit(self: Arc<Self>, vertex: Vertex) -> Walked {
-        let (context, inputs) = (&self.plan.context, &self.pass.inputs);
+        let context = &self.plan.context;
+        let inputs = &self.pass.inputs;
         match vertex {
             vertex if context.stop.is_stopping() => super::visit(self.plan.clone(), vertex).await,
             Vertex::Provider(address) => inputs.configure(context, &address).await,
@@ -261,7 +262,8 @@ impl Walk {
     }
 
     fn finish(&self, used_ephemerals: bool) -> Replanned {
-        let (saved, context) = (&self.pass.saved, &self.plan.context);
+        let saved = &self.pass.saved;
+        let context = &self.plan.context;
         let found = std::mem::take(&mut *write(&self.found));
         let invocations = self.plan.outcome.take().actions.all;
         let changes = found.changes.iter().chain(&found.additional);

@@ -46,7 +46,8 @@ impl Walk {
     }
 
     async fn expand(&self, resource: &AbsoluteResource) -> Option<Expansion> {
-        let (context, resource) = (self.plan.context.clone(), resource.clone());
+        let context = self.plan.context.clone();
+        let resource = resource.clone();
         evaluating(move || {
             let block = context.configuration.resource(&resource.config())?;
             let vertex = Vertex::Resource(resource.config());
@@ -64,7 +65,8 @@ impl Walk {
 
     /// Gives every instance its planned value, until it is read or planned. One that is new is unknown.
     fn set_planned_values(&self, resource: &AbsoluteResource, expansion: &Expansion) {
-        let (working, planned) = (&self.plan.context.working, &self.pass.inputs.planned);
+        let working = &self.plan.context.working;
+        let planned = &self.pass.inputs.planned;
         let creates = self.plan.options.mode == PlanMode::Normal
             || resource.resource.mode == ResourceMode::Data;
         for address in expansion.keys().into_iter().map(|key| resource.instance(key)) {
@@ -134,7 +136,8 @@ impl Walk {
             }
         }
         let addresses: BTreeSet<_> = work.changes.keys().chain(&work.members).collect();
-        let (addresses, declared) = (&Vec::from_iter(addresses), declared.as_ref());
+        let addresses = &Vec::from_iter(addresses);
+        let declared = declared.as_ref();
         all_succeed(&self.plan, addresses.len(), |at| async move {
             let address = addresses[at];
             let permit = match self.pass.reads(address) {
@@ -258,7 +261,8 @@ impl Walk {
         address: &ResourceInstance,
         repetition: &RepetitionData,
     ) -> bool {
-        let (walk, working) = (&self.plan, &self.plan.context.working);
+        let walk = &self.plan;
+        let working = &self.plan.context.working;
         let Some(config) =
             crate::planner::arguments::configure(walk, declared, address, repetition).await
         else {
@@ -309,8 +313,8 @@ impl Walk {
         address: &ResourceInstance,
         config: Value,
     ) -> Option<RefreshedInstance> {
-        let (provider, schema) =
-            (declared.provider_of(&self.plan.context, address), &declared.schema);
+        let provider = declared.provider_of(&self.plan.context, address);
+        let schema = &declared.schema;
         let read = data::read_with_private(&*provider, schema, address, &config, Deferral::Refused);
         Some(RefreshedInstance {
             provider: declared.provider_address.clone(),

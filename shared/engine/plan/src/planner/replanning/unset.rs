@@ -26,7 +26,8 @@ pub(super) fn with_saved_unset_values(
         let before = restore_service_values(&Arguments::of(ty, config), saved, &fresh.before);
         return ResourceInstanceChange { before, ..fresh };
     }
-    let (mut before, mut after) = (fresh.before.clone(), fresh.after.clone());
+    let mut before = fresh.before.clone();
+    let mut after = fresh.after.clone();
     for path in changed_unset_paths(ty, schema, config, &saved.before, &fresh.before) {
         let [in_saved, in_fresh] =
             [saved, &fresh].map(|change| Untouched::at(&path, &change.before, &change.after));

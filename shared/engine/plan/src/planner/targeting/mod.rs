@@ -263,7 +263,8 @@ fn keep_outputs(
     left_out: Vec<VertexId>,
     keep: &mut [bool],
 ) {
-    let (of_planned, of_left_out) = (graph.depending(planned), graph.depending(left_out));
+    let of_planned = graph.depending(planned);
+    let of_left_out = graph.depending(left_out);
     let outputs = graph.ids().filter(|id| {
         matches!(graph.vertex(*id), Vertex::Output(module, _) if module.is_root())
             && of_planned[id.index()]

@@ -58,7 +58,8 @@ impl Influences {
     }
 
     pub(super) fn of(&self, walk: &PlanWalk, sources: Sources) -> Influence {
-        let (noted, mut found) = (read(&self.0), Influence::default());
+        let noted = read(&self.0);
+        let mut found = Influence::default();
         for (address, path) in sources.0 {
             let value = walk.context.working.instance(&address).and_then(|it| path.get(&it));
             let is_unknown = value.is_some_and(|value| !value.is_wholly_known());

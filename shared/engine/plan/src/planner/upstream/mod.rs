@@ -34,7 +34,8 @@ pub(super) async fn around(
     vertex: Vertex,
     visit: impl Future<Output = Walked>,
 ) -> Walked {
-    let (own_walk, own_vertex) = (walk.clone(), vertex.clone());
+    let own_walk = walk.clone();
+    let own_vertex = vertex.clone();
     let needs = evaluating(move || obstacles::needs(&own_walk, &own_vertex)).await;
     let deferrals = &walk.context.deferrals;
     if !needs.influence.awaited.is_empty() {
@@ -108,7 +109,8 @@ fn defers_instance(
 /// Warns of a replacement that `prevent_destroy` forbids, if only unknown outputs cause it. They
 /// may turn out to be unchanged. Returns `false` if the caller must report the error.
 pub(super) fn warns_of_replacement(walk: &PlanWalk, change: &ResourceInstanceChange) -> bool {
-    let (address, paths) = (&change.address, &change.requires_replace);
+    let address = &change.address;
+    let paths = &change.requires_replace;
     let is_certain = paths.is_empty()
         || paths.iter().any(|path| path.get(&change.after).is_some_and(|it| it.is_wholly_known()));
     if is_certain || influence_on(walk, address).awaited.is_empty() {

@@ -84,7 +84,8 @@ fn expressions_of<'w>(walk: &'w PlanWalk, vertex: &Vertex) -> Option<Expressions
     Some(match vertex {
         Vertex::Resource(resource) => {
             let block = context.configuration.resource(resource)?;
-            let (module, repetition) = (resource.module.clone(), block.repetition.clone());
+            let module = resource.module.clone();
+            let repetition = block.repetition.clone();
             let provider = context.configuration.provider_for(resource)?;
             let schemas = context.pool.schema(&provider.provider)?;
             let schema = resource_schema(&schemas, resource.resource.mode, &resource.resource.ty)?;
@@ -115,7 +116,8 @@ fn expressions_of<'w>(walk: &'w PlanWalk, vertex: &Vertex) -> Option<Expressions
 
 /// Leaves out the content of dynamic blocks, which may have no instances.
 fn in_body(body: &Body) -> Vec<&Expression> {
-    let (mut found, mut open) = (Vec::new(), vec![body]);
+    let mut found = Vec::new();
+    let mut open = vec![body];
     while let Some(body) = open.pop() {
         found.extend(body.attributes.iter().map(|attribute| &attribute.expression));
         open.extend(body.blocks.iter().filter(|it| &*it.type_name != "content").map(|it| &it.body));

@@ -118,7 +118,8 @@ fn object_differences(old: &StoredObject, new: &StoredObject) -> Vec<String> {
     let attributes = |object: &StoredObject| -> BTreeMap<String, Box<RawValue>> {
         serde_json::from_str(&object.attributes).unwrap_or_default()
     };
-    let (before, after) = (attributes(old), attributes(new));
+    let before = attributes(old);
+    let after = attributes(new);
     let differs = |name: &&String| {
         let [a, b] = [&before, &after].map(|all| all.get(*name).map_or("null", |raw| raw.get()));
         let parsed = |text: &str| engine_model::stored_json::parse(text).ok();

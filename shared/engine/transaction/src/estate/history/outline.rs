@@ -30,13 +30,15 @@ impl HistoryOutline {
 
     /// The bodies for the snapshot, in key order. That of a damaged entry is empty, so it still counts as damaged.
     pub(in crate::estate) fn into_records(self) -> Result<Vec<(Key, Record)>, BodyError> {
-        let (points, mut records) = (self.points(&Selection::default()), BTreeMap::new());
+        let points = self.points(&Selection::default());
+        let mut records = BTreeMap::new();
         for (StoredEntry { key, version, mut entry }, point) in
             self.0.entries.into_iter().zip(points)
         {
             entry.index = None;
             for (change, described) in entry.changes.values_mut().zip(point.changes) {
-                (change.content, change.attributes) = (None, Some(described.attributes));
+                change.content = None;
+                change.attributes = Some(described.attributes);
             }
             let body = encode(&key, &entry)?;
             records.insert(key, Record { body, version });
@@ -153,7 +155,8 @@ fn with_values_after(entries: &[StoredEntry], count: usize) -> BTreeSet<Key> {
 
 /// The entries to read in order to describe the changes that are newer than the snapshot.
 fn with_replaced_values(entries: &[StoredEntry]) -> BTreeSet<Key> {
-    let (mut unread, mut needed) = (Unread::default(), BTreeSet::new());
+    let mut unread = Unread::default();
+    let mut needed = BTreeSet::new();
     for stored in entries {
         for (subject, change) in &stored.entry.changes {
             if change.content.is_some() && !stored.entry.complete {

@@ -101,7 +101,8 @@ impl Estate {
             let body = encode(&key, &entry)?;
             match swap_instance(&*self.store, &key, body, &Version::absent()).await {
                 Ok(Swapped::Written(_)) => {
-                    let (number, time) = (entry.number, entry.time);
+                    let number = entry.number;
+                    let time = entry.time;
                     return Ok(Head { number, time, index: Some(index), pruned_until: None });
                 }
                 Ok(Swapped::Lost(_)) => {}
@@ -155,7 +156,9 @@ impl Estate {
         }
         for (subject, (digest, content)) in contents {
             if previous.and_then(|previous| previous.get(&subject)) != Some(&digest) {
-                let (digest, content, by) = (Some(digest), Some(content), writer(&subject));
+                let digest = Some(digest);
+                let content = Some(content);
+                let by = writer(&subject);
                 changes.insert(subject, Change { digest, content, by, attributes: None });
             }
         }

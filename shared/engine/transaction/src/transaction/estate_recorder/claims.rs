@@ -111,7 +111,8 @@ impl EstateRecorder {
             self.write_begin(address, &slot, state, claim).await?;
             // The lease may have ended during the write, or while this process was suspended.
             if let Err(nothing_more) = self.lease.may_begin() {
-                let (slot, state) = (self.slot(address), (*slot.state).clone());
+                let state = (*slot.state).clone();
+                let slot = self.slot(address);
                 // If this write fails, the next invocation looks for the effects of a call that was never made.
                 let _ = self.write_begin(address, &slot, state, before).await;
                 return Err(nothing_more.into());
@@ -178,7 +179,8 @@ impl EstateRecorder {
             Step::Between | Step::BeforeProvisioners => {
                 claim.state = ClaimState::Claimed;
                 if let Some(member) = member {
-                    (claim.object, claim.action) = (member.object.clone(), member.action);
+                    claim.object = member.object.clone();
+                    claim.action = member.action;
                 }
             }
             Step::Done | Step::Failed => claim.state = ClaimState::Done,
@@ -191,7 +193,9 @@ impl EstateRecorder {
         };
         claim.failed |= step == Step::Failed;
         if step != Step::Unfinished {
-            (claim.token, claim.import_identity, claim.started) = (None, None, None);
+            claim.token = None;
+            claim.import_identity = None;
+            claim.started = None;
             claim.sensitive_paths.clear();
             claim.provider = None;
         }
@@ -289,7 +293,8 @@ impl EstateRecorder {
                     return false;
                 }
                 if let Some(claim) = &mut body.claim {
-                    (claim.state, claim.failed) = (ClaimState::Done, true);
+                    claim.state = ClaimState::Done;
+                    claim.failed = true;
                 }
                 if body.doubt_found_object(&claim, now) {
                     return true;

@@ -204,7 +204,8 @@ impl Turns {
 
     async fn poll(&self, turn: Turn) {
         let Ok(key) = self.stored.key(turn) else { return };
-        let (slot, clock) = (self.slot(&key), &self.stored.estate.clock);
+        let slot = self.slot(&key);
+        let clock = &self.stored.estate.clock;
         let _polling = slot.polling.lock().await;
         let taken = match &slot.state.lock().await.owner {
             Owner::Other(taken) => taken.clone(),

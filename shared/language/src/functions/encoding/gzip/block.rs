@@ -33,7 +33,8 @@ pub(super) fn write(out: &mut Bits, tokens: &[Token], text: &[u8]) {
     let description = Description::of(&dynamic);
 
     let cost = |codes: &[Code; 2]| 3 + codes[0].cost(&literals) + codes[1].cost(&distances);
-    let (fixed_cost, dynamic_cost) = (cost(&fixed), cost(&dynamic) + description.cost());
+    let fixed_cost = cost(&fixed);
+    let dynamic_cost = cost(&dynamic) + description.cost();
     if u16::try_from(text.len()).is_ok() && 8 * (text.len() + 5) < fixed_cost.min(dynamic_cost) {
         return write_stored(out, text);
     }

@@ -32,7 +32,8 @@ enum Item {
 
 impl Code {
     pub(super) fn with_lengths(lengths: Vec<usize>) -> Code {
-        let (mut words, mut next) = (vec![0; lengths.len()], 0);
+        let mut words = vec![0; lengths.len()];
+        let mut next = 0;
         for length in 1..=lengths.iter().copied().max().unwrap_or(0) {
             for index in (0..lengths.len()).filter(|index| lengths[*index] == length) {
                 words[index] = next;
@@ -63,7 +64,8 @@ impl Code {
             row.sort_unstable();
             rows.push(row);
         }
-        let (mut lengths, mut chosen) = (vec![0; alphabet], 2 * forks);
+        let mut lengths = vec![0; alphabet];
+        let mut chosen = 2 * forks;
         for row in rows.iter().rev() {
             let leaves = row.iter().take(chosen).filter(|(_, item)| *item == Item::Leaf).count();
             rarest_first[..leaves].iter().for_each(|index| lengths[*index] += 1);

@@ -22,7 +22,8 @@ const LAST_BLOCK: [u8; 5] = [1, 0, 0, 0xff, 0xff];
 pub(super) fn compress(input: &[u8]) -> Vec<u8> {
     let mut out = Bits::default();
     out.bytes(&HEADER);
-    let (mut tokens, mut rest) = (Tokens::of(input), input);
+    let mut tokens = Tokens::of(input);
+    let mut rest = input;
     while !rest.is_empty() {
         let tokens: Vec<Token> = tokens.by_ref().take(TOKENS_OF_BLOCK).collect();
         let (covered, after) = rest.split_at(tokens.iter().map(Token::length).sum());

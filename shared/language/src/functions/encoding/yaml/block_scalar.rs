@@ -20,7 +20,9 @@ pub(super) fn read(cursor: &mut Cursor, indent: usize) -> Result<Scalar, Failure
     };
 
     let can_fold = |line: &str| is_folded && line.starts_with(|c| !is_white(c));
-    let (mut text, mut breaks, mut previous) = (String::new(), String::new(), "");
+    let mut text = String::new();
+    let mut breaks = String::new();
+    let mut previous = "";
     while let Some(line) = next_line(cursor, margin) {
         if !line.is_empty() {
             text.push_str(if can_fold(previous) && can_fold(line) {

@@ -139,7 +139,8 @@ impl<'t> Cursor<'t> {
     }
 
     pub(super) fn locate(&self, failure: Failure) -> Failure {
-        let (line, column) = (self.line + 1, self.column + 1);
+        let line = self.line + 1;
+        let column = self.column + 1;
         failure.reworded(|problem| format!("on line {line}, column {column}: {problem}"))
     }
 

@@ -141,7 +141,8 @@ impl<'t> Parser<'t> {
 
     fn block_mapping(&mut self) -> Result<Value, Failure> {
         let column = self.cursor.column;
-        let (indent, parent) = (column + 1, Some(Collection::Mapping));
+        let indent = column + 1;
+        let parent = Some(Collection::Mapping);
         let mut entries = Entries::new();
         while self.block_continues(column)? {
             let start = self.cursor;

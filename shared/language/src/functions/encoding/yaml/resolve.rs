@@ -23,7 +23,8 @@ enum Tag {
 
 /// Resolves a scalar. `name` is the full name of its tag.
 pub(super) fn resolve(scalar: &Scalar, name: Option<&str>) -> Result<Value, Failure> {
-    let (text, shown) = (scalar.text.as_str(), name.unwrap_or("a number"));
+    let text = scalar.text.as_str();
+    let shown = name.unwrap_or("a number");
     let tag = match name.map(|name| name.strip_prefix(STANDARD).unwrap_or_default()) {
         None => Tag::None,
         Some("str") => Tag::String,

@@ -45,7 +45,8 @@ impl Cloud {
                 return Err(settings.wrong("environment", problem));
             }
         };
-        let (login, manager) = (format!("https://{login}"), format!("https://{manager}"));
+        let login = format!("https://{login}");
+        let manager = format!("https://{manager}");
         Ok(Cloud { login, manager, storage: storage.to_owned() })
     }
 

@@ -79,8 +79,8 @@ impl Backend for Azure {
     }
 
     fn state_id(&self, settings: &BackendSettings, workspace: &str) -> Option<String> {
-        let (account, container) =
-            (settings.string("storage_account_name")?, settings.string("container_name")?);
+        let account = settings.string("storage_account_name")?;
+        let container = settings.string("container_name")?;
         Some(format!(
             "azurerm://{account}/{container}/{}",
             blob_name(&without_dots(&decoded(settings.string("key")?)), workspace)
@@ -218,7 +218,8 @@ impl Container {
 
     async fn list(&self, prefix: &str) -> Result<Vec<String>, BackendError> {
         let refused = |problem| BackendError::Refused { place: self.place(prefix), problem };
-        let (mut names, mut marker) = (Vec::new(), None::<String>);
+        let mut names = Vec::new();
+        let mut marker = None::<String>;
         loop {
             let mut query = vec![("restype", "container"), ("comp", "list"), ("prefix", prefix)];
             query.extend(marker.as_deref().map(|marker| ("marker", marker)));

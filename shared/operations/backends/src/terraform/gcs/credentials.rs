@@ -28,7 +28,8 @@ pub(super) async fn access_token(
 ) -> Result<Secret, BackendError> {
     let target = settings.text("impersonate_service_account")?;
     let delegates = settings.list("impersonate_service_account_delegates")?;
-    let (given, credentials) = (settings.text("access_token")?, settings.text("credentials")?);
+    let given = settings.text("access_token")?;
+    let credentials = settings.text("credentials")?;
     let token = async {
         let scope = if target.is_some() { PLATFORM_SCOPE } else { STORAGE_SCOPE };
         let own = match given {
@@ -89,7 +90,8 @@ async fn of_file(access: &Access, file: &Json, scope: &str) -> Result<Secret, St
                 "iat": now,
                 "exp": now + LIFETIME,
             });
-            let (key, id) = (field(file, "private_key")?, optional(file, "private_key_id"));
+            let key = field(file, "private_key")?;
+            let id = optional(file, "private_key_id");
             let assertion = web_token::sign(&claims, key, id)
                 .ok_or("the private_key of the credentials is not an RSA key in PEM format")?;
             let grant = ("grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer");

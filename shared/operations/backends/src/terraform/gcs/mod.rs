@@ -283,7 +283,8 @@ impl Bucket {
 
     /// The objects and folders whose names start with `prefix` and have no slash after it, except the one that ends a folder's name.
     async fn list(&self, prefix: &str) -> Result<Vec<String>, String> {
-        let (mut names, mut page) = (Vec::new(), None::<String>);
+        let mut names = Vec::new();
+        let mut page = None::<String>;
         loop {
             let mut query = vec![("prefix", prefix), ("delimiter", "/")];
             query.extend(page.as_deref().map(|page| ("pageToken", page)));

@@ -60,7 +60,8 @@ impl GcsState {
     }
 
     async fn delete_object(&self, object: &str, generation: &str) -> Result<(), String> {
-        let (objects, object) = (self.bucket.objects_url(), rest::escape(object));
+        let objects = self.bucket.objects_url();
+        let object = rest::escape(object);
         let query = rest::query(&[("ifGenerationMatch", generation)]);
         let request =
             Request::delete(format!("{objects}/{object}?{query}")).extension(retries::Idempotent);

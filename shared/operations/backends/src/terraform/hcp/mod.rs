@@ -140,8 +140,8 @@ impl Organization {
             access.guard_endpoint(settings, "hostname", &["token"])?;
         }
         settings.check(&USED, &[])?;
-        let (name, mapping) =
-            (settings.required("organization")?.to_owned(), Mapping::of(settings)?);
+        let name = settings.required("organization")?.to_owned();
+        let mapping = Mapping::of(settings)?;
         let host = settings.text("hostname")?.unwrap_or(HOST).parse();
         let host: HostName = host.map_err(|_| settings.wrong("hostname", "is not a host name"))?;
         let hosts = access.environment.hosts.as_ref();
@@ -215,7 +215,8 @@ impl Organization {
     }
 
     async fn list(&self, what: &str, filters: &[(String, String)]) -> Result<Vec<Json>, String> {
-        let (mut all, mut page) = (Vec::new(), 1);
+        let mut all = Vec::new();
+        let mut page = 1;
         loop {
             let number = page.to_string();
             let mut query = vec![("page[size]", "100"), ("page[number]", &*number)];

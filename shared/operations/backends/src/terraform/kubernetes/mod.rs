@@ -181,7 +181,8 @@ async fn workspaces(secret: &StateSecret, suffix: &str) -> Result<BTreeSet<Strin
 }
 
 async fn read(secret: &StateSecret) -> Result<BackendState, BackendError> {
-    let (StateSecret { cluster, namespace, name }, place) = (secret, secret.place());
+    let StateSecret { cluster, namespace, name } = secret;
+    let place = secret.place();
     let refused =
         |problem: &str| BackendError::Refused { place: place.clone(), problem: problem.to_owned() };
     let mut packed = Vec::new();

@@ -59,7 +59,8 @@ pub(super) async fn of(
     mut sdk: SdkConfig,
 ) -> Result<SdkConfig, BackendError> {
     if settings.text("access_key")?.or(settings.text("secret_key")?).is_some() {
-        let (key, secret) = (settings.required("access_key")?, settings.required("secret_key")?);
+        let key = settings.required("access_key")?;
+        let secret = settings.required("secret_key")?;
         let token = settings.text("token")?.map(str::to_owned);
         sdk = with_credentials(sdk, Credentials::new(key, secret, token, None, "backend"));
     }
@@ -177,7 +178,9 @@ async fn assume(sts: &Client, role: &BackendSettings) -> Result<Credentials, Bac
     })?;
     let given =
         answer.credentials.ok_or_else(|| refused("STS returned no credentials".to_owned()))?;
-    let (key, secret, token) = (given.access_key_id, given.secret_access_key, given.session_token);
+    let key = given.access_key_id;
+    let secret = given.secret_access_key;
+    let token = given.session_token;
     let expires = SystemTime::try_from(given.expiration).ok();
     Ok(Credentials::new(key, secret, Some(token), expires, "AssumeRole"))
 }

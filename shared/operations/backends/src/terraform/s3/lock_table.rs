@@ -91,7 +91,8 @@ impl LockTable {
     }
 
     pub(super) async fn set_digest(&self, state: &[u8]) -> Result<(), String> {
-        let (id, digest) = (format!("{}-md5", self.path), hex::encode(Md5::digest(state)));
+        let id = format!("{}-md5", self.path);
+        let digest = hex::encode(Md5::digest(state));
         let put = json!({ "Item": { "LockID": { "S": id }, "Digest": { "S": digest } } });
         self.send("PutItem", put).await.map(drop)
     }

@@ -22,7 +22,8 @@ fn scene() -> Scene {
 
 #[tokio::test]
 async fn a_key_comes_before_a_sas_token_and_that_before_entra() {
-    let (scene, backend) = (scene(), backend(json!({})));
+    let scene = scene();
+    let backend = backend(json!({}));
     let given =
         [("ARM_ACCESS_KEY", "a2V5"), ("ARM_SAS_TOKEN", "?sig=s"), ("ARM_CLIENT_SECRET", "canary")];
     for (skipped, authorization) in ["SharedKey acme:", "", "Bearer entra"].into_iter().enumerate()
@@ -68,7 +69,8 @@ async fn an_oidc_token_comes_from_a_file_aks_or_a_pipeline() {
 
 #[tokio::test]
 async fn the_azure_cli_supplies_the_token_and_the_subscription() {
-    let (scene, backend) = (scene(), backend(json!({ "resource_group_name": "g" })));
+    let scene = scene();
+    let backend = backend(json!({ "resource_group_name": "g" }));
     scene.assert_refused(&backend, &[], "`az` cannot be started").await;
 
     let script = r#"#!/bin/sh
@@ -109,7 +111,8 @@ async fn unsupported_settings_and_credentials_are_refused_by_name() {
 
 #[tokio::test]
 async fn only_a_missing_or_empty_blob_counts_as_no_state() {
-    let (scene, backend) = (scene(), backend(json!({ "access_key": "a2V5" })));
+    let scene = scene();
+    let backend = backend(json!({ "access_key": "a2V5" }));
     for (status, body) in [(404, "code:BlobNotFound"), (200, "")] {
         scene.respond(BLOB, status, body);
         assert_eq!(scene.read(&backend, &[]).await, Ok(false));
@@ -124,7 +127,8 @@ async fn only_a_missing_or_empty_blob_counts_as_no_state() {
 
 #[tokio::test]
 async fn a_key_names_the_blob_that_terraform_wrote() {
-    let (scene, key) = (scene(), [("ARM_ACCESS_KEY", "a2V5")]);
+    let scene = scene();
+    let key = [("ARM_ACCESS_KEY", "a2V5")];
     for (given, listed, path) in [
         ("n%65t", "", "/states/net"),
         ("./net", "", "/states/net"),

@@ -49,7 +49,8 @@ async fn assert_nothing_sent(
 
 #[tokio::test]
 async fn a_commit_names_only_its_own_files() {
-    let (scene, machine) = (run(), Scene::new());
+    let scene = run();
+    let machine = Scene::new();
     let outside = machine.write("key", format!("{}=", "A".repeat(43)));
     let backend = azure(json!({ "oidc_token_file_path": outside }));
     assert_nothing_sent(&scene, &backend, &APPLICATION, "outside the repository").await;

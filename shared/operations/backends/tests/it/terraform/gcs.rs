@@ -33,7 +33,8 @@ async fn credentials_are_taken_in_terraforms_order() {
     let scene = scene();
     scene.write(".config/gcloud/application_default_credentials.json", user("gcloud"));
     scene.write("relative.json", user("backend"));
-    let (general, application) = (user("general"), scene.write("a.json", user("application")));
+    let general = user("general");
+    let application = scene.write("a.json", user("application"));
     let variables = [
         ("GOOGLE_BACKEND_CREDENTIALS", "relative.json"),
         ("GOOGLE_CREDENTIALS", &*general),
@@ -95,7 +96,8 @@ async fn a_token_of_another_provider_or_an_aws_identity_is_exchanged() {
 
 #[tokio::test]
 async fn a_customer_key_is_sent_with_its_digest() {
-    let (scene, key) = (scene(), format!("{}=", "A".repeat(43)));
+    let scene = scene();
+    let key = format!("{}=", "A".repeat(43));
     scene.read(&backend(json!({})), &[TOKEN, ("GOOGLE_ENCRYPTION_KEY", &key)]).await.unwrap();
     assert_eq!(scene.header(OBJECT, "x-goog-encryption-key"), key);
     let digest = scene.header(OBJECT, "x-goog-encryption-key-sha256");
@@ -122,7 +124,8 @@ async fn unsupported_settings_and_credentials_are_refused_by_name() {
 
 #[tokio::test]
 async fn a_state_is_absent_only_if_the_bucket_can_be_listed() {
-    let (scene, backend) = (Scene::new(), backend(json!({})));
+    let scene = Scene::new();
+    let backend = backend(json!({}));
     scene.assert_refused(&backend, &[TOKEN], "404").await;
     scene.respond("/o?prefix=", 403, r#"{"error":{"message":"no list"}}"#);
     scene.assert_refused(&backend, &[TOKEN], "no list").await;

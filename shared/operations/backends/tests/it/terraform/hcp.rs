@@ -45,7 +45,8 @@ fn scene() -> Scene {
 
 #[tokio::test]
 async fn the_token_goes_only_to_its_host() {
-    let (scene, cloud) = (scene(), backend("cloud", json!({ "organization": "" })));
+    let scene = scene();
+    let cloud = backend("cloud", json!({ "organization": "" }));
     let organization = ("TF_CLOUD_ORGANIZATION", "acme");
     scene.assert_refused(&cloud, &[organization], "TF_TOKEN_app_terraform_io").await;
     assert!(scene.internet.requests.lock().unwrap().is_empty());
@@ -56,7 +57,8 @@ async fn the_token_goes_only_to_its_host() {
 
 #[tokio::test]
 async fn a_404_counts_as_no_state_only_if_the_token_may_read_states() {
-    let (scene, remote) = (scene(), backend("remote", json!({})));
+    let scene = scene();
+    let remote = backend("remote", json!({}));
     scene.respond(VERSION, 404, "");
     assert_eq!(scene.read(&remote, &[TOKEN]).await, Ok(false));
     scene.respond(WORKSPACE, 200, workspace(false));
@@ -102,7 +104,8 @@ async fn an_empty_download_is_an_error() {
 
 #[tokio::test]
 async fn a_failed_attempt_to_lock_reports_the_lock_that_is_held() {
-    let (scene, remote) = (scene(), backend("remote", json!({})));
+    let scene = scene();
+    let remote = backend("remote", json!({}));
     let state = scene.reader(&[TOKEN]).open(&remote, "default", holder()).await.unwrap();
     scene.respond("actions/lock", 403, "");
     assert!(matches!(state.lock().await, Err(BackendError::Unwritable { .. })));
@@ -218,7 +221,8 @@ async fn outputs(scene: &Scene) -> Response<Value> {
 
 #[tokio::test]
 async fn tfe_outputs_are_never_silently_stale() {
-    let (scene, from_hcp) = (scene(), Some(Value::string("from HCP")));
+    let scene = scene();
+    let from_hcp = Some(Value::string("from HCP"));
     let pointing = |mirrored: &str| {
         let config =
             json!({ "value": { "id": "1", "store": "s", "estate": "e", "mirrored": mirrored } });
@@ -252,7 +256,8 @@ async fn migrated(host: &str) -> Scene {
     let cloud = backend("cloud", json!({ "organization": null, "hostname": host }));
     let reader = scene.reader(&[("TF_CLOUD_ORGANIZATION", "acme")]);
     let location = location.standing_for(reader.full_location(&cloud));
-    let (clock, random) = (Arc::new(SetClock::at(1_000_000)), Arc::new(Counter::default()));
+    let clock = Arc::new(SetClock::at(1_000_000));
+    let random = Arc::new(Counter::default());
     let opened =
         Resolver::new(Arc::new(Nowhere), clock, random).open(&location, Opening::Create).await;
     let (estate, _) = opened.unwrap().unwrap();
@@ -272,7 +277,8 @@ async fn tfe_outputs_of_a_migrated_workspace_come_from_its_records() {
     scene.respond(DOWNLOAD, 200, STATE.replace("\"l\"", "\"App.Terraform.io\""));
     let read = outputs(&scene).await;
     assert!(read.diagnostics.is_empty(), "{read:?}");
-    let (read, zones) = (read.value.unwrap(), Value::list(Type::String, vec![Value::string("a")]));
+    let read = read.value.unwrap();
+    let zones = Value::list(Type::String, vec![Value::string("a")]);
     assert_eq!(read.attribute("id"), Some(Value::string("acme-net")));
     let all = Value::object([("zones", zones.clone()), ("password", Value::string("p"))]);
     assert_eq!(read.attribute("values"), Some(all));

@@ -32,7 +32,8 @@ struct Deployment {
 
 impl Deployment {
     async fn new(ty: &'static str, body: &str) -> Deployment {
-        let (mut scene, server) = (scene(""), Server::default());
+        let mut scene = scene("");
+        let server = Server::default();
         scene.context.environment.providers = Arc::new(server.clone());
         let deployment = Deployment { scene, server, ty, body: body.into() };
         deployment.apply(PlanOptions::default()).await;

@@ -78,8 +78,8 @@ impl Provider for Running {
     }
     async fn read_resource(&self, request: ReadResourceRequest) -> Answer<ReadResourceResponse> {
         let json = self.0.0.lock().unwrap().to_string();
-        let (state, private) =
-            (from_json(json.as_bytes(), schema().ty()).unwrap(), request.private);
+        let state = from_json(json.as_bytes(), schema().ty()).unwrap();
+        let private = request.private;
         Ok(Response::ok(ReadResourceResponse { state, private, deferred: None, identity: None }))
     }
     async fn read_data_source(&self, _: ReadDataSourceRequest) -> Answer<ReadDataSourceResponse> {

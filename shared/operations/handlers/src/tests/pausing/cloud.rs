@@ -142,7 +142,8 @@ impl Provider for Running {
         if let Some(barrier) = barrier {
             barrier.wait().await;
         }
-        let (mut world, id) = (self.0.world.lock().unwrap(), text(&request.current, "id").unwrap());
+        let mut world = self.0.world.lock().unwrap();
+        let id = text(&request.current, "id").unwrap();
 
         world.read.push(id.clone());
         let calls = world.calls;
@@ -181,7 +182,8 @@ impl Provider for Running {
     }
 
     async fn plan_resource(&self, request: PlanResourceRequest) -> Answer<PlanResourceResponse> {
-        let (prior, mut planned) = (&request.prior_state, request.proposed_new_state.clone());
+        let prior = &request.prior_state;
+        let mut planned = request.proposed_new_state.clone();
         let mut requires_replace = Vec::new();
         if !planned.is_null() {
             planned = with(&planned, "password", Value::null(Type::String));

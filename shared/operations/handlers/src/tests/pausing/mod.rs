@@ -44,7 +44,8 @@ struct Scene {
 
 impl Scene {
     fn new(parallelism: usize) -> Scene {
-        let (store, clock) = (Arc::new(MemoryStore::new()), Arc::new(SetClock::at(1_000_000)));
+        let store = Arc::new(MemoryStore::new());
+        let clock = Arc::new(SetClock::at(1_000_000));
         let random: Arc<dyn Random> = Arc::new(Counter::default());
         let name = EstateName::new("default").unwrap();
         let cloud = Cloud { world: Arc::default(), clock: clock.clone() };

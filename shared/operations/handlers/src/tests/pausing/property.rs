@@ -33,10 +33,12 @@ impl Dice {
 /// A configuration, and its next version, which creates, updates, replaces and deletes things.
 fn versions(dice: &mut Dice) -> [String; 2] {
     let mut versions = [String::new(), SHARED.to_owned()];
-    let (mut present, mut has_file) = ([Vec::new(), Vec::new()], false);
+    let mut present = [Vec::new(), Vec::new()];
+    let mut has_file = false;
     for n in 0..THINGS {
         let fate = ["create", "create", "update", "update", "replace", "delete"][dice.below(6)];
-        let (has_parent, parent) = (dice.below(3) != 0, dice.below(n.max(1)));
+        let has_parent = dice.below(3) != 0;
+        let parent = dice.below(n.max(1));
         let lifecycle = format!(
             "lifecycle {{ create_before_destroy = {} }}",
             !has_parent && dice.below(3) != 0
@@ -60,7 +62,8 @@ fn versions(dice: &mut Dice) -> [String; 2] {
             }
             let parent = Some(parent).filter(|it| has_parent && present[version].contains(it));
             let parent = parent.map(|it| format!("parent = cloud_thing.t{it}.id"));
-            let (text, parent) = (&mut versions[version], parent.unwrap_or_default());
+            let text = &mut versions[version];
+            let parent = parent.unwrap_or_default();
             let body =
                 format!("name = \"t{n}\"\nnote = {version}\n{parent}\n{lifecycle}\n{arguments}");
             writeln!(text, "resource \"cloud_thing\" \"t{n}\" {{\n{body}\n}}").unwrap();
@@ -79,7 +82,8 @@ async fn result(scene: &Scene) -> String {
     let mut text = format!("{:#?}\n", scene.world().things);
     for (address, instance) in &state.instances {
         let object = instance.current.as_ref().unwrap();
-        let (status, deposed) = (object.status, instance.deposed.len());
+        let status = object.status;
+        let deposed = instance.deposed.len();
         writeln!(text, "{address} {status:?} {deposed} {}", object.attributes).unwrap();
     }
     writeln!(text, "{}", state.outputs["stamp"].value.as_str().unwrap()).unwrap();
@@ -117,7 +121,8 @@ async fn an_apply_that_pauses_wherever_it_may_equals_one_that_runs_through() {
             |name: &String| [&old, &new].iter().all(|it| it.contains(&format!("\"{name}\"")));
         let lasting: Vec<_> = (0..THINGS).map(|n| format!("t{n}")).filter(in_both).collect();
         let parallelism = [1, 2, 10][dice.below(3)];
-        let (mut straight, mut paused) = (Scene::new(parallelism), Scene::new(parallelism));
+        let mut straight = Scene::new(parallelism);
+        let mut paused = Scene::new(parallelism);
         straight.apply(&old).await;
         straight.apply(&new).await;
 

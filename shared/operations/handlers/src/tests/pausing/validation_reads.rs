@@ -19,7 +19,8 @@ const AS_AWS: &str =
 fn things(parents: &[usize], mut note: impl FnMut() -> usize) -> String {
     let thing = |n: usize| {
         let parent = n.checked_sub(1).map(|at| format!("parent = cloud_thing.t{}.id", parents[at]));
-        let (parent, note) = (parent.unwrap_or_default(), note());
+        let parent = parent.unwrap_or_default();
+        let note = note();
         format!(
             "resource \"cloud_thing\" \"t{n}\" {{\nname = \"t{n}\"\nnote = {note}\n{parent}\n}}\n"
         )
@@ -40,7 +41,8 @@ async fn validated(scene: &Scene, plan: &[u8]) -> (bool, String, Vec<String>) {
 
 #[tokio::test]
 async fn a_chain_is_read_at_once() {
-    let (mut scene, chain) = (Scene::new(10), Vec::from_iter(0..THINGS));
+    let mut scene = Scene::new(10);
+    let chain = Vec::from_iter(0..THINGS);
     scene.apply(&things(&chain, || 0)).await;
     let plan = scene.plan(&things(&chain, || 1)).await;
     scene.world().read_barrier = Some(Arc::new(Barrier::new(THINGS)));
@@ -53,7 +55,8 @@ async fn a_chain_is_read_at_once() {
 async fn verdicts_and_reads_are_the_same_with_and_without_early_reads() {
     let mut results = Vec::new();
     for seed in 0..40 {
-        let (mut dice, mut scene) = (Dice(seed), Scene::new(1));
+        let mut dice = Dice(seed);
+        let mut scene = Scene::new(1);
         let parents: Vec<_> = (1..THINGS).map(|n| dice.below(n)).collect();
         scene.apply(&things(&parents, || 0)).await;
         let plan = scene.plan(&things(&parents, || usize::from(dice.below(3) == 0))).await;

@@ -52,7 +52,8 @@ async fn without_boundary() -> MutexGuard<'static, ()> {
 }
 
 async fn edit(secrets: &Api<Secret>, name: &str, metadata: Value) {
-    let (patch, begun) = (json!({ "metadata": metadata }), Instant::now());
+    let patch = json!({ "metadata": metadata });
+    let begun = Instant::now();
     loop {
         let patched = secrets.patch(name, &PatchParams::default(), &Patch::Merge(&patch)).await;
         match patched {
@@ -173,7 +174,8 @@ async fn kubectl_mends_what_a_refusal_names() {
     let name = secret.metadata.name.clone().unwrap();
     let mend = async |found: Refusal| {
         let message = found.to_string();
-        let (start, end) = (message.rfind("kubectl").unwrap(), message.trim_end_matches(')').len());
+        let start = message.rfind("kubectl").unwrap();
+        let end = message.trim_end_matches(')').len();
         real.paste(&message[start..end]);
         assert_eq!(store.list("").await.unwrap().len(), 1, "{message}");
         assert!(store.get(&key("prod/a")).await.unwrap().is_some(), "{message}");

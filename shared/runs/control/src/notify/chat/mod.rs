@@ -153,6 +153,7 @@ fn with_cause_and_action(finding: &Finding) -> String {
     let cause = finding.attribution.as_ref().map(|it| format!(" {}", it.description()));
     let revert = finding.automatic_revert.as_ref().map(AutomaticRevert::description);
     let action = revert.as_deref().or(finding.advice()).map(|it| format!(". {it}"));
-    let (cause, action) = (cause.unwrap_or_default(), action.unwrap_or_default());
+    let cause = cause.unwrap_or_default();
+    let action = action.unwrap_or_default();
     format!("{}, {}{cause}{action}", finding.title(), finding.label())
 }

@@ -78,7 +78,8 @@ impl Shared for Announcement<'_> {
         last: &Last<Self::Sent>,
         is_recheck: bool,
     ) -> Result<Option<Vec<Event>>, DeliveryError> {
-        let (states, pace) = (self.sender.states(), self.sender.pace);
+        let states = self.sender.states();
+        let pace = self.sender.pace;
         let fresh = if is_recheck { Some(states.tally(&self.tally.id).await?) } else { None };
         let tally = fresh.as_ref().unwrap_or(self.tally);
         let news = self.news(tally, &last.sent);

@@ -30,7 +30,8 @@ impl ChatNotifier {
             .filter(|chat| chat.receives(state.estate.0.as_str(), event))
             .map(|chat| (chat.url_secret.clone(), chat.clone()))
             .collect();
-        let (outbox, state) = (outbox.clone(), state.clone());
+        let outbox = outbox.clone();
+        let state = state.clone();
         (!channels.is_empty()).then_some(ChatNotifier { outbox, state, channels })
     }
 

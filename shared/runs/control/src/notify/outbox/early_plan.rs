@@ -54,7 +54,8 @@ impl Outbox {
             ..Report::of(&state, String::new(), self.pages.as_deref())
         };
         let update = Section::of_early_plan(&report, &state, digest).map(|section| {
-            let (commit, position) = (section.commit.clone(), Position::of(&state));
+            let commit = section.commit.clone();
+            let position = Position::of(&state);
             Box::new(EstateUpdate { commit, position, status: None, section: Some(section) })
         });
         Ok(tally_notifier::publish(self, progress, update, Retry::NewExecution).await.err())

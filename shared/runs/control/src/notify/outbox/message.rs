@@ -55,7 +55,8 @@ pub(super) enum Body {
 impl Message {
     /// Makes one attempt to send the message. Statuses and comments that were already delivered are not sent again.
     pub(super) async fn send(&self, sender: Sender<'_>) -> Result<(), DeliveryError> {
-        let (states, hosts) = (sender.states(), &*sender.outbox.hosts);
+        let states = sender.states();
+        let hosts = &*sender.outbox.hosts;
         match &self.body {
             Body::Progress { progress, estate } => progress.send(sender, estate.as_deref()).await,
             Body::Announcement(progress) => {
@@ -101,7 +102,8 @@ impl Message {
             }
             Body::Reply { pull_request, comment, text } => {
                 let host = sender.host(&self.destination).await?;
-                let (marker, signature) = (reply_marker(*comment), sender.signature().await?);
+                let marker = reply_marker(*comment);
+                let signature = sender.signature().await?;
                 if host.find_comment(*pull_request, &signature.prefix(&marker)).await?.is_none() {
                     let text = format!("{}\n{text}", signature.header(&marker));
                     host.put_comment(*pull_request, None, &text).await?;
@@ -109,7 +111,8 @@ impl Message {
                 Ok(())
             }
             Body::Adoption { pull_request, comment } => {
-                let (repository, number) = (&*self.destination, *pull_request);
+                let repository = &*self.destination;
+                let number = *pull_request;
                 let holder = derived_id(&[repository, &comment.to_string()]);
                 adoption::adopt(sender, PullRequest { states, repository, number }, &holder).await
             }

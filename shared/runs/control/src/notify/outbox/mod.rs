@@ -328,7 +328,8 @@ impl Outbox {
         if TallyId::all_of(&state.request).is_empty() {
             if reported_commit(&self.hosts, state).is_some() {
                 let kind = StatusKind::of(state);
-                let (outbox, position) = (self.clone(), Position::of(state));
+                let outbox = self.clone();
+                let position = Position::of(state);
                 recipients.push(Ok(Box::new(StatusNotifier { outbox, position, kind })));
             }
             if let Some(chats) = ChatNotifier::of(self, state) {
@@ -415,7 +416,8 @@ impl Outbox {
             return Ok(Err(failure(&message, problem)));
         }
         // Fail the execution, because a required status check may stay pending without this message.
-        let (host, problem) = (message.destination, format!("was not updated: {problem}"));
+        let host = message.destination;
+        let problem = format!("was not updated: {problem}");
         Err(RepositoryError::from(HostError { host, problem, kind: HostErrorKind::Permanent })
             .into())
     }
@@ -505,7 +507,8 @@ pub async fn store_reply(
     (pull_request, comment): (u64, u64),
     text: String,
 ) -> Result<DeliveryInvocation, RunStateError> {
-    let (created, body) = (states.clock().seconds(), Body::Reply { pull_request, comment, text });
+    let created = states.clock().seconds();
+    let body = Body::Reply { pull_request, comment, text };
     let id = Message { destination: repository.to_owned(), created, body }.store(states).await?;
     Ok(DeliveryInvocation::of(id, created))
 }
@@ -516,7 +519,8 @@ pub async fn store_adoption(
     command: &CommandComment,
 ) -> Result<DeliveryInvocation, RunStateError> {
     let body = Body::Adoption { pull_request: command.pull_request, comment: command.id };
-    let (destination, created) = (command.repository.clone(), states.clock().seconds());
+    let destination = command.repository.clone();
+    let created = states.clock().seconds();
     Ok(DeliveryInvocation::of(Message { destination, created, body }.store(states).await?, created))
 }
 

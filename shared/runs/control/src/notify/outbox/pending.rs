@@ -43,8 +43,8 @@ impl Outbox {
         }
         tally_notifier::expect_other_previews(self, state).await?;
         let report = Report::of(state, String::new(), self.pages.as_deref());
-        let (position, status) =
-            (Position::of_start(state), StatusUpdate::of(&report, StatusKind::Estate));
+        let position = Position::of_start(state);
+        let status = StatusUpdate::of(&report, StatusKind::Estate);
         Ok(report
             .commit
             .map(|commit| Box::new(EstateUpdate { commit, position, status, section: None })))

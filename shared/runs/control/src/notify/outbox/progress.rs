@@ -109,7 +109,8 @@ impl Progress {
         else {
             return Ok(());
         };
-        let (states, repository) = (sender.states(), &*estate.commit.repository);
+        let states = sender.states();
+        let repository = &*estate.commit.repository;
         let commit = states.last_edit(&section.estate, &estate.commit).await?;
         let number = match commit.pull_request {
             Some(number) => Some(number),
@@ -130,7 +131,8 @@ impl Progress {
         sender: Sender<'_>,
         estate: &EstateUpdate,
     ) -> Result<(), DeliveryError> {
-        let (states, EstateUpdate { commit, position, status, .. }) = (sender.states(), estate);
+        let states = sender.states();
+        let EstateUpdate { commit, position, status, .. } = estate;
         let Some(status) = status else { return Ok(()) };
         if let Some(id) = self.tallies.last()
             && sender.outbox.has_combined_status(&commit.repository)
@@ -149,13 +151,15 @@ impl Progress {
         tally: &Tally,
     ) -> Result<(), DeliveryError> {
         let Some(commit) = tally.members.as_ref().map(|it| &it.commit) else { return Ok(()) };
-        let (outbox, repository) = (sender.outbox, &commit.repository);
+        let outbox = sender.outbox;
+        let repository = &commit.repository;
         if !outbox.has_combined_status(repository)
             || !can_write(&outbox.hosts.deployment, repository)
         {
             return Ok(());
         }
-        let (key, status) = (combined_status::key(commit)?, CombinedStatus { sender, commit });
+        let key = combined_status::key(commit)?;
+        let status = CombinedStatus { sender, commit };
         if lease::refresh(sender.states(), &key, &self.holder, &status).await?
             == Refreshed::LeftToOther
         {
@@ -165,7 +169,9 @@ impl Progress {
     }
 
     async fn send_comments(&self, sender: Sender<'_>, tally: &Tally) -> Result<(), DeliveryError> {
-        let (states, count, published) = (sender.states(), tally.commented(), tally.published());
+        let states = sender.states();
+        let count = tally.commented();
+        let published = tally.published();
         let own = self.repository.as_ref().filter(|_| self.tallies.last() == Some(&tally.id));
         let repository = tally.members.as_ref().map(|it| &it.commit.repository).or(own);
         let deployment = &sender.outbox.hosts.deployment;

@@ -241,7 +241,8 @@ impl Shared for Comment<'_> {
         last: &Last<Posted>,
         is_recheck: bool,
     ) -> Result<Option<Inputs>, DeliveryError> {
-        let (states, mut fresh) = (self.sender.states(), None);
+        let states = self.sender.states();
+        let mut fresh = None;
         if is_recheck {
             let tally = fresh.insert(states.tally(&self.tally.id).await?);
             if !self.sender.pace.may_repeat(states, tally).await? {
@@ -276,7 +277,8 @@ impl Shared for Comment<'_> {
         let unaffected = tally.estates.iter().filter(|(estate, standing)| {
             **standing == (None, Phase::Untouched) && !described.contains(estate.as_str())
         });
-        let (marker, link) = (self.marker(), self.sender.outbox.rollout_link(&newest.commit));
+        let marker = self.marker();
+        let link = self.sender.outbox.rollout_link(&newest.commit);
         let notice =
             new_estates::notice(&sections, &newest.commit, &self.sender.outbox.hosts.deployment);
         let signature = self.sender.signature().await?;
@@ -333,12 +335,14 @@ fn waiting_plans(
     now: i64,
 ) -> BTreeMap<String, WaitingPlan> {
     let waiting = |section: &Section| {
-        let (run, plan_digest) = (section.run.clone(), section.waiting_plan.clone()?);
+        let run = section.run.clone();
+        let plan_digest = section.waiting_plan.clone()?;
         let is_same = |it: &&WaitingPlan| it.run == run && it.plan_digest == plan_digest;
         let before = shown_before.and_then(|it| it.waiting.get(&section.estate)).filter(is_same);
         let since = before.and_then(|it| it.shown).unwrap_or(now);
         let is_whole = comment.included.contains(&*section.estate) && !section.is_shortened;
-        let (is_early, shown) = (section.is_early, is_whole.then_some(since));
+        let is_early = section.is_early;
+        let shown = is_whole.then_some(since);
         Some((section.estate.clone(), WaitingPlan { run, plan_digest, is_early, shown }))
     };
     sections.iter().filter_map(waiting).collect()

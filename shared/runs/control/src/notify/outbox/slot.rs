@@ -41,7 +41,8 @@ pub(super) struct Position {
 
 impl Position {
     pub(super) fn of(state: &Run) -> Position {
-        let (run, requested) = (state.id.clone(), state.request.requested);
+        let run = state.id.clone();
+        let requested = state.request.requested;
         Position {
             run,
             requested,
@@ -170,7 +171,8 @@ where
             Progress::Pending | Progress::Shown(_) => return Ok(()),
         }
         write(slot.content.clone()).await?;
-        let (written, shown) = (slot, Progress::Shown(states.clock().seconds()));
+        let written = slot;
+        let shown = Progress::Shown(states.clock().seconds());
         slot = update(states, &key, position, |found| {
             let slot = found.unwrap_or_else(|| written.clone());
             Slot {

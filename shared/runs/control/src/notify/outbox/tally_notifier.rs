@@ -52,7 +52,8 @@ pub(super) async fn publish(
     estate: Option<Box<EstateUpdate>>,
     retry: Retry,
 ) -> Result<(), NotifyError> {
-    let (created, progress) = (outbox.hosts.clock.seconds(), Box::new(progress));
+    let created = outbox.hosts.clock.seconds();
+    let progress = Box::new(progress);
     let chats = outbox.hosts.deployment.notifications.chat.iter();
     let has_rollout = progress.tallies.iter().any(|id| !id.is_preview);
     let secrets: BTreeSet<&String> =
@@ -101,7 +102,8 @@ pub(super) async fn expect_other_previews(
 #[async_trait]
 impl Notifier for TallyNotifier {
     async fn notify(&self, report: &Report) -> Result<(), NotifyError> {
-        let (state, exemption) = (&self.state, Exemption::of(&self.state));
+        let state = &self.state;
+        let exemption = Exemption::of(&self.state);
         let kind = if exemption.is_some() { EventKind::Untouched } else { event_kind(report) };
         let expected = expect_other_previews(&self.outbox, state).await.map_err(|error| {
             NotifyError { to: "the repository".to_owned(), problem: error.to_string() }
@@ -122,7 +124,8 @@ impl Notifier for TallyNotifier {
             });
         }
         let estate = report.commit.clone().zip(status).map(|(commit, status)| {
-            let (position, section) = (Position::of(state), Section::of(report, state));
+            let position = Position::of(state);
+            let section = Section::of(report, state);
             Box::new(EstateUpdate { commit, position, status: Some(status), section })
         });
         let retry = self.outbox.retry_for(report.status);

@@ -29,7 +29,8 @@ impl Sender<'_> {
         if self.pace == Pace::Immediate || tally.has_timer() {
             return;
         }
-        let (number, repository) = (tally.ended_timers(), self.repository.map(str::to_owned));
+        let number = tally.ended_timers();
+        let repository = self.repository.map(str::to_owned);
         let due = self.outbox.hosts.clock.seconds() + pacing::batch_delay(tally);
         self.schedule(&tally.id, due, Body::Timer { tally: tally.id.clone(), number, repository });
     }
@@ -96,8 +97,8 @@ impl Outbox {
         else {
             return Ok(None);
         };
-        let (now, is_timer) =
-            (self.hosts.clock.seconds(), matches!(message.body, Body::Timer { .. }));
+        let now = self.hosts.clock.seconds();
+        let is_timer = matches!(message.body, Body::Timer { .. });
         // A refresh never fires early, because runs rely on it until its period ends.
         if now < message.created && !(is_timer && self.states.tally(tally).await?.has_ended()) {
             locked(&self.deferred).insert(id.to_owned(), message.created.min(now + TIMER_POLL));

@@ -72,7 +72,8 @@ impl Reader<'_> {
         upstream: &EstateReference,
         mut planned: PlannedOutputs,
     ) -> Option<PlannedOutputs> {
-        let (upstream, own) = (&upstream.0, &self.estate.0);
+        let upstream = &upstream.0;
+        let own = &self.estate.0;
         if !self.protected.contains(upstream) || self.protected.contains(own) {
             return Some(planned);
         }

@@ -51,15 +51,18 @@ impl Coordinator<'_> {
         let Some(commit) = run.origin().and_then(Origin::proposed_commit) else {
             return Ok(OrderAnswer::Success);
         };
-        let (states, rollout) = (&self.states, Rollout::of_previews(commit));
+        let states = &self.states;
+        let rollout = Rollout::of_previews(commit);
         self.enter(run, &rollout).await?;
         let graph =
             ProposedOrder::read(states, commit).await?.graph(states, &self.deployment).await?;
-        let (mut answer, mut progress) = (OrderAnswer::Success, run.progress.clone());
+        let mut answer = OrderAnswer::Success;
+        let mut progress = run.progress.clone();
         progress.waiting_for = None;
         match self.open_preview(run, &rollout, &graph).await? {
             Some(upstream) if self.may_wait(run) => {
-                (answer, progress.waiting_for) = (OrderAnswer::Waiting, Some(upstream));
+                answer = OrderAnswer::Waiting;
+                progress.waiting_for = Some(upstream);
             }
             Some(upstream) => {
                 answer = OrderAnswer::Failed { code: BLOCKED.to_owned() };
@@ -138,7 +141,8 @@ impl Coordinator<'_> {
     }
 
     async fn begin_readers(&self, ended: &Ended<'_>) -> Result<Vec<StoredRun>, RunStateError> {
-        let (states, Ended { run, commit, .. }) = (&self.states, ended);
+        let states = &self.states;
+        let Ended { run, commit, .. } = ended;
         let outputs = outputs_of(states, &run.estate, &run.id).await?.map(|it| it.outputs);
         let proposal = ProposedOrder::read(states, commit).await?;
         if (outputs.is_none() && proposal.reached.is_empty()) || self.is_replaced(ended).await? {
@@ -273,7 +277,8 @@ impl Coordinator<'_> {
             plan: None,
         };
         let mut origin = Origin::of(&new, ended.now);
-        (origin.title, origin.cause) = (request.title.clone(), Some(cause));
+        origin.title = request.title.clone();
+        origin.cause = Some(cause);
         Ok(self.states.begin_run(origin).await?.0)
     }
 }

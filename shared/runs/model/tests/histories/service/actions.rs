@@ -76,7 +76,8 @@ impl Service {
             Action::Stop(stage) => {
                 let index = self.find(stage, Phase::Apply)?;
                 let run = &mut self.runs[index];
-                (run.was_stopped, run.mishap) = (true, Some(Mishap::FailedApply));
+                run.was_stopped = true;
+                run.mishap = Some(Mishap::FailedApply);
                 self.oracle.declined(stage, &run.shown);
             }
             Action::Retry(stage) => {
@@ -92,7 +93,8 @@ impl Service {
             }
             Action::Destroy(stage) => {
                 let run = self.start(stage, head, Trigger::Request);
-                (run.facts.scope, run.shown.destroys) = (Scope::Destroy, true);
+                run.facts.scope = Scope::Destroy;
+                run.shown.destroys = true;
                 self.approve_newest()?;
             }
         }
@@ -108,8 +110,8 @@ impl Service {
     }
 
     fn submit_older(&mut self, stage: Stage) -> Option<()> {
-        let (git, applied) =
-            (&self.oracle.git, super::number(self.ledger(stage).applied_commit()?));
+        let git = &self.oracle.git;
+        let applied = super::number(self.ledger(stage).applied_commit()?);
         let older =
             git.line(applied).find(|it| git.objects(stage, *it) != self.oracle.objects(stage))?;
         self.start(stage, older, Trigger::Request);
@@ -129,7 +131,8 @@ impl Service {
         let facts = RunFacts { trigger: Trigger::SavedPlan, ..made.facts };
         let rollback = self.ledger(stage).rollback_of(&facts).or(facts.rollback);
         let run = self.start(stage, made.shown.commit, Trigger::SavedPlan);
-        (run.facts.rollback, run.shown.basis) = (rollback, made.shown.basis);
+        run.facts.rollback = rollback;
+        run.shown.basis = made.shown.basis;
         run.facts.planned_by = Some(facts.id);
         let facts = run.facts.clone();
         self.record(stage, Event::Entered(&facts));

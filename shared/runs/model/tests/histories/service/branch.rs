@@ -27,7 +27,8 @@ impl Service {
     pub(super) fn deliver(&mut self, push: Push) {
         let Push { before, after } = push;
         let git = &self.oracle.git;
-        let (added, is_forced) = (git.added(before, after), !git.contains(after, before));
+        let added = git.added(before, after);
+        let is_forced = !git.contains(after, before);
         let files = added.iter().flat_map(|it| git.changed_by(*it));
         let listed = Move::of_files(&files.map(|it| it.path().to_owned()).collect::<Vec<_>>());
         let delivery = Delivery {
@@ -55,7 +56,8 @@ impl Service {
     }
 
     pub(super) fn examine(&mut self) {
-        let (git, mut before) = (&self.oracle.git, number(self.log.head()));
+        let git = &self.oracle.git;
+        let mut before = number(self.log.head());
         if before == git.head {
             return;
         }
@@ -134,7 +136,9 @@ impl Service {
 
     /// `None` if the commit is not on the branch.
     pub(super) fn place(&self, stage: Stage, commit: Commit) -> Option<Place> {
-        let (git, ledger, hash) = (&self.oracle.git, self.ledger(stage), commit.to_string());
+        let git = &self.oracle.git;
+        let ledger = self.ledger(stage);
+        let hash = commit.to_string();
         self.log.place(&hash).or_else(|| {
             let lacks = |other: &&str| !git.contains(commit, number(other));
             let later = ledger.history().rev().take_while(lacks);

@@ -21,7 +21,8 @@ impl Run {
 
 impl Service {
     pub(super) fn start(&mut self, stage: Stage, commit: Commit, trigger: Trigger) -> &mut Run {
-        let (now, head) = (self.oracle.now, self.oracle.git.head);
+        let now = self.oracle.now;
+        let head = self.oracle.git.head;
         let estate = &mut self.estates[stage as usize];
         estate.run_count += 1;
         let facts = RunFacts {
@@ -110,7 +111,8 @@ impl Service {
         match proposal.and_then(|it| self.record(stage, Event::Proposed(&it))) {
             Some(Effect::Plan { rollback, .. }) => {
                 let run = &mut self.runs[index];
-                (run.phase, run.facts.rollback) = (Phase::Plan, facts.rollback.or(rollback));
+                run.phase = Phase::Plan;
+                run.facts.rollback = facts.rollback.or(rollback);
                 let others = STAGES.into_iter().filter(|it| *it != stage);
                 let configuration = &Configuration {
                     used: ["app", stage.name()].into_iter().map(PathBuf::from).collect(),
@@ -142,7 +144,8 @@ impl Service {
             return self.end(index, Outcome::Unchanged);
         }
         self.check_stages_again(index);
-        let (estate, run) = (&self.estates[stage as usize], &mut self.runs[index]);
+        let estate = &self.estates[stage as usize];
+        let run = &mut self.runs[index];
         run.facts.rollback = facts.rollback.clone().or(estate.ledger.rollback_of(&facts));
         run.shown.is_rollback = run.facts.rollback.is_some();
         run.shown.is_held |= estate.ledger.hold_on(&run.facts).is_some();
@@ -163,8 +166,11 @@ impl Service {
         self.find(stage, Phase::Apply).is_none().then_some(())?;
         self.check_stages_again(index);
         if self.oracle.can_apply(stage, &self.runs[index].shown) {
-            let (run, now) = (&mut self.runs[index], Some(self.oracle.now));
-            (run.phase, run.approved, run.shown.decided) = (Phase::Apply, now, now);
+            let run = &mut self.runs[index];
+            let now = Some(self.oracle.now);
+            run.phase = Phase::Apply;
+            run.approved = now;
+            run.shown.decided = now;
             self.oracle.apply_begins(stage, &run.shown);
         } else {
             // The plan is stale.

@@ -70,7 +70,8 @@ impl Service {
     }
 
     fn block(&mut self, run: &Run, failed: &Run) {
-        let (stopped, now) = (failed.was_stopped.then_some(&failed.facts.id), self.oracle.now);
+        let stopped = failed.was_stopped.then_some(&failed.facts.id);
+        let now = self.oracle.now;
         self.record(
             Production,
             Event::Blocked { run: &run.facts.id, by: &staging(), stopped, now },

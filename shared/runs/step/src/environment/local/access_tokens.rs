@@ -37,7 +37,8 @@ impl AccessTokens {
         principals: impl IntoIterator<Item = &'p str>,
         random: &dyn Random,
     ) -> Result<(AccessTokens, Vec<NewToken>), OwnerFileError> {
-        let (mut tokens, mut made) = (AccessTokens::default(), Vec::new());
+        let mut tokens = AccessTokens::default();
+        let mut made = Vec::new();
         for principal in principals {
             let path = folder.join(encode(principal));
             let token = match owner_file::read(&path)? {

@@ -121,7 +121,8 @@ async fn the_ledger_of_a_quiet_estate_is_written_again_before_the_bucket_would_d
         let mut service = deployed(Some("['db']")).await;
         service.configure(&later).await;
         let key = keys::ledger(&"db".to_owned().try_into().unwrap()).unwrap();
-        let (store, ledger) = (service.scene.runs_store().await, service.ledger("db").await);
+        let store = service.scene.runs_store().await;
+        let ledger = service.ledger("db").await;
         for (days, is_written) in [(20, false), (20, true), (20, false)] {
             let before = store.get(&key).await.unwrap().unwrap().version;
             service.pass_days(days);

@@ -67,7 +67,8 @@ impl Story {
 
     /// Runs all executions. A run that has to wait goes to the end of the queue.
     async fn settle(&mut self) {
-        let (service, mut queue) = (&mut self.service, VecDeque::new());
+        let service = &mut self.service;
+        let mut queue = VecDeque::new();
         for _ in 0..20 {
             queue.extend(service.take_runs().await);
             let Some(run) = queue.pop_front() else { return };
@@ -125,7 +126,8 @@ impl Story {
 
     /// Merges a pull request that gives the repository these estates. Returns its comment.
     async fn merge(&mut self, estates: &[&str], dev: &str) -> String {
-        let (variant, project) = (self.variant, self.variant.project(estates));
+        let variant = self.variant;
+        let project = self.variant.project(estates);
         let changes = [(DEV, dev), ("plumb.toml", &*project)];
         let changes = &changes[..if variant.is_discovered { 1 } else { 2 }];
         assert!(self.passes(changes).await, "{variant:?}: {}", self.service.comment());
@@ -183,7 +185,8 @@ impl Story {
     }
 
     async fn retire(&mut self) {
-        let (variant, project) = (self.variant, self.variant.project(&["live"]));
+        let variant = self.variant;
+        let project = self.variant.project(&["live"]);
         assert!(!self.passes(&[(DEV, DELETED), ("plumb.toml", &project)]).await, "{variant:?}");
         assert!(self.service.comment().contains("-destroy -apply"), "{variant:?}");
         self.push(&[(DEV, "")]).await;

@@ -14,7 +14,8 @@ use serde_json::{Value, json};
 const MAIN: &str = "e0/main.tf";
 
 fn submission(mut body: Value) -> ApiRequest {
-    (body["estate"], body["apply"]) = (json!("e0"), json!(true));
+    body["estate"] = json!("e0");
+    body["apply"] = json!(true);
     ApiRequest { body: body.to_string().into(), ..request("POST", "/runs") }
 }
 
@@ -50,7 +51,8 @@ async fn rolled_back() -> Service {
     submit(&mut service, json!({"commit": before})).await;
     let run = service.waiting("e0").await.unwrap().reference();
     service.scene.approve(&run).await;
-    let (environment, invocation) = (&service.scene.environment, Invocation { run: run.clone() });
+    let environment = &service.scene.environment;
+    let invocation = Invocation { run: run.clone() };
     let end = Deadline::at(environment.clock.now() + SignedDuration::from_mins(15));
     on_own_stack(run_worker::apply::apply(environment, invocation, end)).await.unwrap();
     service.dispatch(json!({"run": run, "outcome": "applied", "code": null})).await.unwrap();
@@ -77,7 +79,8 @@ async fn a_rolled_back_commit_says_so_until_it_is_applied_again() {
     let headline = format!("Rollback from {:.7} (Break it) to {:.7}", sha(2), sha(1));
     assert_eq!(runs[0]["headline"]["what"], headline);
     assert_eq!([0, 1, 2].map(|it| runs[it]["rolled_back"] == true), [false, true, false]);
-    let (run, rollout) = (address(&runs[1]), format!("/rollouts/{}", sha(2)));
+    let run = address(&runs[1]);
+    let rollout = format!("/rollouts/{}", sha(2));
     let member = service.json_at(&rollout).await["estates"][0]["run"].take();
     for shown in [member, service.json_at(&run).await] {
         assert!(shown["status"] == "applied" && shown["rolled_back"] == true, "{shown}");

@@ -209,8 +209,8 @@ async fn the_paths_of_an_earlier_release_are_not_taken_for_complete() {
 /// Replaces the estate's ledger and paths by those that release 5fbe3a42 stores, as if it had seen
 /// the head. Then pushes a file that the estate does not use.
 async fn assert_first_push_after_upgrade_is_held(mut service: Service) {
-    let (estate, before) =
-        (EstateReference::try_from("app".to_owned()).unwrap(), service.ledger("app").await);
+    let estate = EstateReference::try_from("app".to_owned()).unwrap();
+    let before = service.ledger("app").await;
     let head = before.position().unwrap();
     let failed = Some(head).filter(|_| before.behind() > 0);
     let unapplied =

@@ -69,7 +69,8 @@ async fn a_push_to_a_pull_request_costs_the_same_with_100_and_with_1000_estates(
         assert_eq!(work.started, ["app"]);
         assert!(work.executions <= 3 && work.requests.len() <= 15, "{work:?}");
         assert_eq!(service.statuses(), ["success"]);
-        let (comment, others) = (service.comment(), count - 1);
+        let comment = service.comment();
+        let others = count - 1;
         assert!(comment.contains("second"), "{comment}");
         assert!(comment.contains(&format!("Not affected: {others} estates")), "{comment}");
         costs.push((work.executions, work.requests.len()));

@@ -65,8 +65,8 @@ impl Service {
             json!([{"id": 1, "body": body, "updated_at": self.later()}]),
         );
         self.review("APPROVED");
-        let ((before, edit), (_, result)) =
-            (self.advance(&changes[..1]), self.advance(&changes[1..]));
+        let (before, edit) = self.advance(&changes[..1]);
+        let (_, result) = self.advance(&changes[1..]);
         let (_, after) = self.advance(&[("NOTES.md", "Words")]);
         let mut request = self.repository.lock().pull_request();
         request["merged_at"] = json!(self.later());
@@ -106,7 +106,8 @@ async fn requests_of_merge(count: usize, quiet_pushes: usize) -> Vec<String> {
 #[tokio::test]
 async fn each_further_estate_of_a_merge_costs_one_request_however_long_it_was_quiet() {
     let count = if std::env::var_os("PLUMB_TEST_SOAK").is_some() { 100 } else { 4 };
-    let (one, many) = (requests_of_merge(1, 0).await, requests_of_merge(count, 6).await);
+    let one = requests_of_merge(1, 0).await;
+    let many = requests_of_merge(count, 6).await;
     assert!(one.len() <= 25 && many.len() <= one.len() + count + count / 4, "{one:#?} {many:#?}");
     for end in ["/pulls", "pulls/1", "pulls/1/commits", "pulls/1/reviews"] {
         assert_eq!(many.iter().filter(|it| it.ends_with(end)).count(), 1, "{end}: {many:#?}");

@@ -31,7 +31,9 @@ impl Service {
              [principals.grace]\nestates = ['*']\nactions = ['read', 'plan', 'target']\n\
              [principals.guest]\nestates = ['e0']\nactions = ['read']\n"
         );
-        let (mut project, mut paths, first) = (String::new(), Vec::new(), configuration("first"));
+        let mut project = String::new();
+        let mut paths = Vec::new();
+        let first = configuration("first");
         for it in 0..count {
             settings += &format!("[estates.e{it}]\nrepository = '{NAME}'\npaths = ['e{it}']\n");
             project += &format!("[estates.e{it}]\ndirectory = 'e{it}'\n");

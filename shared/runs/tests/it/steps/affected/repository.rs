@@ -67,7 +67,8 @@ impl Content {
     }
 
     fn comparison(&self, base: usize, head: usize) -> Value {
-        let (of_base, of_head) = (self.history(base), self.history(head));
+        let of_base = self.history(base);
+        let of_head = self.history(head);
         let common = &self.commits[*of_base.intersection(&of_head).last().unwrap()].1;
         let changed =
             self.commits[head].1.iter().filter(|(path, it)| common.get(*path) != Some(it));

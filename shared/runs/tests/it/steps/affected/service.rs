@@ -54,7 +54,8 @@ pub(super) struct Work {
 impl Service {
     /// A deployment whose branch has these files, and which has seen nothing yet.
     pub(super) async fn new(settings: &str, files: &[(&str, &str)]) -> Service {
-        let (mut scene, clock) = (scene(""), Arc::new(SetClock::at(1_000_000)));
+        let mut scene = scene("");
+        let clock = Arc::new(SetClock::at(1_000_000));
         scene.environment.clock = clock.clone();
         let repository = Arc::new(Repository::default());
         repository.lock().commit(files);
@@ -72,7 +73,8 @@ impl Service {
     /// Moves the branch, and returns the commits before and after.
     pub(super) fn advance(&self, changes: &[(&str, &str)]) -> (String, String) {
         let mut content = self.repository.lock();
-        let (before, after) = (content.main, content.commit(changes));
+        let before = content.main;
+        let after = content.commit(changes);
         content.main = after;
         (sha(before), sha(after))
     }
@@ -224,8 +226,8 @@ impl Service {
         let response = if run.mode == Mode::Plan {
             let now = environment.clock.now();
             let deadline = Deadline::at(now + SignedDuration::from_mins(15));
-            let (runner, invocation) =
-                (Runner::new(Compute::Lambda, now, deadline), Invocation { run: run.clone() });
+            let runner = Runner::new(Compute::Lambda, now, deadline);
+            let invocation = Invocation { run: run.clone() };
             json!(run_worker::preview::preview_on(environment, invocation, &runner).await?)
         } else {
             self.dispatch(json!({"order": "check", "run": run})).await?;
@@ -261,7 +263,8 @@ impl Service {
         if payload.get("render").is_none() {
             payload["machine"] = json!("machine");
         }
-        let (environment, sdk) = (&self.scene.environment, &SdkConfig::builder().build());
+        let environment = &self.scene.environment;
+        let sdk = &SdkConfig::builder().build();
         let hosts = &RepositoryHosts {
             app_tokens: Default::default(),
             deployment: environment.deployment().await?,

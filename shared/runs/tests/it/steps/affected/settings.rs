@@ -55,7 +55,8 @@ async fn another_estate_s_variable_file_counts_only_if_it_is_read_or_named() {
 #[tokio::test]
 async fn only_the_estate_s_effective_settings_count() {
     let mut service = deployed("['app']", "").await;
-    let (live, test) = (table("live"), table("test"));
+    let live = table("live");
+    let test = table("test");
     for (project, counts) in [
         (format!("# A comment\n{test}{live}"), false),
         (format!("{live}{test}depends_on = ['live']\n"), false),

@@ -35,10 +35,8 @@ async fn passes(service: &mut Service, changes: &[(&str, &str)]) -> bool {
 async fn a_broken_estate_fails_only_the_pull_requests_that_change_it() {
     let broken =
         ["resource {", "variable \"unset\" {}", "output \"a\" { value = file(\"absent\") }"];
-    let (added, edited) = (
-        format!("{PROJECT}[estates.new]\ndirectory = 'new'\n"),
-        format!("{PROJECT}take_turns = true\n"),
-    );
+    let added = format!("{PROJECT}[estates.new]\ndirectory = 'new'\n");
+    let edited = format!("{PROJECT}take_turns = true\n");
     for (db, is_combined) in broken.into_iter().zip([true, false, true]) {
         let service = &mut service(db, is_combined).await;
         for change in [APP, ("plumb.toml", &*added)] {

@@ -14,7 +14,8 @@ impl Estates {
             plan.drift = plan.changes.resources.clone();
             plan.changes.resources.retain(|change| change.action != Action::Delete);
             for change in &mut plan.changes.resources {
-                (change.action, change.before) = (Action::NoOp, change.after.clone());
+                change.action = Action::NoOp;
+                change.before = change.after.clone();
             }
         })
         .await;

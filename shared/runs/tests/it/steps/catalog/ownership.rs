@@ -109,8 +109,9 @@ async fn a_destroy_warns_first_and_names_no_estate_that_one_of_its_readers_may_n
 async fn the_second_plan_of_a_commit_shows_a_move_or_warns_of_a_destroy() {
     let estates = Estates::new("").await;
     estates.records("network").await;
-    let (import, forget, destroy) =
-        (("service", IMPORT), ("network", FORGET), ("network", DESTROY));
+    let import = ("service", IMPORT);
+    let forget = ("network", FORGET);
+    let destroy = ("network", DESTROY);
     for (sha, first, second, expected) in [
         ("c2", forget, import, "moves from estate network as"),
         ("c3", import, forget, "moves to estate service as"),

@@ -76,7 +76,8 @@ pub(super) fn add_drift(saved: &mut SavedPlan, name: &str, recorded: &str) {
         "input" => (name.clone(), values::Value::string(recorded)),
         _ => (name.clone(), value.clone()),
     });
-    let (before, after) = (values::Value::object(members), change.before.clone());
+    let before = values::Value::object(members);
+    let after = change.before.clone();
     saved.plan.drift.push(ResourceInstanceChange {
         action: Action::Update,
         before,
@@ -88,7 +89,8 @@ pub(super) fn add_drift(saved: &mut SavedPlan, name: &str, recorded: &str) {
 impl Estate {
     /// An estate with these lines in its table of `deployment.toml`, after `main` was applied.
     pub(super) async fn applied(settings: &str, main: &str) -> Estate {
-        let (mut scene, clock) = (scene(""), Arc::new(SetClock::at(1_000_000)));
+        let mut scene = scene("");
+        let clock = Arc::new(SetClock::at(1_000_000));
         scene.environment.clock = clock.clone();
         let estate = Estate { scene, clock, machine: Machine::default() };
         estate.configure(settings).await;
@@ -151,7 +153,9 @@ impl Estate {
     pub(super) async fn follow_up(&self, run: &RunReference) -> Option<RunReference> {
         let coordinator = Coordinator::open(&self.scene.environment, &self.machine).await.unwrap();
         for _ in 0..2 {
-            let (order, run, machine) = (OrderAction::FollowUp, run.clone(), String::new());
+            let order = OrderAction::FollowUp;
+            let run = run.clone();
+            let machine = String::new();
             let invocation = OrderInvocation { order, run, machine, task_token: None };
             coordinator.handle(invocation).await.unwrap();
         }

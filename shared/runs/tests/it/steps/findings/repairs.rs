@@ -56,7 +56,8 @@ impl Estate {
 async fn the_buttons_start_targeted_runs_and_a_check_confirms_what_they_touched() {
     let estate = Estate::applied("", MAIN).await;
     estate.finds(&[changed("written")]).await;
-    let (revert, accept) = (estate.press("Revert").await, estate.press("Accept").await);
+    let revert = estate.press("Revert").await;
+    let accept = estate.press("Accept").await;
     let options = json!({"refresh_only": true, "targets": ["terraform_data.written"]});
     assert_eq!((accept.mode, &estate.shown(&accept).await["options"]), (Mode::Deploy, &options));
     estate.finds(&[changed("other"), changed("read"), changed("written")]).await;
@@ -124,7 +125,8 @@ async fn a_waiting_run_is_flagged_if_what_it_reads_or_writes_has_drifted_since()
 
 #[tokio::test]
 async fn the_value_to_configure_is_escaped_and_never_sensitive() {
-    let (secret, template) = ("sensitive(\"canary\")", r#""a \"b\" $${c} %%{d}\n""#);
+    let secret = "sensitive(\"canary\")";
+    let template = r#""a \"b\" $${c} %%{d}\n""#;
     let main = |a: &str, b: &str| {
         format!(
             "resource \"terraform_data\" \"a\" {{ input = {a} }}\nresource \"terraform_data\" \"b\" {{ input = {b} }}\n"
@@ -153,7 +155,8 @@ async fn the_value_to_configure_is_escaped_and_never_sensitive() {
 
 #[tokio::test]
 async fn an_edit_in_a_module_warns_of_its_other_uses() {
-    let (estate, mut edits) = (Estate::applied("", MAIN).await, Vec::new());
+    let estate = Estate::applied("", MAIN).await;
+    let mut edits = Vec::new();
     let drifted = |plan: &mut engine_model::saved_plan::SavedPlan| {
         add_drift(plan, "written", "one configured");
         for address in ["terraform_data.written", "module.m[\"a\"].terraform_data.written"] {

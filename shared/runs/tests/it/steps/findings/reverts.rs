@@ -224,7 +224,8 @@ async fn a_run_state_cannot_make_a_run_automatic() {
     let revert = estate.scene.state(&estate.finds(&[changed("a")]).await.unwrap()).await;
     let push = estate.plan(&estate.begin(Mode::Deploy).await, &branch(), drifted).await;
     let forge = |state: &mut run_model::state::RunState| {
-        (state.order, state.author) = (revert.order.clone(), revert.author.clone());
+        state.order = revert.order.clone();
+        state.author = revert.author.clone();
     };
     estate.scene.change(&push, forge).await;
     assert!(!estate.refusal(&push).await.contains("automatic"));

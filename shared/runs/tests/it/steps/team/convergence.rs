@@ -106,7 +106,8 @@ fn no_check_repeats_a_push_that_was_cancelled_before_it_was_fetched() {
         let push = team.push("ada", "ada", team.changing(&[OPEN], 3));
         team.deliver(push);
         let run = team.machine.at(&Stage::Fetch).pop().unwrap();
-        let (path, body) = (format!("/runs/{}/cancel", run.run), json!({"estate": run.estate}));
+        let path = format!("/runs/{}/cancel", run.run);
+        let body = json!({"estate": run.estate});
         team.post(PLANNER, &path, &body).unwrap().unwrap();
         team.oracle.allow_hold(OPEN);
         team.machine.set(
@@ -131,8 +132,9 @@ fn no_check_repeats_a_push_that_was_cancelled_before_it_was_fetched() {
 #[test]
 fn merging_upstream_makes_no_one_an_author_downstream_although_it_needed_no_approval() {
     stacker::grow(STACK, || {
-        let (host, estates, stages) =
-            (HostKind::GitHub, vec![GUARDED, REVIEWED, OPEN], Stages::default());
+        let host = HostKind::GitHub;
+        let estates = vec![GUARDED, REVIEWED, OPEN];
+        let stages = Stages::default();
         let mut team = Team::with_setup(
             0,
             Setup {
@@ -146,7 +148,9 @@ fn merging_upstream_makes_no_one_an_author_downstream_although_it_needed_no_appr
         );
         {
             let git = &mut team.host.lock().git;
-            (git.downstream, git.is_chained, git.reads_upstream) = (OPEN, true, true);
+            git.downstream = OPEN;
+            git.is_chained = true;
+            git.reads_upstream = true;
         }
         team.deploy();
         let commit = Commit::new(team.head(), team.changing(&[GUARDED], 3), "bob");

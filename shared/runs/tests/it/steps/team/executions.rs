@@ -158,8 +158,10 @@ impl Team {
         payload: Value,
     ) -> Result<Response, Failure> {
         self.attempt(name, of, async |hosts| {
-            let (environment, sdk) = (&self.scene.environment, &SdkConfig::builder().build());
-            let (repositories, executions) = (hosts, &*self.machine);
+            let environment = &self.scene.environment;
+            let sdk = &SdkConfig::builder().build();
+            let repositories = hosts;
+            let executions = &*self.machine;
             let dispatcher =
                 Dispatcher { environment, hosts, repositories, executions, sdk, api: None };
             Ok(dispatcher.handle(serde_json::from_value(payload).unwrap()).await?.0)
@@ -190,8 +192,8 @@ impl Team {
                 }
             },
             Stage::PlanEarly => {
-                let (invocation, runner) =
-                    (PlanInvocation { run: run.clone(), early: true }, self.runner());
+                let invocation = PlanInvocation { run: run.clone(), early: true };
+                let runner = self.runner();
                 let plan = plan_early_or_finally(&self.scene.environment, invocation, &runner);
                 let response = json!(self.attempt("early plan", &name, async |_| plan.await)?);
                 let now = self.clock.seconds();
@@ -204,7 +206,8 @@ impl Team {
                 Stage::Wait
             }
             Stage::Preview => {
-                let (invocation, runner) = (Invocation { run: run.clone() }, self.runner());
+                let invocation = Invocation { run: run.clone() };
+                let runner = self.runner();
                 let preview =
                     run_worker::preview::preview_on(&self.scene.environment, invocation, &runner);
                 Stage::Render(json!(self.attempt("preview", &name, async |_| preview.await)?))
@@ -232,8 +235,9 @@ impl Team {
     }
 
     fn answer_of(&self, run: &RunReference, stage: &Stage) -> Result<Answer, Failure> {
-        let (environment, runner, name) =
-            (&self.scene.environment, self.runner(), run.run.as_str());
+        let environment = &self.scene.environment;
+        let runner = self.runner();
+        let name = run.run.as_str();
         let invocation = Invocation { run: run.clone() };
         let answer = match stage {
             Stage::Fetch => {
@@ -333,7 +337,8 @@ impl Team {
     ) -> Result<Stage, Failure> {
         let name = run.run.as_str();
         let commit = self.state(run).commit().map(|it| position(&it.sha));
-        let (mode, estate) = (run.mode, &run.estate.0);
+        let mode = run.mode;
+        let estate = &run.estate.0;
         self.note(format!("{name}, {mode} of {estate} at {commit:?}: {outcome:?} {code:?}"));
         let is_of_branch = mode == Mode::Deploy && commit.is_some();
         let is_planned = matches!(outcome, Outcome::Waiting | Outcome::Planned | Outcome::Applied);

@@ -93,7 +93,8 @@ impl Git {
     }
 
     pub(super) fn straight_diff(&self, base: usize, head: usize) -> Diff {
-        let (mut before, mut diff) = (self.files(base), Diff::default());
+        let mut before = self.files(base);
+        let mut diff = Diff::default();
         for (path, content) in self.files(head) {
             match before.remove(&path) {
                 None => diff.added.push(path),
@@ -160,7 +161,8 @@ impl Git {
 
     /// The path and content of each file that an estate reads.
     pub(super) fn files_of(&self, estate: usize, commit: usize) -> BTreeSet<(String, String)> {
-        let (name, place) = (ESTATES[estate], self.layout(commit).places[estate]);
+        let name = ESTATES[estate];
+        let place = self.layout(commit).places[estate];
         let [a, b] = self.tree(commit)[estate].map(literal);
         if self.has_shared_directory {
             return files_in_shared_directory(name, place, &a, &b).into();

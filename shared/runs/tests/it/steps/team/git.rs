@@ -61,7 +61,9 @@ pub(super) fn position(sha: &str) -> usize {
 
 impl Commit {
     pub(super) fn new(parent: usize, tree: Tree, author: Person) -> Commit {
-        let (co_author, pull_request, layout) = (None, None, None);
+        let co_author = None;
+        let pull_request = None;
+        let layout = None;
         Commit { parent: Some(parent), tree, author, co_author, pull_request, layout }
     }
 
@@ -122,7 +124,11 @@ impl Git {
     /// The newest commit that both have.
     pub(super) fn merge_base(&self, mut one: usize, mut other: usize) -> usize {
         while one != other {
-            (one, other) = (one.min(other), self.parent(one.max(other)));
+            if one > other {
+                one = self.parent(one);
+            } else {
+                other = self.parent(other);
+            }
         }
         one
     }
@@ -156,7 +162,9 @@ impl Git {
 
     /// The branch's content with the changes from `before` to `after`, which win any conflict.
     pub(super) fn replayed(&self, before: usize, after: usize) -> Tree {
-        let (before, after, mut tree) = (self.tree(before), self.tree(after), self.tree(self.head));
+        let before = self.tree(before);
+        let after = self.tree(after);
+        let mut tree = self.tree(self.head);
         let edits = before.as_flattened().iter().zip(after.as_flattened());
         for (input, (old, new)) in tree.as_flattened_mut().iter_mut().zip(edits) {
             if old != new {

@@ -12,7 +12,9 @@ pub(super) fn scenario(script: impl FnOnce(&mut Team)) {
         let mut team = Team::new(0, &[GUARDED, REVIEWED, OPEN]);
         {
             let git = &mut team.host.lock().git;
-            (git.downstream, git.is_chained, git.reads_upstream) = (OPEN, true, true);
+            git.downstream = OPEN;
+            git.is_chained = true;
+            git.reads_upstream = true;
         }
         team.deploy();
         script(&mut team);

@@ -263,7 +263,8 @@ impl Hosted {
 
     fn edit_comment(&mut self, id: usize, sent: &Value, now: i64) -> Response<Bytes> {
         let comment = &mut self.comments[id];
-        (comment.body, comment.updated) = (sent["body"].as_str().unwrap().to_owned(), now);
+        comment.body = sent["body"].as_str().unwrap().to_owned();
+        comment.updated = now;
         let shown = self.shown_in(&self.comments[id]);
         self.comments[id].newest_shown = self.comments[id].newest_shown.max(shown);
         found(&json!({"id": id}))
@@ -273,7 +274,8 @@ impl Hosted {
 #[async_trait]
 impl Https for Host {
     async fn send(&self, request: Request<Bytes>, _: u64) -> Result<Response<Bytes>, HttpsError> {
-        let (mut hosted, now) = (self.lock(), self.clock.seconds());
+        let mut hosted = self.lock();
+        let now = self.clock.seconds();
         hosted.requests += 1;
         let fails = hosted.outage.contains(&hosted.requests)
             || hosted.failing.is_some_and(|it| request.uri().path().contains(it));

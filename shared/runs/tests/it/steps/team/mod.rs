@@ -207,7 +207,9 @@ impl Team {
     }
 
     fn with_stages(seed: u64, estates: &[usize], stages: Stages) -> Team {
-        let (host, estates, is_combined) = (HostKind::GitHub, estates.to_vec(), seed % 2 == 1);
+        let host = HostKind::GitHub;
+        let estates = estates.to_vec();
+        let is_combined = seed % 2 == 1;
         Team::with_setup(
             seed,
             Setup {
@@ -222,7 +224,8 @@ impl Team {
     }
 
     fn with_setup(seed: u64, setup: Setup) -> Team {
-        let (mut scene, clock) = (scene(""), Arc::new(SetClock::at(1_000_000)));
+        let mut scene = scene("");
+        let clock = Arc::new(SetClock::at(1_000_000));
         scene.environment.clock = Arc::new(PatientClock(clock.clone()));
         let host = Arc::new(Host::new(setup.host, clock.clone()));
         host.lock().git.has_shared_directory = setup.has_shared_directory;
@@ -341,7 +344,8 @@ impl Team {
             engine_model::record_format::key::EstateName::new(&self.names.of(estate)).unwrap();
         process::run(async {
             let records = environment.stores(&name).await.unwrap().records;
-            let (clock, random) = (environment.clock.clone(), environment.random.clone());
+            let clock = environment.clock.clone();
+            let random = environment.random.clone();
             let opened = engine_transaction::estate::Estate::open(records, "", name, clock, random);
             opened.unwrap().create_if_absent().await.unwrap();
         });
@@ -394,7 +398,8 @@ impl Team {
             (None, Some(requester)) => (*requester, true),
             (None, None) => (principal, principal.is_some()),
             (Some(cause), _) => {
-                let (estate, run) = (cause.after.estate.clone(), cause.after.run.clone());
+                let estate = cause.after.estate.clone();
+                let run = cause.after.run.clone();
                 let earlier = self.state(&RunReference { estate, run, ..state.reference() });
                 let (requester, is_requested) = self.request_of(&earlier);
                 (principal.and(requester), is_requested && cause.reason == Reason::Stale)

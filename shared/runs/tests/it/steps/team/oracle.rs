@@ -222,7 +222,8 @@ impl Oracle {
 
     /// The deployment now has the estate for the first time or under a new name, with no records and no runs.
     pub(super) fn renamed(&mut self, estate: usize) {
-        let (history, head) = (&mut self.estates[estate], self.host.lock().git.head);
+        let history = &mut self.estates[estate];
+        let head = self.host.lock().git.head;
         history.applied = head;
         history.stopped.clear();
         history.rejected.clear();
@@ -251,13 +252,15 @@ impl Oracle {
 
     /// The commits whose changes are in a run's plan. Commits that cancel each other out are not.
     fn planned_commits(&self, hosted: &Hosted, run: &Run) -> Vec<usize> {
-        let (git, base) = (&hosted.git, self.runs[&run.id].base);
+        let git = &hosted.git;
+        let base = self.runs[&run.id].base;
         // A plan that has since been overtaken is stale, and changes nothing.
         let applied = git.history(self.estates[run.estate].applied);
         let commits = git.edits(run.estate, base, run.commit);
         let inputs = |commit: usize| git.tree(commit)[run.estate];
         let is_cancelled = |index: usize| {
-            let (before, after) = (&commits[..=index], &commits[index..]);
+            let before = &commits[..=index];
+            let after = &commits[index..];
             before
                 .iter()
                 .any(|first| after.iter().any(|last| inputs(git.parent(*first)) == inputs(*last)))
@@ -375,7 +378,8 @@ impl Oracle {
     /// Whether the estate was last changed by a reviewed merge, and each changed resource is as someone other than its authors has reviewed it.
     fn is_reviewed(&self, run: &Run) -> bool {
         let hosted = self.host.lock();
-        let (git, base) = (&hosted.git, self.runs[&run.id].base);
+        let git = &hosted.git;
+        let base = self.runs[&run.id].base;
         let commits = git.added(base, run.commit);
         let input = |commit: usize, resource: usize| git.tree(commit)[REVIEWED][resource];
         let is_covered = |resource: usize| {
@@ -534,7 +538,8 @@ impl Oracle {
 
     /// Whether a run's commit lacks a change to the estate that was applied.
     fn is_rollback(&self, run: &Run) -> bool {
-        let (git, applied) = (&self.host.lock().git, self.estates[run.estate].applied);
+        let git = &self.host.lock().git;
+        let applied = self.estates[run.estate].applied;
         let inputs = |commit: usize| git.tree(commit)[run.estate];
         inputs(git.merge_base(applied, run.commit)) != inputs(applied)
             && inputs(run.commit) != inputs(applied)
@@ -601,7 +606,8 @@ impl Oracle {
             }
             self.record_apply(run, is_rollback);
             let estate = &mut self.estates[run.estate];
-            (estate.applied, estate.is_submitted) = (run.commit, run.is_requested);
+            estate.applied = run.commit;
+            estate.is_submitted = run.is_requested;
             estate.stopped.clear();
             estate.settled.insert(run.commit);
         }

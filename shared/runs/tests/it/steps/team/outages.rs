@@ -20,7 +20,9 @@ fn scenario(middle: Option<usize>, script: impl FnOnce(&mut Team)) {
         let mut team = Team::with_setup(0, setup);
         {
             let git = &mut team.host.lock().git;
-            (git.downstream, git.is_chained, git.reads_upstream) = (OPEN, true, true);
+            git.downstream = OPEN;
+            git.is_chained = true;
+            git.reads_upstream = true;
             git.middle = middle;
         }
         team.deploy();

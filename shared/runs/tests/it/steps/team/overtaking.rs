@@ -72,7 +72,8 @@ fn a_plan_stays_overtaken_if_another_run_applies_it() {
 }
 
 fn replace(team: &mut Team, commit: usize, name: &str) -> RunReference {
-    let (before, replace) = (team.waiting(), [format!("terraform_data.{name}")]);
+    let before = team.waiting();
+    let replace = [format!("terraform_data.{name}")];
     team.submit(PLANNER, GUARDED, json!({"commit": sha(commit), "replace": replace}));
     team.work();
     team.waiting().into_iter().find(|it| !before.contains(it)).unwrap()
@@ -139,7 +140,8 @@ fn downgrade(team: &Team, source: &str, unapplied: &[&RunReference]) {
     let unapplied = Vec::from_iter(unapplied.iter().map(|run| {
         json!({"run": run.run, "source": {source: sha(team.describe(run).commit)}, "authors": []})
     }));
-    let (head, key) = (sha(team.head()), Key::new("~ledger/estates/guarded.json").unwrap());
+    let head = sha(team.head());
+    let key = Key::new("~ledger/estates/guarded.json").unwrap();
     process::run(async {
         let store = team.scene.runs_store().await;
         let record = store.get(&key).await.unwrap().unwrap();

@@ -88,7 +88,8 @@ impl Team {
         self.clock.advance(1);
         self.note(format!("{by} reviews #{number}: {verdict:?}"));
         let request = &mut self.host.lock().pull_requests[number];
-        let (commit, submitted) = (request.head(), self.clock.seconds());
+        let commit = request.head();
+        let submitted = self.clock.seconds();
         request.reviews.push(Review { by, verdict, commit, submitted });
     }
 
@@ -100,23 +101,27 @@ impl Team {
         method: Method,
         delay: i64,
     ) -> usize {
-        let (before, time) = (self.head(), self.clock.seconds() + 1);
+        let before = self.head();
+        let time = self.clock.seconds() + 1;
         for number in numbers.iter().copied() {
             let hosted = self.host.lock();
-            let (git, request) = (&hosted.git, &hosted.pull_requests[number]);
+            let git = &hosted.git;
+            let request = &hosted.pull_requests[number];
             let parts: Vec<(usize, Commit)> = match method {
                 Method::Rebase => {
                     request.commits.iter().map(|it| (*it, git.commits[*it].clone())).collect()
                 }
                 Method::Squash => {
-                    let (base, head) = (git.parent(request.commits[0]), request.head());
+                    let base = git.parent(request.commits[0]);
+                    let head = request.head();
                     vec![(head, Commit::new(base, git.tree(head), request.opener))]
                 }
             };
             drop(hosted);
             for (source, part) in parts {
                 let tree = self.host.lock().git.replayed(part.parent.unwrap(), source);
-                let (parent, pull_request) = (Some(self.head()), Some(number));
+                let parent = Some(self.head());
+                let pull_request = Some(number);
                 let landed = self.commit(Commit { parent, tree, pull_request, ..part });
                 self.host.lock().git.head = landed;
             }
@@ -128,7 +133,8 @@ impl Team {
 
     pub(super) fn comment(&mut self, pull_request: usize, by: Person, text: &str) -> usize {
         self.clock.advance(1);
-        let (text, written) = (text.to_owned(), self.clock.seconds());
+        let text = text.to_owned();
+        let written = self.clock.seconds();
         self.emit(Event::Comment(Command { pull_request, by, text, written }))
     }
 
@@ -161,7 +167,8 @@ impl Team {
     /// Requests a run that applies. `request` has its source and options.
     pub(super) fn submit(&self, who: Person, estate: usize, mut request: Value) {
         self.clock.advance(1);
-        (request["estate"], request["apply"]) = (json!(self.names.of(estate)), json!(true));
+        request["estate"] = json!(self.names.of(estate));
+        request["apply"] = json!(true);
         let response = self.post(who, "/runs", &request).map(Result::unwrap);
         self.note(format!("{who} submits {request}: {}", json!(response)));
     }
@@ -169,7 +176,8 @@ impl Team {
     /// Retries a run, and repeats the request until `api` responds.
     pub(super) fn retry(&mut self, run: &RunReference, who: Person) {
         self.clock.advance(1);
-        let (path, body) = (format!("/runs/{}/retry", run.run), json!({"estate": run.estate}));
+        let path = format!("/runs/{}/retry", run.run);
+        let body = json!({"estate": run.estate});
         let response = std::iter::repeat_with(|| self.post(who, &path, &body)).flatten().next();
         self.note(format!("{who} retries {}: {response:?}", run.run));
         if let Ok(started) = response.unwrap() {
@@ -205,7 +213,8 @@ impl Team {
     }
 
     fn approve_with(&mut self, run: &RunReference, who: Person, overrides: bool) -> bool {
-        let (response, run) = (self.decide(run, who, "approve", overrides), self.describe(run));
+        let response = self.decide(run, who, "approve", overrides);
+        let run = self.describe(run);
         if overrides && !matches!(response, Some(Err(_))) {
             self.oracle.overridden(&run);
         }
@@ -227,7 +236,8 @@ impl Team {
             return;
         }
         self.clock.advance(1);
-        let (path, body) = (format!("/runs/{}/cancel", run.run), json!({"estate": run.estate}));
+        let path = format!("/runs/{}/cancel", run.run);
+        let body = json!({"estate": run.estate});
         let response = std::iter::repeat_with(|| self.post(who, &path, &body)).flatten().next();
         self.note(format!("{who} cancels {}: {response:?}", run.run));
         if response.unwrap().is_ok() {
@@ -237,7 +247,8 @@ impl Team {
 
     /// Returns whether the API has accepted the rejection.
     pub(super) fn reject(&mut self, run: &RunReference, who: Person) -> bool {
-        let (response, run) = (self.decide(run, who, "reject", false), self.describe(run));
+        let response = self.decide(run, who, "reject", false);
+        let run = self.describe(run);
         match &response {
             Some(Ok(_)) => self.oracle.rejected(&run, who),
             None => self.oracle.may_have_rejected(&run),

@@ -77,7 +77,8 @@ fn run_while<T>(function: impl Future<Output = T>, mut lives: impl FnMut() -> bo
 
 /// Ends a pause of the blocking thread and waits for its queued work. The thread then pauses until the result is dropped.
 fn finish_io(pause: Option<Sender<()>>) -> Sender<()> {
-    let ((finished, has_finished), (next_pause, resumed)) = (channel(), channel());
+    let (finished, has_finished) = channel();
+    let (next_pause, resumed) = channel();
     tokio::task::spawn_blocking(move || {
         finished.send(()).unwrap();
         let _ = resumed.recv();

@@ -29,7 +29,8 @@ fn the_page_links_to_the_pull_request_starts_with_the_waiting_plan_and_rejects_i
         let (number, _) = team.open("ada", commit);
         let push = team.merge(&[number], MERGER, Method::Squash, 0);
         team.handle(push);
-        let (run, path) = (team.only_waiting(), format!("/rollouts/{}", sha(team.head())));
+        let run = team.only_waiting();
+        let path = format!("/rollouts/{}", sha(team.head()));
         let page = team.page(APPROVER, &path);
         assert!(page.contains(&format!("Pull request #{number}")), "{page}");
         assert!(page.find("Plan for guarded").unwrap() < page.find("Plan for open").unwrap());

@@ -63,8 +63,8 @@ impl Team {
         let response = json!(self.post(who, &path, &json!({"plans": plans})).map(Result::unwrap));
         self.note(format!("{who} approves the rollout of {commit}: {response}"));
         for plan in plans {
-            let (run, is_early) =
-                (self.describe(&reference(plan)), self.state(&reference(plan)).plan.is_none());
+            let run = self.describe(&reference(plan));
+            let is_early = self.state(&reference(plan)).plan.is_none();
             let approved = response["approved"].as_array();
             match (approved.map(|all| all.iter().any(|it| it["run"] == plan["run"])), is_early) {
                 (Some(false), _) => {}
@@ -228,7 +228,8 @@ fn authors_and_people_without_the_permission_cannot_approve_early() {
         let (number, _) = team.open("ada", commit);
         let push = team.merge(&[number], MERGER, Method::Squash, 0);
         team.handle(push);
-        let (commit, plans) = (team.head(), team.offered(team.head(), APPROVER));
+        let commit = team.head();
+        let plans = team.offered(team.head(), APPROVER);
         for who in ["ada", "bob", PLANNER] {
             assert_eq!(team.offered(commit, who), [] as [Value; 0], "{who}");
             let response = team.approve_plans(commit, who, &plans);
@@ -312,7 +313,8 @@ fn a_stage_with_its_own_approval_is_approved_once_and_only_after_the_earlier_one
         team.deliver(push);
         team.slow = Some(team.next_apply(OPEN).unwrap().run.to_string());
         team.work();
-        let (commit, held) = (team.head(), team.member(team.head(), GUARDED));
+        let commit = team.head();
+        let held = team.member(team.head(), GUARDED);
         assert_eq!(
             (&held["waits_for"], &held["early_plan"]["changes"]["change"]),
             (&json!("stage s0"), &json!(1))
@@ -349,7 +351,8 @@ fn a_later_commit_takes_a_blocked_change_past_a_stage_only_with_an_override() {
         assert_eq!(team.member(blocked, OPEN)["run"]["code"], "blocked");
 
         team.push_own("bob", team.with(OPEN, 1, 4));
-        let (commit, run) = (team.head(), team.only_waiting());
+        let commit = team.head();
+        let run = team.only_waiting();
         let text = team.text(&run);
         assert!(
             text.contains(&format!("guarded (stage s0) has not applied {}", &sha(blocked)[..7])),
@@ -387,7 +390,8 @@ fn a_targeted_run_needs_an_override_too() {
 fn a_later_stage_continues_by_itself_when_the_earlier_one_is_fixed() {
     scenario(TWO_STAGES, |team| {
         for (input, waits_for_override) in [(3, false), (5, true)] {
-            let (mut tree, before) = (team.changing(&[OPEN], input), team.inputs(OPEN)[0]);
+            let mut tree = team.changing(&[OPEN], input);
+            let before = team.inputs(OPEN)[0];
             tree[GUARDED][0] = BROKEN;
             team.push_own("ada", tree);
             if waits_for_override {
@@ -506,8 +510,8 @@ fn a_rollback_in_the_earlier_stage_counts_until_it_is_undone() {
 #[test]
 fn a_rollback_during_the_final_plan_ends_an_early_approval() {
     scenario(Stages { estates: &[&[OPEN], &[GUARDED]], own_approval: false }, |team| {
-        let (before, push) =
-            (team.head(), team.push("ada", "ada", team.changing(&[GUARDED, OPEN], 3)));
+        let before = team.head();
+        let push = team.push("ada", "ada", team.changing(&[GUARDED, OPEN], 3));
         team.deliver(push);
         team.slow = Some(team.next_apply(OPEN).unwrap().run.to_string());
         team.work();
@@ -548,8 +552,8 @@ fn a_cancelled_duplicate_does_not_hide_the_run_that_will_apply() {
         team.submit(PLANNER, GUARDED, json!({"ref": "main"}));
         team.work();
         let duplicate = team.waiting().into_iter().find(|it| it.run != pushed.run).unwrap();
-        let (path, body) =
-            (format!("/runs/{}/cancel", duplicate.run), json!({"estate": "guarded"}));
+        let path = format!("/runs/{}/cancel", duplicate.run);
+        let body = json!({"estate": "guarded"});
         team.post(PLANNER, &path, &body).unwrap().unwrap();
         team.work();
         assert_eq!(team.member(commit, GUARDED)["run"]["run"], pushed.run.as_str());

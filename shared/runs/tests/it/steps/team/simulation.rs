@@ -66,7 +66,8 @@ impl Team {
             0 => (HostKind::GitHub, "GitHub"),
             _ => (HostKind::GitLab, "GitLab"),
         };
-        let (estates, has_approvals) = (vec![GUARDED, REVIEWED, OPEN], !seed.is_multiple_of(3));
+        let estates = vec![GUARDED, REVIEWED, OPEN];
+        let has_approvals = !seed.is_multiple_of(3);
         let has_shared_directory = matches!(seed % 7, 1 | 4);
         let setup = Setup {
             host,
@@ -103,8 +104,9 @@ impl Team {
         let mut hosted = team.host.lock();
         let git = &mut hosted.git;
         git.commits[0].layout = Some(Layout { places, ..Layout::default() });
-        (git.downstream, git.is_chained, git.reads_upstream) =
-            (downstream, is_chained, reads_upstream);
+        git.downstream = downstream;
+        git.is_chained = is_chained;
+        git.reads_upstream = reads_upstream;
         drop(hosted);
         team
     }
@@ -221,7 +223,8 @@ fn every_estate_converges_on_its_branch_or_needs_a_person() {
         let threads: Vec<_> = (0..cores).map(|_| scope.spawn(work)).collect();
         threads.into_iter().flat_map(|thread| thread.join().unwrap()).collect()
     });
-    let (mut failures, mut reached) = (Vec::new(), BTreeMap::<String, usize>::new());
+    let mut failures = Vec::new();
+    let mut reached = BTreeMap::<String, usize>::new();
     for (situations, failure) in results {
         failures.extend(failure);
         situations.into_iter().for_each(|it| *reached.entry(it).or_default() += 1);

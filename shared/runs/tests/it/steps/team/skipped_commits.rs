@@ -133,7 +133,8 @@ fn a_failed_push_that_is_fixed_for_the_earlier_stage_alone_needs_an_override() {
 fn a_missed_push_needs_an_override_if_the_earlier_stage_stops_using_its_file() {
     scenario(TWO_STAGES, |team| {
         let mut layout = Layout::default();
-        (layout.places[GUARDED], layout.places[OPEN]) = (Place::SharedFile, Place::SharedFile);
+        layout.places[GUARDED] = Place::SharedFile;
+        layout.places[OPEN] = Place::SharedFile;
         let mut tree = team.tree();
         for (place, inputs) in
             [(Place::SharedFile, (2, 2)), (Place::SharedFile, (3, 3)), (Place::MainFile, (4, 3))]
@@ -219,7 +220,8 @@ fn a_removed_estate_no_longer_blocks_a_later_stage() {
 fn the_need_for_an_override_and_the_authors_outlast_a_rebase_and_a_squash() {
     for (is_squashed, second_input) in [(false, 2), (true, 2), (true, 4)] {
         scenario(TWO_STAGES, |team| {
-            let (mut parent, both) = (team.head(), team.changing(&[GUARDED, OPEN], 3));
+            let mut parent = team.head();
+            let both = team.changing(&[GUARDED, OPEN], 3);
             team.skip_change();
             if !is_squashed {
                 parent = team.commit(Commit::new(parent, both, "bob"));

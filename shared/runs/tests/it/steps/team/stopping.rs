@@ -25,7 +25,8 @@ impl Team {
 
     /// Invokes `apply`, and kills it after some writes. If it finishes first, its response is lost.
     pub(super) fn kill_apply(&self, run: &RunReference, writes: usize) {
-        let (invocation, runner) = (Invocation { run: run.clone() }, self.runner());
+        let invocation = Invocation { run: run.clone() };
+        let runner = self.runner();
         let apply = run_worker::apply::apply_on(&self.scene.environment, invocation, &runner);
         process::run_until(Crash { writes, turns: 0 }, self.scene.folder.path(), apply);
         self.note(format!("apply of {} dies after {writes} writes", run.run));
@@ -34,7 +35,8 @@ impl Team {
     /// Repeats the request until `api` responds.
     pub(super) fn stop(&mut self, run: &RunReference, who: Person) {
         self.clock.advance(1);
-        let (path, body) = (format!("/runs/{}/stop", run.run), json!({"estate": run.estate}));
+        let path = format!("/runs/{}/stop", run.run);
+        let body = json!({"estate": run.estate});
         let response = std::iter::repeat_with(|| self.post(who, &path, &body)).flatten().next();
         let decision = response.unwrap().unwrap()["decision"].as_str().unwrap().to_owned();
         self.note(format!("{who} stops {}: {decision}", run.run));

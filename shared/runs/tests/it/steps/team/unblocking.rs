@@ -99,7 +99,8 @@ fn an_estate_without_a_plan_also_waits_for_later_pushes_to_its_upstream_estate()
 #[test]
 fn a_block_outlasts_an_unrelated_push_and_a_run_of_an_older_commit() {
     scenario(|team| {
-        let (good, mut tree) = (team.head(), team.with(GUARDED, 1, 4));
+        let good = team.head();
+        let mut tree = team.with(GUARDED, 1, 4);
         tree[OPEN][1] = 4;
         team.push_own("ada", tree);
         assert!(team.reject(&team.only_waiting(), APPROVER));
@@ -126,7 +127,9 @@ fn deploy_two_upstream_estates(host: HostKind) -> Team {
     let mut team = Team::with_setup(0, setup);
     {
         let git = &mut team.host.lock().git;
-        (git.downstream, git.is_chained, git.second_upstream) = (OPEN, true, Some(REVIEWED));
+        git.downstream = OPEN;
+        git.is_chained = true;
+        git.second_upstream = Some(REVIEWED);
     }
     team.deploy();
     team
@@ -204,13 +207,15 @@ fn the_state_of_an_upstream_estate_counts_and_not_its_last_run_of_the_commit() {
 fn a_change_of_a_file_that_no_plan_has_read_yet_waits_for_its_upstream_estate() {
     stacker::grow(STACK, || {
         let team = &mut deploy_two_upstream_estates(HostKind::GitHub);
-        let (mut layout, mut tree) = (Layout::default(), team.with(REVIEWED, 1, 3));
+        let mut layout = Layout::default();
+        let mut tree = team.with(REVIEWED, 1, 3);
         layout.places[OPEN] = Place::DataFile(0);
         let commit = Commit { layout: Some(layout), ..Commit::new(team.head(), tree, "ada") };
         let push = team.move_branch("ada", team.commit(commit));
         team.handle(push);
         team.reject_only();
-        (tree[GUARDED][1], tree[OPEN][1]) = (4, 4);
+        tree[GUARDED][1] = 4;
+        tree[OPEN][1] = 4;
         team.push_own("ada", tree);
         team.reject_only();
         for estate in [REVIEWED, GUARDED] {

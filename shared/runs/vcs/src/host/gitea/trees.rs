@@ -38,7 +38,8 @@ impl Gitea {
         id: &str,
         depth: Depth,
     ) -> Result<Option<Vec<TreeEntry>>, HostError> {
-        let (id, is_recursive) = (percent_encoded(id), depth == Depth::Recursive);
+        let id = percent_encoded(id);
+        let is_recursive = depth == Depth::Recursive;
         let mut all = Vec::new();
         for page in 1.. {
             let path = self.path(&format!("git/trees/{id}?recursive={is_recursive}&page={page}"));

@@ -78,7 +78,8 @@ async fn changes(api: &Api, path: &str) -> Result<Option<Changes>, HostError> {
 /// a patch is missing.
 fn is_combined(path: &str, changes: [&Changes; 3]) -> Option<bool> {
     let [by_first, by_second, from_second] = changes.map(|it| edits(it.get(path)?.as_deref()?));
-    let (mut by_first, by_second) = (by_first?, by_second?);
+    let mut by_first = by_first?;
+    let by_second = by_second?;
     for edit in &mut by_first {
         let mut start = edit.start;
         for other in &by_second {
@@ -95,7 +96,9 @@ fn is_combined(path: &str, changes: [&Changes; 3]) -> Option<bool> {
 
 /// Parses the hunks of a unified diff. `None` if it is malformed or empty.
 fn edits(patch: &str) -> Option<Vec<Edit<'_>>> {
-    let (mut edits, mut number, mut previous) = (Vec::<Edit<'_>>::new(), 0, "@");
+    let mut edits = Vec::<Edit<'_>>::new();
+    let mut number = 0;
+    let mut previous = "@";
     for line in patch.split_terminator('\n') {
         let (sign, text) = line.split_at_checked(1)?;
         if matches!(sign, "-" | "+") && !matches!(previous, "-" | "+") {

@@ -106,8 +106,8 @@ async fn commits(
     let base = request.base.as_ref().and_then(|base| base.sha.as_deref());
     let base = base.filter(|_| request.commits <= MOST_ITEMS);
     let base = base.ok_or_else(|| too_long(api, path))?;
-    let (comparison, mut all) =
-        (github_compare::path(repository, base, &request.head.sha), Vec::new());
+    let comparison = github_compare::path(repository, base, &request.head.sha);
+    let mut all = Vec::new();
     // One commit too many shows that the comparison is not that of the pull request.
     for page in 1..=request.commits / PAGE + 1 {
         let Compared { commits } =

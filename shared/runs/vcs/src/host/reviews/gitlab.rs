@@ -140,7 +140,8 @@ fn latest_verdicts(notes: &[Note], approvals: &Approvals, url: &str) -> Vec<Revi
             "requested changes" => ReviewVerdict::ChangesRequested,
             _ => continue,
         };
-        let (submitted, url) = (note.created_at, format!("{url}#note_{}", note.id));
+        let submitted = note.created_at;
+        let url = format!("{url}#note_{}", note.id);
         latest.insert(
             login,
             Review { login: login.to_owned(), verdict, commit: None, submitted, url },

@@ -70,7 +70,8 @@ impl Cloud {
 
     /// Sends a request, which takes effect even if its sender dies.
     fn send(&self, name: &str, groups: Option<BTreeSet<String>>) -> tokio::task::JoinHandle<()> {
-        let (cloud, now) = (self.clone(), self.elapsed().as_secs());
+        let cloud = self.clone();
+        let now = self.elapsed().as_secs();
         self.state().began.insert(name.to_owned(), now);
         let seconds = self.state().seconds.get(name).copied().unwrap_or(1);
         tokio::spawn(async move {
@@ -102,7 +103,8 @@ impl Clock for Cloud {
 #[async_trait]
 impl Providers for Cloud {
     async fn start(&self, address: &ProviderAddress) -> Result<Arc<dyn Provider>, ProviderError> {
-        let (address, cloud) = (address.clone(), self.clone());
+        let address = address.clone();
+        let cloud = self.clone();
         Ok(Arc::new(Process { address, cloud, mutex: tokio::sync::Mutex::default() }))
     }
 }
@@ -169,10 +171,12 @@ impl Provider for Process {
 
     async fn read_resource(&self, request: ReadResourceRequest) -> Answer<ReadResourceResponse> {
         if self.cloud.state().fails_reads {
-            let (provider, detail) = (self.address.clone(), "connection reset".to_owned());
+            let provider = self.address.clone();
+            let detail = "connection reset".to_owned();
             return Err(ProviderError::Transport { provider, call: "ReadResource", detail });
         }
-        let (mut state, private) = (request.current, request.private);
+        let mut state = request.current;
+        let private = request.private;
         if matches!(&*request.ty, INTERFACE | UNLISTED_PARENT) {
             state = with(&state, "security_groups", Value::string(self.cloud.groups().as_str()));
         }
@@ -196,7 +200,8 @@ impl Provider for Process {
     }
 
     async fn apply_resource(&self, request: ApplyResourceRequest) -> Answer<ApplyResourceResponse> {
-        let (prior, mut state) = (request.prior_state, request.planned_state);
+        let prior = request.prior_state;
+        let mut state = request.planned_state;
         let object = if state.is_null() { &prior } else { &state };
         let name = text(object, "name").unwrap();
         let attaches = text(object, "network_interface_id").is_some_and(|id| id == "eni");
@@ -212,7 +217,8 @@ impl Provider for Process {
         };
         let sent = self.cloud.send(&name, groups);
         if self.cloud.state().unanswered == Some(&*name) {
-            let (provider, detail) = (self.address.clone(), "connection reset".to_owned());
+            let provider = self.address.clone();
+            let detail = "connection reset".to_owned();
             return Err(ProviderError::Transport { provider, call: "ApplyResourceChange", detail });
         }
         sent.await.unwrap();

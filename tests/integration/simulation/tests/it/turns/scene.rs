@@ -126,7 +126,8 @@ pub(super) struct Scene {
 
 impl Scene {
     pub(super) async fn plan(&self, who: &'static str, blocks: &[&str]) -> Apply {
-        let (cloud, shared) = (Arc::new(self.cloud.clone()), &self.shared);
+        let cloud = Arc::new(self.cloud.clone());
+        let shared = &self.shared;
         let name = EstateName::new("default").unwrap();
         let estate = Estate::open(shared.clone(), "", name, cloud.clone(), shared.clone()).unwrap();
         let files: Memory = [("main.tf", &*blocks.concat())].into_iter().collect();
@@ -196,7 +197,8 @@ pub(super) struct Apply {
 
 impl Apply {
     pub(super) async fn invoke(&self) -> ApplyOutcome {
-        let (key, mut context) = (HmacKey::new([7; 32]), self.context.clone());
+        let key = HmacKey::new([7; 32]);
+        let mut context = self.context.clone();
         let bytes = self.plan.encode(&key).await.unwrap().bytes;
         let plan = if self.is_saved {
             PlanToApply::Saved { bytes: &bytes, verifier: &key }

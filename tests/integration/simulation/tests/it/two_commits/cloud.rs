@@ -92,7 +92,8 @@ pub(super) struct CloudProviders(pub(super) Arc<Mutex<Cloud>>);
 #[async_trait]
 impl Providers for CloudProviders {
     async fn start(&self, address: &ProviderAddress) -> Result<Arc<dyn Provider>, ProviderError> {
-        let (address, cloud) = (address.clone(), self.0.clone());
+        let address = address.clone();
+        let cloud = self.0.clone();
         Ok(Arc::new(Process { address, cloud, editing: tokio::sync::Mutex::default() }))
     }
 }
@@ -194,7 +195,8 @@ impl Provider for Process {
     }
 
     async fn plan_resource(&self, request: PlanResourceRequest) -> Reply<PlanResourceResponse> {
-        let (prior, mut planned) = (request.prior_state, request.proposed_new_state);
+        let prior = request.prior_state;
+        let mut planned = request.proposed_new_state;
         let mut fixed = vec!["generation", "name", PARENT];
         let is_update = !prior.is_null() && !planned.is_null();
         fixed.retain(|name| is_update && prior.attribute(name) != planned.attribute(name));
@@ -212,7 +214,8 @@ impl Provider for Process {
     }
 
     async fn apply_resource(&self, request: ApplyResourceRequest) -> Reply<ApplyResourceResponse> {
-        let (prior, mut state) = (request.prior_state, request.planned_state);
+        let prior = request.prior_state;
+        let mut state = request.planned_state;
         self.wait_if_asked().await;
         let mut diagnostics = Vec::new();
         if self.cloud.lock().unwrap().next_change == NextChange::Fails {

@@ -186,7 +186,8 @@ impl Commit {
             Term::Variable(index) => return vec![Source::Literal(self.variables[index])],
             Term::Read(read) => read,
         };
-        let (block, mut tags) = (&self.blocks[&read.block], self.instances(read.block));
+        let block = &self.blocks[&read.block];
+        let mut tags = self.instances(read.block);
         tags.extend(extra.iter().filter(|tag| tag.block == read.block).cloned());
         let shared = &module[..module.len().min(DEPTHS[read.block])];
         tags.retain(|tag| {

@@ -43,7 +43,8 @@ async fn assert_output(base: &MemoryEstate, [first, second]: [&SavedPlan; 2], ex
 #[tokio::test]
 async fn a_change_reaches_an_output_through_a_data_source() {
     let estate = applied("").await;
-    let (x, y) = (plan(&estate, [7, 2, 3], "").await, plan(&estate, [1, 8, 3], "").await);
+    let x = plan(&estate, [7, 2, 3], "").await;
+    let y = plan(&estate, [1, 8, 3], "").await;
     assert_output(&estate, [&x, &y], "783 v0").await;
     assert_output(&estate, [&y, &x], "783 v0").await;
 }
@@ -52,7 +53,8 @@ async fn a_change_reaches_an_output_through_a_data_source() {
 async fn a_result_for_new_arguments_outranks_a_new_result_for_the_old_ones() {
     let estate = applied("").await;
     estate.change_cloud(|cloud| cloud.version = 1);
-    let (x, y) = (plan(&estate, [7, 2, 3], "").await, plan(&estate, [1, 8, 3], "").await);
+    let x = plan(&estate, [7, 2, 3], "").await;
+    let y = plan(&estate, [1, 8, 3], "").await;
     assert_output(&estate, [&y, &x], "783 v1").await;
 }
 
@@ -129,7 +131,8 @@ async fn a_new_result_does_not_hide_an_output_that_two_plans_change_only_togethe
     let estate = MemoryEstate::new(Dice::new(0));
     assert_eq!(estate.apply(&estate.plan(&commit(2, 2)).await).await, []);
     estate.change_cloud(|cloud| cloud.version = 1);
-    let (x, y) = (estate.plan(&commit(7, 2)).await, estate.plan(&commit(2, 8)).await);
+    let x = estate.plan(&commit(7, 2)).await;
+    let y = estate.plan(&commit(2, 8)).await;
     assert_eq!([estate.apply(&x).await, estate.apply(&y).await], [[], []]);
     assert_eq!(output(&estate).await, "17");
 }

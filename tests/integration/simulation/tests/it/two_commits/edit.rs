@@ -108,7 +108,8 @@ impl Author {
                 Edit::Add(new, Block { kind: Kind::Plain, a, ..self.block(commit, new) })
             }
             EditKind::Attach => {
-                let (new, a) = (self.free(commit, id)?, parent(id));
+                let new = self.free(commit, id)?;
+                let a = parent(id);
                 Edit::Add(new, Block { kind: Kind::Attachment, a, ..self.block(commit, new) })
             }
             EditKind::Resize => repeat(match &header.repetition {
@@ -228,7 +229,8 @@ impl Edit {
             }
             Edit::Rename(subject, number) => {
                 let header = subject.header(&mut next)?;
-                (header.name, header.moves) = (format!("n{number}"), Vec::new());
+                header.name = format!("n{number}");
+                header.moves = Vec::new();
                 // One plan that deletes and creates the same name is unsafe in Terraform too.
                 for (id, block) in &mut next.blocks {
                     if subject.contains(*id) && base.blocks.contains_key(id) {
@@ -273,7 +275,8 @@ impl Subject {
 
 fn repeat(subject: Subject, commit: &mut Commit, from: &Repetition, to: Repetition) -> Option<()> {
     let header = subject.header(commit).filter(|it| it.repetition == *from && *from != to)?;
-    let (before, keys) = (header.first(), header.keys());
+    let before = header.first();
+    let keys = header.keys();
     header.repetition = to;
     if header.first() == before {
         return Some(());

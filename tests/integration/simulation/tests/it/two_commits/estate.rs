@@ -144,7 +144,8 @@ pub(super) struct MemoryEstate {
 impl MemoryEstate {
     pub(super) fn new(dice: Dice) -> MemoryEstate {
         let random = Arc::new(Seeded(Mutex::new(dice)));
-        let (records, writes) = (MemoryStore::new(), Mutex::default());
+        let records = MemoryStore::new();
+        let writes = Mutex::default();
         let store = Arc::new(Interleaving { records, random, delay: AtomicUsize::new(1), writes });
         MemoryEstate { store, cloud: Arc::default() }
     }
@@ -219,7 +220,8 @@ impl MemoryEstate {
     }
 
     fn context(&self, files: Memory) -> OperationContext {
-        let (clock, random) = (Arc::new(StoppedClock::default()), self.store.random.clone());
+        let clock = Arc::new(StoppedClock::default());
+        let random = self.store.random.clone();
         let name = EstateName::new("default").unwrap();
         let estate =
             Estate::open(self.store.clone(), "", name, clock.clone(), random.clone()).unwrap();

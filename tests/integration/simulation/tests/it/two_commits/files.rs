@@ -73,7 +73,9 @@ impl Writer<'_> {
 
     fn block(&mut self, id: BlockId, block: &Block) {
         let Block { kind, header, b, generation, .. } = block;
-        let (depth, ty, name) = (DEPTHS[id], kind.ty(), &header.name);
+        let depth = DEPTHS[id];
+        let ty = kind.ty();
+        let name = &header.name;
         let (repeated, keys) = repetition(header, depth);
         let mut a = self.expression(block.a, depth);
         // Behind a local value, a changing resource does not defer the read of a data source.
@@ -141,7 +143,8 @@ impl Writer<'_> {
 
     fn reference(&mut self, read: Read, depth: usize) -> String {
         let Read { block: id, attribute, span } = read;
-        let (block, name) = (&self.commit.blocks[&id], format!("b{id}_{attribute:?}_{span:?}"));
+        let block = &self.commit.blocks[&id];
+        let name = format!("b{id}_{attribute:?}_{span:?}");
         if DEPTHS[id] < depth {
             let value = self.reference(read, depth - 1);
             self.pass(&name, &value, depth)

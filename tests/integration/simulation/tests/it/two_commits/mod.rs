@@ -98,7 +98,8 @@ impl Base {
         kinds: &[EditKind],
         author: &mut Author,
     ) -> (Commit, Vec<Edit>) {
-        let (mut commit, mut edits) = (parent.clone(), Vec::new());
+        let mut commit = parent.clone();
+        let mut edits = Vec::new();
         for kinds in [kinds].into_iter().chain(author.dice.happens(250).then_some(ANY)) {
             let fitting = (0..20).find_map(|_| {
                 let edit = author.edit(&commit, kinds)?;
@@ -113,7 +114,8 @@ impl Base {
     }
 
     async fn check(&self, seed: u64) -> Report {
-        let (base, mut dice) = (&self.commit, Dice::new(seed));
+        let base = &self.commit;
+        let mut dice = Dice::new(seed);
         let author = &mut Author { dice: dice.fork(), focus: None };
         let (first, second, consecutive) = THEMES[(seed % SEEDS_PER_BASE) as usize];
         let (older, older_edits) = self.next(base, first, author);

@@ -114,7 +114,8 @@ impl Outcome<'_> {
     }
 
     fn check_references(&self) -> Checked {
-        let (after, mut ids) = (self.after, BTreeSet::new());
+        let after = self.after;
+        let mut ids = BTreeSet::new();
         for (address, id) in &after.records {
             require(ids.insert(id), Fault::TwoRecords, id)?;
             let used = after.object(address).map(|object| items(&text(object, "a").unwrap()));
@@ -128,8 +129,8 @@ impl Outcome<'_> {
 
     /// Every shown change was made, from the shown value, and nothing else has changed.
     fn check_changes(&self) -> Checked {
-        let (mut objects, mut records) =
-            (self.before.cloud.objects.clone(), self.before.records.clone());
+        let mut objects = self.before.cloud.objects.clone();
+        let mut records = self.before.records.clone();
         let changes = self.applied.iter().flat_map(|plan| &plan.changes).map(|(_, change)| change);
         let mut changes = Vec::from_iter(changes.filter(|change| change.action != Action::Read));
         // An update that turns out to change nothing leaves its object to the other plan.
@@ -233,7 +234,8 @@ impl Outcome<'_> {
             let has_twin = tags.iter().filter(|other| *other == tag).count() > 1;
             // Without `moved` or an object in it, no plan shows that a module was renamed.
             let is_unseen_rename = (0..DEPTHS[tag.block]).any(|depth| {
-                let (then, now) = (&merged.base.calls[depth], &merged.commit.calls[depth]);
+                let then = &merged.base.calls[depth];
+                let now = &merged.commit.calls[depth];
                 then.name != now.name
                     && now.moves.first().is_none_or(|[from, _]| *from != then.name)
                     && self.before.tags().iter().all(|it| DEPTHS[it.block] <= depth)

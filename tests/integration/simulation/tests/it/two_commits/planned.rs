@@ -54,7 +54,8 @@ impl<'a> Planned<'a> {
             let own = commit.blocks.entry(*id).or_insert_with(|| theirs.clone());
             let earlier = self.base.blocks.get(id).map(|it| (it.a, it.b));
             if own.kind == Kind::Data && earlier == Some((own.a, own.b)) {
-                (own.a, own.b) = (theirs.a, theirs.b);
+                own.a = theirs.a;
+                own.b = theirs.b;
                 if let Term::Variable(index) = own.a
                     && self.commit.variables[index] == self.base.variables[index]
                 {

@@ -53,7 +53,8 @@ fn as_released(mut plan: SavedPlan) -> SavedPlan {
     let mut inputs = plan.inputs().unwrap();
     let Assumptions { mut outputs, aliases, removed, .. } = inputs.assumptions.take().unwrap();
     for OutputDefinition { recorded_with_data, planned_with_data, .. } in outputs.values_mut() {
-        (*recorded_with_data, *planned_with_data) = (None, None);
+        *recorded_with_data = None;
+        *planned_with_data = None;
     }
     inputs.assumptions = Some(Assumptions { outputs, aliases, removed, ..Assumptions::default() });
     inputs.store(&mut plan.bundle);
@@ -113,7 +114,8 @@ async fn a_new_output_follows_a_removal_only_if_it_loops_over_the_resource() {
         ("value = PLAIN.x[lower(\"B\")].id", [false, false]),
         ("value = PLAIN.x[\"a\"].id", [true, true]),
     ] {
-        let (base, output) = (with(&["a", "b"]), block("output o", &[value]));
+        let base = with(&["a", "b"]);
+        let output = block("output o", &[value]);
         let found = orders(&base, &with(&["a"]), &(base.clone() + &output)).await;
         assert_eq!(found, expected, "{value}");
     }
@@ -128,7 +130,8 @@ async fn a_key_has_one_record_in_each_destination() {
                 &[&format!("provider = aws.{label}"), &format!("name = {name:?}")],
             )
     };
-    let (one, other) = (named("one", "x", "north"), named("other", "x", "north"));
+    let one = named("one", "x", "north");
+    let other = named("other", "x", "north");
     assert_eq!(orders("", &one, &other).await, [false; 2]);
     assert_eq!(orders("", &one, &named("other", "x", "south")).await, [true; 2]);
     let before = named("one", "y", "north");

@@ -82,7 +82,8 @@ pub(super) fn usual(summary: &str) -> String {
 
 /// The distinct summaries of the errors and warnings in a message stream, and the changes that it reports.
 pub(super) fn said(stream: &str) -> (BTreeSet<String>, Vec<String>) {
-    let (mut summaries, mut done) = (BTreeSet::new(), Vec::new());
+    let mut summaries = BTreeSet::new();
+    let mut done = Vec::new();
     for message in stream.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()) {
         let kind = text(&message["type"]);
         match kind {
@@ -119,7 +120,8 @@ fn actions(change: &Value) -> String {
 
 fn changed(kind: &str, change: &Value) -> String {
     let detail = &change["change"];
-    let (before, after) = (&detail["before"], &detail["after"]);
+    let before = &detail["before"];
+    let after = &detail["after"];
     let mut told = present([
         ("previous", change["previous_address"].clone()),
         ("reason", change["action_reason"].clone()),
@@ -143,7 +145,8 @@ fn changed(kind: &str, change: &Value) -> String {
 }
 
 fn hidden(detail: &Value) -> Map<String, Value> {
-    let (before, after) = (detail["before_sensitive"].clone(), detail["after_sensitive"].clone());
+    let before = detail["before_sensitive"].clone();
+    let after = detail["after_sensitive"].clone();
     match before == after {
         true => present([("both_sensitive", before)]),
         false => present([("before_sensitive", before), ("after_sensitive", after)]),

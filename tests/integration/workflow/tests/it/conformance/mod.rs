@@ -24,7 +24,8 @@ fn difference(group: &str, common: &Case, case: &Case, variables: &str) -> Optio
                     found.retain(|line| line != "applyable false" && line != "complete false");
                 }
                 if found != *told {
-                    let (told, found) = (told.join("\n    "), found.join("\n    "));
+                    let told = told.join("\n    ");
+                    let found = found.join("\n    ");
                     return Some(format!("  $ {command}\n    {told}\n  but\n    {found}\n"));
                 }
             }

@@ -24,7 +24,8 @@ struct Ran {
 
 /// Splits a command into words. Single quotes group words, and double quotes are ordinary characters.
 fn words(command: &str) -> Vec<String> {
-    let (mut words, mut quoted) = (vec![String::new()], false);
+    let mut words = vec![String::new()];
+    let mut quoted = false;
     for c in command.chars() {
         match (c, words.last_mut()) {
             ('\'', _) => quoted = !quoted,

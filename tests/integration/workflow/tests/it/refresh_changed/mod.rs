@@ -150,7 +150,8 @@ fn write_only_arguments_and_providers_under_development_are_never_skipped() {
 #[test]
 fn a_damaged_or_foreign_index_skips_nothing() {
     let index = |estate: &Estate| estate.path().join(".plumb/artifacts/default/clean.artifact");
-    let (estate, other) = (settled(THINGS), settled(THINGS));
+    let estate = settled(THINGS);
+    let other = settled(THINGS);
     let mut flipped = std::fs::read(index(&estate)).unwrap();
     flipped[40] ^= 1;
     for content in [Vec::new(), flipped, std::fs::read(index(&other)).unwrap()] {

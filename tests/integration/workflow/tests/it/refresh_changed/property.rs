@@ -51,7 +51,9 @@ impl Model {
             4 if index > 0 => format!("replace_triggered_by = [{source}[0]]"),
             _ => String::new(),
         };
-        let (name, count, kind) = (block.name, block.count + 1, block.kind);
+        let name = block.name;
+        let count = block.count + 1;
+        let kind = block.kind;
         let mut text = format!(
             r#"resource "test_thing" "t{index}_{name}" {{
   count = {count}
@@ -67,7 +69,8 @@ output "t{index}" {{ value = test_thing.t{index}_{name}[*].size }}
 "#
         );
         for old in 0..name {
-            let (from, to) = (format!("t{index}_{old}"), format!("t{index}_{}", old + 1));
+            let from = format!("t{index}_{old}");
+            let to = format!("t{index}_{}", old + 1);
             writeln!(text, "moved {{\n from = test_thing.{from}\n to = test_thing.{to}\n}}")
                 .unwrap();
         }

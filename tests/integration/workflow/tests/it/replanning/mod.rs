@@ -78,7 +78,8 @@ fn assert_refused(estate: &Estate, place: &str, says: &str) {
     let is_expected =
         |refusal: &str| refusal.starts_with(&format!("{place}:")) && refusal.contains(says);
     assert!(matches!(&*refusals, [only] if is_expected(only)), "{refusals:#?}");
-    let (copy, before) = (estate.copy(), estate.things());
+    let copy = estate.copy();
+    let before = estate.things();
     let applied = copy.run(&["apply", "-verdict-exitcode", "plan.bin"]);
     assert_eq!(applied.status.code(), Some(4), "{}", applied.said());
     assert_eq!(copy.things(), before);

@@ -72,7 +72,8 @@ fn configuration(random: &mut Random) -> String {
     let known = objects.clone();
     for index in 0..=random.below(3) {
         let name = format!("changed{index}");
-        let (size, tag) = (expression(random, &objects, 2), expression(random, &objects, 1));
+        let size = expression(random, &objects, 2);
+        let tag = expression(random, &objects, 1);
         let count = match random.below(6) {
             0 => "var.generation - 1".to_owned(),
             1 => "2 - var.generation".to_owned(),
@@ -104,7 +105,8 @@ fn configuration(random: &mut Random) -> String {
 
 /// Changes one thing and describes it.
 fn drift(random: &mut Random, estate: &Estate) -> String {
-    let (name, number) = (random.pick(&estate.names()), random.below(4));
+    let name = random.pick(&estate.names());
+    let number = random.below(4);
     let mut tags = estate.thing(&name)["tags"].clone();
     let (attribute, value) = match random.below(8) {
         0 => {

@@ -16,7 +16,8 @@ const PROVISIONER_LOG: &str = "provisioned.log";
 /// Runs `check` for each seed, and returns all results. Every failing seed is reported.
 pub(super) fn for_seeds<T: Send>(count: usize, check: fn(usize) -> Vec<T>) -> Vec<T> {
     let seeds = Vec::from_iter(0..count);
-    let (mut results, mut failed) = (Vec::new(), Vec::new());
+    let mut results = Vec::new();
+    let mut failed = Vec::new();
     for seeds in seeds.chunks(SEEDS_AT_ONCE) {
         std::thread::scope(|scope| {
             let start = |seed: &usize| {
@@ -72,7 +73,8 @@ impl Received {
         let only = |one: &Received, other: &Received| {
             Vec::from_iter(one.0.iter().filter(|line| !other.0.contains(line)).cloned()).join("\n")
         };
-        let (missing, extra) = (only(expected, self), only(self, expected));
+        let missing = only(expected, self);
+        let extra = only(self, expected);
         assert!(self == expected, "{case}\nexpected:\n{missing}\nreceived:\n{extra}");
     }
 }

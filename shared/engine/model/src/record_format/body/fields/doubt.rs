@@ -82,7 +82,8 @@ impl Candidate {
 
     /// The finding and the command, as sentences.
     pub fn advice(&self, address: &ResourceInstance) -> String {
-        let (finding, command) = (self.finding(), self.command(address));
+        let finding = self.finding();
+        let command = self.command(address);
         let condition = match self.basis {
             Basis::Found => "If it is the object of this create, run",
             Basis::Unchecked => "If it does, configure the provider as for the create, and run",

@@ -33,7 +33,8 @@ impl Digest {
 
     /// This sum with one of its terms replaced.
     pub fn replacing(self, old: Option<Digest>, new: Option<Digest>) -> Digest {
-        let (old, new) = (old.unwrap_or_default(), new.unwrap_or_default());
+        let old = old.unwrap_or_default();
+        let new = new.unwrap_or_default();
         Digest(self.0.wrapping_sub(old.0).wrapping_add(new.0))
     }
 }

@@ -44,7 +44,8 @@ impl Updating {
 fn changed_members(before: &Value, after: &Value) -> Option<Vec<String>> {
     let [before, after] =
         [before, after].map(|value| value.as_map().filter(|_| value.marks().is_empty()));
-    let (before, after) = (before?, after?);
+    let before = before?;
+    let after = after?;
     let added = after.keys().filter(|name| !before.contains_key(*name));
     let changed = before.keys().filter(|name| before.get(*name) != after.get(*name));
     Some(changed.chain(added).map(ToString::to_string).collect())

@@ -32,7 +32,8 @@ pub(super) struct ObjectForm {
 
 impl From<ObjectBody> for ObjectForm {
     fn from(body: ObjectBody) -> ObjectForm {
-        let (mut sensitive_paths, mut concealed_paths) = (Vec::new(), Vec::new());
+        let mut sensitive_paths = Vec::new();
+        let mut concealed_paths = Vec::new();
         for path in body.sensitive_paths {
             match path.0.split_first() {
                 Some((StepBody::Attribute(name), rest)) if &**name == CONCEALED_STEP => {

@@ -52,7 +52,8 @@ impl CommitRuns<'_> {
     /// The estates whose run of this commit did not succeed, and that have applied only other files in its place. That happens because
     /// the runs that follow from a rollout plan the head of the branch.
     async fn skipped_by(&self, events: &[Event]) -> Result<BTreeSet<String>, DeliveryError> {
-        let (states, deployment) = (self.sender.states(), &self.sender.outbox.hosts.deployment);
+        let states = self.sender.states();
+        let deployment = &self.sender.outbox.hosts.deployment;
         let mut skipped: BTreeSet<String> = events
             .iter()
             .filter(|it| matches!(it.kind, EventKind::Failed | EventKind::Stopped))
@@ -94,9 +95,13 @@ impl CommitRuns<'_> {
     ///
     /// `is_new` is true if the commit has no combined status yet.
     pub(super) async fn result(&self, is_new: bool) -> Result<Option<OwnResult>, DeliveryError> {
-        let (states, mut phases) = (self.sender.states(), BTreeMap::new());
-        let (mut has_previews, mut has_rollout, mut in_rollout) = (false, false, BTreeSet::new());
-        let (mut events, mut lacks_comment) = (Vec::new(), false);
+        let states = self.sender.states();
+        let mut phases = BTreeMap::new();
+        let mut has_previews = false;
+        let mut has_rollout = false;
+        let mut in_rollout = BTreeSet::new();
+        let mut events = Vec::new();
+        let mut lacks_comment = false;
         let mut pull_requests = BTreeSet::from_iter(self.commit.pull_request);
         for (mode, exists) in [(Mode::Plan, &mut has_previews), (Mode::Deploy, &mut has_rollout)] {
             let tally = states.tally(&TallyId::of_commit(self.commit, mode)).await?;
@@ -131,8 +136,8 @@ impl CommitRuns<'_> {
             && state == CommitState::Success
             && self.is_unapplied_in(others.collect()).await?
         {
-            (state, description) =
-                (CommitState::Pending, "Its changes are in the runs of another commit".to_owned());
+            state = CommitState::Pending;
+            description = "Its changes are in the runs of another commit".to_owned();
         }
         let status = StatusUpdate {
             context: CONTEXT.to_owned(),
@@ -158,7 +163,8 @@ fn summary(phases: &BTreeMap<String, Phase>, done: &str) -> (CommitState, String
         (true, 0) if affected == 0 => (CommitState::Success, "No estate is affected".to_owned()),
         (true, 0) => (CommitState::Success, format!("{} {done}", estates(affected))),
         (true, count) => {
-            let (all, names) = (estates(affected), failed.join(", "));
+            let all = estates(affected);
+            let names = failed.join(", ");
             (CommitState::Failure, format!("{count} of {all} did not succeed: {names}"))
         }
     }

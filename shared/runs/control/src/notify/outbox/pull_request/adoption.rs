@@ -16,8 +16,8 @@ pub(in crate::notify::outbox) async fn adopt(
     holder: &RunId,
 ) -> Result<(), DeliveryError> {
     for marker in [PLANS, MERGED] {
-        let (key, adoption) =
-            (pull_request.comment_key(marker)?, Adoption { sender, pull_request, marker });
+        let key = pull_request.comment_key(marker)?;
+        let adoption = Adoption { sender, pull_request, marker };
         lease::refresh(sender.states(), &key, holder, &adoption).await?;
     }
     Ok(())

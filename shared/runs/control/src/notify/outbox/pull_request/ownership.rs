@@ -20,7 +20,8 @@ pub(in crate::notify::outbox) async fn has_namesake(
     if pull_requests.is_empty() {
         return Ok(false);
     }
-    let (host, signature) = (sender.host(repository).await?, sender.signature().await?);
+    let host = sender.host(repository).await?;
+    let signature = sender.signature().await?;
     for &number in pull_requests {
         let pull_request = PullRequest { states: sender.states(), repository, number };
         let comments = match Comments::read(sender, &*host, pull_request, &signature).await {

@@ -57,7 +57,8 @@ async fn the_first_failure_is_commented_at_once_so_that_another_deployment_finds
 async fn a_success_is_not_written_if_a_newer_run_has_failed_during_the_listing() {
     let fleet = fleet(GITHUB, 1).await;
     let run = &fleet.propose("a").await[0];
-    let ((arrive, arrived), (respond, responded)) = (oneshot::channel(), oneshot::channel());
+    let (arrive, arrived) = oneshot::channel();
+    let (respond, responded) = oneshot::channel();
     fleet.host.during(LISTING, async move {
         arrive.send(()).unwrap();
         responded.await.unwrap()
@@ -120,7 +121,8 @@ fn fails_around_its_comment(fleet: &Fleet) -> bool {
 #[tokio::test]
 async fn a_refused_comment_is_not_tried_again_for_each_estate() {
     let fleet = fleet(GITHUB, 5).await;
-    let (runs, posting) = (fleet.propose("a").await, LISTING.replace("GET", "POST"));
+    let runs = fleet.propose("a").await;
+    let posting = LISTING.replace("GET", "POST");
     (0..5).for_each(|_| fleet.host.once(&posting, response(403, &[], &json!({}))));
     for run in &runs[..4] {
         fleet.try_to_report(run, Status::Failed, Some(plan("e", 1))).await;
@@ -136,7 +138,8 @@ async fn a_failure_replaces_a_success_that_an_earlier_release_has_recorded() {
     let fleet = fleet(GITHUB, 1).await;
     let run = &fleet.propose("a").await[0];
     let subject = digest(format!("{GITHUB} {}", "a".repeat(40)).as_bytes());
-    let (store, key) = (fleet.states.store(), keys::combined_status(&subject).unwrap());
+    let store = fleet.states.store();
+    let key = keys::combined_status(&subject).unwrap();
     store.put_if_absent(&key, RECORD.into()).await.unwrap();
     fleet.report(run, Status::Failed, Some(1)).await;
     assert_eq!(fleet.states(), ["failure"]);

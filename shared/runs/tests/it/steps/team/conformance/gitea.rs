@@ -18,7 +18,8 @@ async fn gitea_conforms() {
     missing_permissions_are_found(&server).await;
 
     let [unrelated, first, updated] = push_branches(&server);
-    let (host, base) = (server.client(), server.sha(RENAME));
+    let host = server.client();
+    let base = server.sha(RENAME);
     assert_eq!(host.compare(&base, &unrelated).await.unwrap(), Comparison::Ahead { files: None });
     let files = Some(wide_paths().collect());
     assert_eq!(host.compare(&base, &updated).await.unwrap(), Comparison::Ahead { files });
@@ -32,7 +33,8 @@ fn wide_paths() -> impl Iterator<Item = String> {
 
 /// Pushes a commit without ancestors, one that adds many directories, and its merge with `FORK`.
 fn push_branches(server: &GiteaServer) -> [String; 3] {
-    let (root, fork) = (server.sha(ROOT), server.sha(FORK));
+    let root = server.sha(ROOT);
+    let fork = server.sha(FORK);
     let blob = server.git("hash-object -w --stdin", "");
     let commit = |content: &str, parents: &str| {
         server.git(&format!("read-tree {content}"), "");
@@ -40,7 +42,8 @@ fn push_branches(server: &GiteaServer) -> [String; 3] {
         server.git("update-index --index-info", &added.concat());
         server.git(&format!("commit-tree {}{parents}", server.git("write-tree", "")), "Edit")
     };
-    let (unrelated, first) = (commit(&root, ""), commit(&root, &format!(" -p {root}")));
+    let unrelated = commit(&root, "");
+    let first = commit(&root, &format!(" -p {root}"));
     let updated = commit(&fork, &format!(" -p {first} -p {fork}"));
     let refs = [(&unrelated, "unrelated"), (&updated, "wide/one"), (&fork, "next")];
     server.push_refs("ada", &refs.map(|(sha, name)| format!("{sha}:refs/heads/{name}")).join(" "));

@@ -70,7 +70,8 @@ async fn a_rebase_may_drop_a_commit(server: &GiteaServer) {
     let head = names.fold(root.clone(), |parent, name| add_file(server, &parent, name));
     let number = open(server, "picked", &add_file(server, &root, "urgent"), &head).await;
     merge(server, number, "rebase").await;
-    let (host, mut found) = (server.client(), Vec::new());
+    let host = server.client();
+    let mut found = Vec::new();
     let result = host.commit_at(RefKind::Branch, "picked").await.unwrap();
     for commit in host.additions(&root, &result).await.unwrap().commits.unwrap() {
         found.push(host.pull_request_of(&on(server, "picked", &commit.sha)).await.unwrap());
@@ -79,7 +80,8 @@ async fn a_rebase_may_drop_a_commit(server: &GiteaServer) {
 }
 
 async fn a_review_dates_from_its_submission(server: &GiteaServer) {
-    let (host, root) = (server.client(), server.sha(ROOT));
+    let host = server.client();
+    let root = server.sha(ROOT);
     let number = open(server, "drafted", &root, &add_file(server, &root, "drafted")).await;
     let reviews = format!("POST ~/pulls/{number}/reviews");
     let approval = json!({"event": "APPROVED", "body": "Text"});

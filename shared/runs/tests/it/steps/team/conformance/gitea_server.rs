@@ -57,16 +57,19 @@ fn receive(mut stream: &TcpStream) -> ApiRequest {
     let mut body = vec![0; headers["content-length"].parse().unwrap()];
     reader.read_exact(&mut body).unwrap();
     stream.write_all(b"HTTP/1.1 204 No Content\r\nconnection: close\r\n\r\n").unwrap();
-    let (method, path) = ("POST".into(), "/webhooks/gitea".into());
+    let method = "POST".into();
+    let path = "/webhooks/gitea".into();
     ApiRequest { method, path, headers, body: body.into(), ..ApiRequest::default() }
 }
 
 /// The input of `git fast-import` for [`history`]. It prints the hash of each commit.
 fn import_script() -> String {
-    let (git, mut script) = (history(), String::new());
+    let git = history();
+    let mut script = String::new();
     let data = |text: &str| format!("data {}\n{text}\n", text.len());
     for (position, commit) in git.commits.iter().enumerate() {
-        let (mark, by) = (position + 1, commit.author);
+        let mark = position + 1;
+        let by = commit.author;
         script += &format!("commit refs/heads/imported\nmark :{mark}\n");
         script += &format!("committer {by} <{}> {} +0000\n", address(by), 1_700_000_000 + mark);
         let trailer = commit.co_author.map(|it| format!("\n\nCo-authored-by: <{}>", address(it)));
@@ -83,8 +86,8 @@ fn import_script() -> String {
 
 impl GiteaServer {
     pub(super) async fn new() -> GiteaServer {
-        let (listener, (sender, webhooks)) =
-            (TcpListener::bind("127.0.0.1:0").unwrap(), mpsc::channel());
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let (sender, webhooks) = mpsc::channel();
         let url = format!("http://{}", listener.local_addr().unwrap());
         std::thread::spawn(move || {
             listener.incoming().all(|stream| sender.send(receive(&stream.unwrap())).is_ok())
@@ -183,7 +186,8 @@ impl GiteaServer {
     }
 
     pub(super) fn client_with(&self, token: &str) -> Arc<dyn RepositoryHost> {
-        let (api, token) = (format!("http://{}/api/v1", self.authority), Secret::new(token));
+        let api = format!("http://{}/api/v1", self.authority);
+        let token = Secret::new(token);
         Arc::new(Gitea::new(self.https.clone(), &self.repository(), Some(&api), Some(token)))
     }
 

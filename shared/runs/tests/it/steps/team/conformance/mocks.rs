@@ -77,10 +77,12 @@ impl Server for Mock {
 
     async fn merge(&self) {
         let hosted = &mut *self.host.lock();
-        let (git, request) = (&mut hosted.git, &mut hosted.pull_requests[0]);
+        let git = &mut hosted.git;
+        let request = &mut hosted.pull_requests[0];
         git.head = git.add(git::Commit::new(git.head, git.tree(git.head), "grace"));
         for original in &request.commits {
-            let (parent, original) = (Some(git.head), git.commits[*original].clone());
+            let parent = Some(git.head);
+            let original = git.commits[*original].clone();
             git.head = git.add(git::Commit { parent, pull_request: Some(0), ..original });
         }
         request.merge = Some(Merge { commit: git.head, time: START, linked: START });
@@ -111,7 +113,8 @@ async fn only_many_writes_to_github_are_paced() {
         [(HostKind::GitHub, 20, 0), (HostKind::GitHub, 200, 180), (HostKind::GitLab, 200, 0)]
     {
         let mock = Mock::new(kind);
-        let (host, commit) = (mock.client(), mock.commit(&mock.sha(ROOT), None));
+        let host = mock.client();
+        let commit = mock.commit(&mock.sha(ROOT), None);
         for _ in 0..writes {
             host.describe(&commit.sha).await.unwrap();
             host.set_status(&commit, "plumbline", CommitState::Success, "", None).await.unwrap();

@@ -57,7 +57,8 @@ trait Server {
     async fn rename(&self);
 
     fn commit(&self, sha: &str, pull_request: Option<u64>) -> Commit {
-        let (repository, branch) = (self.repository(), "main".to_owned());
+        let repository = self.repository();
+        let branch = "main".to_owned();
         Commit { repository, sha: sha.to_owned(), branch, pull_request }
     }
 }
@@ -144,7 +145,9 @@ async fn finds_refs(server: &impl Server) {
 }
 
 async fn serves_files(server: &impl Server) {
-    let (host, sha, files) = (server.client(), server.sha(LARGE), history().files(LARGE));
+    let host = server.client();
+    let sha = server.sha(LARGE);
+    let files = history().files(LARGE);
     let archive = host.archive(&sha, LIMIT).await.unwrap();
     let archived = CommitFiles::outline(&archive, &sha, |_| false).unwrap();
     assert!(files.keys().all(|path| archived.contains(path)));
@@ -162,9 +165,11 @@ async fn serves_files(server: &impl Server) {
 }
 
 async fn reports_a_pull_request(server: &impl Server) -> u64 {
-    let (host, mut number) = (server.client(), 0);
+    let host = server.client();
+    let mut number = 0;
     for commit in PROPOSED {
-        let (proposal, sha) = (trigger(&server.propose(commit).await), server.sha(commit));
+        let proposal = trigger(&server.propose(commit).await);
+        let sha = server.sha(commit);
         number = proposal.commit.pull_request.unwrap();
         assert_eq!(proposal.commit, server.commit(&sha, Some(number)));
         assert_eq!((proposal.mode, &*proposal.login), (Mode::Plan, "ada"));
@@ -184,7 +189,8 @@ async fn reports_a_pull_request(server: &impl Server) -> u64 {
 }
 
 async fn compares_commits(server: &impl Server) {
-    let (host, git) = (server.client(), history());
+    let host = server.client();
+    let git = history();
     let assert_lists = |listed: Option<Vec<RangeCommit>>, expected: Vec<usize>| {
         assert_eq!(listed.as_ref().map(Vec::len), Some(expected.len()));
         for (listed, commit) in listed.into_iter().flatten().zip(expected) {
@@ -215,7 +221,8 @@ async fn compares_commits(server: &impl Server) {
             }
         }
     }
-    let (known, missing) = (server.sha(FORK), git::sha(0xffff));
+    let known = server.sha(FORK);
+    let missing = git::sha(0xffff);
     for (base, head) in [(&known, &missing), (&missing, &known)] {
         assert_eq!(host.compare(base, head).await.unwrap_err().kind, Absent);
     }
@@ -223,7 +230,8 @@ async fn compares_commits(server: &impl Server) {
 }
 
 async fn shows_the_latest_status(server: &impl Server, number: u64) {
-    let (host, link) = (server.client(), Some("https://plumbline.example/runs/1"));
+    let host = server.client();
+    let link = Some("https://plumbline.example/runs/1");
     for (commit, pull_request) in [(FORK, None), (PROPOSED[1], Some(number))] {
         let commit = server.commit(&server.sha(commit), pull_request);
         for state in [CommitState::Pending, CommitState::Success, CommitState::Failure] {

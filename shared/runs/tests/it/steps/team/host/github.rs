@@ -136,9 +136,12 @@ fn commits(hosted: &Hosted, commits: &[usize]) -> Value {
 }
 
 fn comparison(hosted: &Hosted, range: &str, query: &Query) -> Value {
-    let (git, (base, head)) = (&hosted.git, range.split_once("...").unwrap());
-    let (base, head) = (position(base), position(head));
-    let (added, removed) = (git.added(base, head), git.added(head, base));
+    let git = &hosted.git;
+    let (base, head) = range.split_once("...").unwrap();
+    let base = position(base);
+    let head = position(head);
+    let added = git.added(base, head);
+    let removed = git.added(head, base);
     let listed = if query.get("page").or(query.get("per_page")).is_some() {
         query.page(&added, DEFAULT_PAGE).0
     } else {

@@ -127,7 +127,9 @@ fn commit(hosted: &Hosted, commit: usize) -> Value {
 
 /// Lists every commit. `compare_timeout` says that files are missing.
 fn comparison(hosted: &Hosted, query: &Query) -> Value {
-    let (git, base, head) = (&hosted.git, query.commit("from"), query.commit("to"));
+    let git = &hosted.git;
+    let base = query.commit("from");
+    let head = query.commit("to");
     let commits: Value = git.added(base, head).into_iter().map(|it| commit(hosted, it)).collect();
     let is_straight = query.get("straight") == Some("true");
     let diff = if is_straight { git.straight_diff(base, head) } else { git.diff(base, head) };
@@ -192,8 +194,8 @@ pub(super) fn webhook(hosted: &Hosted, event: &Event, id: usize) -> ApiRequest {
         }
         Event::PullRequest(number) => {
             let request = &hosted.pull_requests[*number];
-            let (mut attributes, before) =
-                (merge_request(hosted, *number), request.previous_head());
+            let mut attributes = merge_request(hosted, *number);
+            let before = request.previous_head();
             attributes["action"] = json!(if before.is_some() { "update" } else { "open" });
             attributes["oldrev"] = json!(before.map(sha));
             let user = json!({"username": request.opener});

@@ -42,7 +42,8 @@ pub(super) fn inputs(git: &Git, commit: usize, estate: usize) -> BTreeSet<Input>
 
 impl Contents {
     pub(super) fn renamed(&mut self) {
-        (self.is_renamed, self.rolled_back_from) = (true, None);
+        self.is_renamed = true;
+        self.rolled_back_from = None;
     }
 }
 
@@ -64,8 +65,10 @@ impl Oracle {
     /// Records a full apply, while the estate's history still has the previous one.
     pub(super) fn record_apply(&mut self, run: &Run, is_rollback: bool) {
         self.record_inputs(run);
-        let (git, history) = (&self.host.lock().git, &mut self.estates[run.estate]);
-        let (contents, new) = (&mut history.contents, inputs(git, run.commit, run.estate));
+        let git = &self.host.lock().git;
+        let history = &mut self.estates[run.estate];
+        let contents = &mut history.contents;
+        let new = inputs(git, run.commit, run.estate);
         if is_rollback {
             contents.undone.extend(&inputs(git, history.applied, run.estate) - &new);
         }
@@ -106,10 +109,12 @@ impl Oracle {
             return self.count("behind: destroyed");
         }
         let hosted = self.host.lock();
-        let (git, history) = (&hosted.git, &self.estates[estate]);
+        let git = &hosted.git;
+        let history = &self.estates[estate];
         let inputs = |commit: usize| git.tree(commit)[estate];
         let shown = |sha: &Value| sha.as_str().map(|sha| inputs(position(sha)));
-        let (name, wanted) = (ESTATES[estate], inputs(git.head));
+        let name = ESTATES[estate];
+        let wanted = inputs(git.head);
         if let Some(real) = real {
             // A stopped apply may have changed either resource.
             let possible = history.stopped.iter().map(|it| it.commit).chain([history.applied]);

@@ -68,7 +68,8 @@ impl Oracle {
 
     /// A rollback or a destroy was applied.
     pub(super) fn undone_by(&mut self, run: &Run, verb: &'static str) {
-        let (made, effective) = (self.runs[&run.id].started, self.tick());
+        let made = self.runs[&run.id].started;
+        let effective = self.tick();
         let git = &self.host.lock().git;
         let heads = [git.tree(git.head)[run.estate]].into();
         self.estates[run.estate].holds.decision = Some(Decision { verb, made, effective, heads });
@@ -94,7 +95,8 @@ impl Oracle {
 
     /// A run of the whole estate was applied or was empty. That ends a hold if it is at the head.
     pub(super) fn end_hold(&mut self, run: &Run) {
-        let (git, history) = (&self.host.lock().git, &self.runs[&run.id]);
+        let git = &self.host.lock().git;
+        let history = &self.runs[&run.id];
         let holds = &mut self.estates[run.estate].holds;
         holds.decision.take_if(|decision| {
             // An automatic run is at the last head that the deployment knows.

@@ -37,7 +37,8 @@ impl Oracle {
         };
         let head = if git.contains(git.head, run.commit) { git.head } else { run.commit };
         let parent = git.parent(commit);
-        let (befores, afters) = (ends(git.history(parent)), ends(git.added(parent, head)));
+        let befores = ends(git.history(parent));
+        let afters = ends(git.added(parent, head));
         let from = |before: usize| afters.iter().map(move |after| Span { before, after: *after });
         befores.into_iter().flat_map(from).collect()
     }
@@ -64,7 +65,8 @@ impl Oracle {
     /// A commit whose change the run brings to its estate for the first time, and an estate of an
     /// earlier stage that its push has not passed.
     pub(super) fn skipped_change(&self, run: &Run) -> Option<(usize, usize)> {
-        let (git, own) = (&self.host.lock().git, &self.estates[run.estate]);
+        let git = &self.host.lock().git;
+        let own = &self.estates[run.estate];
         let own_inputs = |commit: usize| inputs(git, commit, run.estate);
         let new = &own_inputs(run.commit) - &own.contents.applied_inputs;
         let is_new = |it: Span| !(&own_inputs(it.after) - &own_inputs(it.before)).is_disjoint(&new);
@@ -82,7 +84,8 @@ impl Oracle {
     /// Whether an estate has had each input that a push sets without rolling it back, or has
     /// applied a commit after the push's files have also changed for a later stage.
     fn may_have_passed(&self, git: &Git, push: Span, estate: usize) -> bool {
-        let (contents, later) = (&self.estates[estate].contents, self.later(estate));
+        let contents = &self.estates[estate].contents;
+        let later = self.later(estate);
         let pushed = &inputs(git, push.after, estate) - &inputs(git, push.before, estate);
         let later_files = push.files(git, &later);
         let is_fix = |it: usize| !files_of_commit(git, &later, it).is_disjoint(&later_files);
@@ -99,8 +102,10 @@ impl Oracle {
     /// Whether an estate has applied a push, or next applied a commit in which the push's files
     /// were unchanged or were fixed for all stages.
     fn has_surely_passed(&self, git: &Git, push: Span, estate: usize, run: &Run) -> bool {
-        let (history, later) = (&self.estates[estate], self.later(estate));
-        let (files, later_files) = (push.files(git, &[estate]), push.files(git, &later));
+        let history = &self.estates[estate];
+        let later = self.later(estate);
+        let files = push.files(git, &[estate]);
+        let later_files = push.files(git, &later);
         if files.is_empty() || history.settled.contains(&push.after) {
             return true;
         }
@@ -123,7 +128,8 @@ impl Oracle {
 
     /// Whether anything could justify an override, now or when the run was allowed to plan.
     pub(super) fn may_need_override(&self, run: &Run) -> bool {
-        let (git, history) = (&self.host.lock().git, &self.runs[&run.id]);
+        let git = &self.host.lock().git;
+        let history = &self.runs[&run.id];
         let has_passed = |estate: usize| {
             let edits = git.edits(run.estate, history.fetched_after, run.commit);
             let mut pushes = edits.into_iter().flat_map(|it| self.spans(git, run, it));

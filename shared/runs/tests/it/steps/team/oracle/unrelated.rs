@@ -57,7 +57,8 @@ impl Oracle {
 
     /// A run has ended without success.
     pub(in super::super) fn failed(&mut self, run: &Run) {
-        let (git, knowledge) = (&self.host.lock().git, &mut self.estates[run.estate].knowledge);
+        let git = &self.host.lock().git;
+        let knowledge = &mut self.estates[run.estate].knowledge;
         knowledge.failed = knowledge.failed.max(Some(run.commit));
         knowledge.doubtful.extend(git.added(knowledge.planned, git.head));
     }
@@ -70,7 +71,8 @@ impl Oracle {
     /// Asserts that an unrelated push to a quiet deployment is not planned. Such a plan would apply
     /// whatever differs from the configuration.
     pub(super) fn check_related(&self, run: &Run) {
-        let (git, knowledge) = (&self.host.lock().git, &self.estates[run.estate].knowledge);
+        let git = &self.host.lock().git;
+        let knowledge = &self.estates[run.estate].knowledge;
         let commits = git.added(self.runs[&run.id].fetched_after, run.commit);
         let is_unrelated = self.is_ordinary(run)
             && !self.may_be_held(run.estate)

@@ -89,7 +89,8 @@ impl Team {
             if waiting.is_empty() || self.pick(4) > 0 {
                 continue;
             }
-            let (run, who) = (&waiting[self.pick(waiting.len())], self.one_of(&PEOPLE));
+            let run = &waiting[self.pick(waiting.len())];
+            let who = self.one_of(&PEOPLE);
             let commit = self.describe(run).commit;
             let pull_request = self.host.lock().git.commits[commit].pull_request;
             if !self.oracle.setup.stages.estates.is_empty() && self.pick(3) > 0 {
@@ -168,7 +169,8 @@ impl Team {
     }
 
     pub(super) fn push_directly(&mut self, tree: Tree) {
-        let (before, places) = (self.tree(), self.layout().places);
+        let before = self.tree();
+        let places = self.layout().places;
         let is_outside = |it: usize| !matches!(places[it], Place::MainFile | Place::SecondFile);
         let changes_only_outside = |it: usize| {
             is_outside(it) && before[it][0] == tree[it][0] && before[it][1] != tree[it][1]
@@ -183,8 +185,8 @@ impl Team {
 
     /// Pushes a change, and reverts it while its run is about to validate or apply.
     fn revert_during_apply(&mut self, estate: usize) {
-        let (tree, stage) =
-            (self.tree(), if self.pick(3) == 0 { Stage::Validate } else { Stage::Apply });
+        let tree = self.tree();
+        let stage = if self.pick(3) == 0 { Stage::Validate } else { Stage::Apply };
         self.push_directly(self.edit(tree, estate));
         for _ in 0..30 {
             let run = self
@@ -252,13 +254,14 @@ impl Team {
     fn force_push(&mut self, estate: usize) {
         self.push_directly(self.edit(self.tree(), estate));
         self.pass_time(self.one_of(&[3, 20, 30]));
-        let (head, who) = (self.head(), self.one_of(&DEVELOPERS));
+        let head = self.head();
+        let who = self.one_of(&DEVELOPERS);
         let hosted = self.host.lock();
         let git = &hosted.git;
         let mut earlier = git.history(git.parent(head));
         earlier.retain(|it| *it > 0 && git.layout(*it) == git.layout(head));
-        let (mut target, reverted) =
-            (earlier[self.pick(earlier.len().min(2))], git.tree(earlier[0]));
+        let mut target = earlier[self.pick(earlier.len().min(2))];
+        let reverted = git.tree(earlier[0]);
         let tree = git.tree(target);
         drop(hosted);
         if self.pick(3) == 0 {
@@ -295,7 +298,8 @@ impl Team {
         self.pass_time(self.one_of(&[2, 6, 12]));
         self.note("the host recovers".to_owned());
         let mut hosted = self.host.lock();
-        (hosted.downtime, hosted.lagging_head) = (None, None);
+        hosted.downtime = None;
+        hosted.lagging_head = None;
     }
 
     /// Approves every run until none waits, except for overrides.
@@ -310,7 +314,9 @@ impl Team {
 
     /// Changes every estate, and soon takes the change back in the first stage only.
     fn revert_in_first_stage(&mut self) {
-        let (before, layout, resource) = (self.tree(), self.layout(), self.one_of(&[0, 0, 1]));
+        let before = self.tree();
+        let layout = self.layout();
+        let resource = self.one_of(&[0, 0, 1]);
         let mut tree = before;
         (0..ESTATES.len()).for_each(|it| layout.set(&mut tree, it, resource, self.new_input()));
         self.push_directly(tree);
@@ -345,7 +351,8 @@ impl Team {
     }
 
     pub(super) fn act(&mut self) {
-        let (estate, head) = (self.pick(ESTATES.len()), self.head());
+        let estate = self.pick(ESTATES.len());
+        let head = self.head();
         let history = self.host.lock().git.history(head);
         let downstream = self.host.lock().git.downstream;
         let has_stages = !self.oracle.setup.stages.estates.is_empty();

@@ -62,8 +62,9 @@ impl Team {
     /// Changes every estate, and rolls the first stage back while later ones may still wait. The
     /// change is often reverted for that stage too.
     pub(super) fn roll_back_first_stage(&mut self) {
-        let (first, before, old) =
-            (self.oracle.setup.stages.estates[0][0], self.head(), self.tree());
+        let first = self.oracle.setup.stages.estates[0][0];
+        let before = self.head();
+        let old = self.tree();
         let all = Vec::from_iter(0..ESTATES.len());
         self.push_directly(self.changing(&all, self.new_input()));
         self.approve_runs_of(first);

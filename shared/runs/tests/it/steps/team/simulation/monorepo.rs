@@ -32,7 +32,8 @@ impl Team {
         };
         self.oracle.count(situation);
         let git = &mut self.host.lock().git;
-        let (tree, mut last) = (git.tree(parent), parent);
+        let tree = git.tree(parent);
+        let mut last = parent;
         for _ in 0..count {
             last = git.add(Commit { layout: Some(layout), ..Commit::new(last, tree, BYSTANDER) });
         }
@@ -52,7 +53,8 @@ impl Team {
     /// Pushes an edit together with other people's commits, which may take it back in one estate.
     /// Any of the authors may then try to approve.
     pub(super) fn push_several(&mut self, estate: usize) {
-        let (before, author) = (self.tree(), self.one_of(&DEVELOPERS));
+        let before = self.tree();
+        let author = self.one_of(&DEVELOPERS);
         let mut tree = self.edit(before, estate);
         let mut last = self.commit(Commit::new(self.head(), tree, author));
         for _ in 0..=self.pick(2) {
