@@ -57,9 +57,10 @@ async fn start_scans(api: Result<Api<'_>, ApiError>, payload: &Value) -> Result<
     let begun = async {
         let api = api?;
         let reconciled = api.reconcile(time).await;
-        let runs = match payload["schedules"] == "estates" {
-            true => api.start_due_scans(time).await,
-            false => api.start_drift_scan(time, None).await,
+        let runs = if payload["schedules"] == "estates" {
+            api.start_due_scans(time).await
+        } else {
+            api.start_drift_scan(time, None).await
         };
         reconciled.and(runs)
     };

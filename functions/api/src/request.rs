@@ -32,10 +32,11 @@ pub(crate) fn of(event: ApiGatewayV2httpRequest) -> ApiRequest {
         headers.insert("cookie".to_owned(), cookies.join("; "));
     }
     let text = event.body.unwrap_or_default();
-    let body = match event.is_base64_encoded {
+    let body = if event.is_base64_encoded {
         // Invalid base64 becomes an empty body, which no webhook signature matches.
-        true => STANDARD.decode(text).unwrap_or_default(),
-        false => text.into_bytes(),
+        STANDARD.decode(text).unwrap_or_default()
+    } else {
+        text.into_bytes()
     };
     let path = event.raw_path.unwrap_or_default();
     // API Gateway puts a stage other than the default one at the start of the path.

@@ -44,9 +44,10 @@ pub(crate) fn remaining(requested_minutes: u16, build: &str) -> (Duration, Build
     let phases = phases.iter().flatten().filter(|it| !WAITING.contains(&&*it.phase_type));
     let used = phases.filter_map(|it| it.duration_in_seconds).map(u64::from).sum();
     let time = minutes(granted).saturating_sub(OVERHEAD.max(Duration::from_secs(used) + RESERVE));
-    match granted < requested_minutes {
-        true => (time, BuildTimeout::Shortened { minutes: granted }),
-        false => (time, BuildTimeout::AsRequested),
+    if granted < requested_minutes {
+        (time, BuildTimeout::Shortened { minutes: granted })
+    } else {
+        (time, BuildTimeout::AsRequested)
     }
 }
 

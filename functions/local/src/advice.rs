@@ -35,9 +35,10 @@ impl Advice {
     pub(crate) fn for_plan(&self, path: &str, plan: &SavedPlan, flags: &Flags) -> PlanAdvice {
         PlanAdvice {
             program: self.render(Remedy::Program),
-            file: match path.starts_with('-') {
-                true => shell_word(&format!("./{path}")),
-                false => shell_word(path),
+            file: if path.starts_with('-') {
+                shell_word(&format!("./{path}"))
+            } else {
+                shell_word(path)
             },
             mode: plan.plan.mode,
             repeated: repeated_flags(plan, flags),

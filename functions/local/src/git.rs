@@ -27,9 +27,10 @@ pub(crate) fn run(directory: &Path, arguments: &[&str]) -> Result<String, GitErr
     let output = git.arg("-C").arg(directory).args(arguments).stdin(Stdio::null()).output();
     let output = output.map_err(|error| GitError(format!("cannot run git: {error}")))?;
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim_end_matches('\n').to_owned();
-    match output.status.success() {
-        true => Ok(text(&output.stdout)),
-        false => Err(GitError(format!("git failed: {}", text(&output.stderr)))),
+    if output.status.success() {
+        Ok(text(&output.stdout))
+    } else {
+        Err(GitError(format!("git failed: {}", text(&output.stderr))))
     }
 }
 

@@ -57,15 +57,16 @@ pub(crate) async fn lock(
 
 /// The content of the selected workspace's state, if it exists and can be read.
 pub(crate) async fn content(session: &Session, settings: &BackendSettings) -> Option<Bytes> {
-    match settings.kind == BackendSettings::LOCAL {
-        true => Some(
+    if settings.kind == BackendSettings::LOCAL {
+        Some(
             LocalState::of(&session.directory, settings, &session.workspace)?
                 .read()
                 .await
                 .ok()??
                 .content,
-        ),
-        false => session.backends().read(settings, session.workspace.as_str()).await.ok()?.file,
+        )
+    } else {
+        session.backends().read(settings, session.workspace.as_str()).await.ok()?.file
     }
 }
 
@@ -109,9 +110,10 @@ pub(crate) async fn leave_pointer(
                 == normalize(&directory.path.join(backend.place()));
         }
         let Some(mirror) = &mirror.s3 else { return mirror.is_backend() };
-        let folder = match session.workspace.is_default() {
-            true => String::new(),
-            false => format!("env:/{}/", session.workspace),
+        let folder = if session.workspace.is_default() {
+            String::new()
+        } else {
+            format!("env:/{}/", session.workspace)
         };
         backend.place() == format!("s3://{}/{folder}{}", mirror.bucket, mirror.key)
     });

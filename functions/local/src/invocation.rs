@@ -67,9 +67,10 @@ impl Invocation {
         }
         let is_help = |a: &str| matches!(a, "-help" | "--help" | "-h");
         for argument in arguments {
-            match is_help(&argument) {
-                true => invocation.help = true,
-                false => invocation.arguments.push(argument),
+            if is_help(&argument) {
+                invocation.help = true;
+            } else {
+                invocation.arguments.push(argument);
             }
         }
         Ok(invocation)

@@ -60,9 +60,10 @@ pub(crate) async fn keep_after(session: &Session, command: &str) {
     let Some((estate, table)) = mirrored(session, command).await else { return };
     let Ok(terraform) = session.terraform_state() else { return };
     let guarded = async {
-        match table.is_backend() {
-            true => terraform.as_mirror(&estate).await,
-            false => terraform.guard_mirror(place(session, &table).await?).await,
+        if table.is_backend() {
+            terraform.as_mirror(&estate).await
+        } else {
+            terraform.guard_mirror(place(session, &table).await?).await
         }
     };
     let kept = match Box::pin(guarded).await {

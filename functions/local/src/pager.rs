@@ -42,18 +42,15 @@ fn pager(environment: &ProcessEnvironment) -> Option<String> {
 fn start(pager: &str, environment: &ProcessEnvironment) -> Option<Child> {
     // Use a shell only if the command needs one. With a shell, a missing pager would go unnoticed.
     let plain = |c: char| c.is_alphanumeric() || " -_./+=,:".contains(c);
-    let mut command = match pager.chars().all(plain) {
-        true => {
-            let mut words = pager.split_whitespace();
-            let mut command = Command::new(words.next()?);
-            command.args(words);
-            command
-        }
-        false => {
-            let mut command = Command::new("sh");
-            command.args(["-c", pager]);
-            command
-        }
+    let mut command = if pager.chars().all(plain) {
+        let mut words = pager.split_whitespace();
+        let mut command = Command::new(words.next()?);
+        command.args(words);
+        command
+    } else {
+        let mut command = Command::new("sh");
+        command.args(["-c", pager]);
+        command
     };
     if environment.get("LESS").is_none() {
         command.env("LESS", LESS);

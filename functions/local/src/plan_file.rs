@@ -37,9 +37,10 @@ pub(crate) fn read(path: &str) -> Result<Vec<u8>, Failure> {
         );
         return Err(Failure::error("The plan is incomplete", detail));
     }
-    match content.len() as u64 > LARGEST {
-        true => Err(failed(io::Error::other("it exceeds the size limit for plans"))),
-        false => Ok(content),
+    if content.len() as u64 > LARGEST {
+        Err(failed(io::Error::other("it exceeds the size limit for plans")))
+    } else {
+        Ok(content)
     }
 }
 

@@ -132,9 +132,10 @@ fn invalid(file: &Path, error: &ProjectError) -> Failure {
 
 /// The file is valid, or absent, but does not say which estate to use.
 fn unselected(file: &Path, error: &ProjectError) -> Failure {
-    let found = match file.exists() {
-        true => format!("Using {}", file.display()),
-        false => format!("No {} was found", project_settings::FILE),
+    let found = if file.exists() {
+        format!("Using {}", file.display())
+    } else {
+        format!("No {} was found", project_settings::FILE)
     };
     Failure::error("Failed to select an estate", format!("{found}: {error}"))
 }

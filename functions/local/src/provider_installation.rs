@@ -113,10 +113,7 @@ pub(crate) async fn install(
     let platform = Platform::current();
     let network = Some(session.network()?);
     let installer = session.directory.installer(config, directory, platform, network);
-    let mode = match options.upgrade {
-        true => InstallMode::Upgrade,
-        false => InstallMode::Locked,
-    };
+    let mode = if options.upgrade { InstallMode::Upgrade } else { InstallMode::Locked };
     let mut selected = locks.clone();
     // A provider that moves between the Terraform and OpenTofu registries keeps its version. Its
     // checksums are dropped, because each registry has its own builds.
@@ -170,15 +167,18 @@ fn write_locks(
         return Ok(());
     }
     session.directory.write_locks(now)?;
-    let (code, text) = match before.0.is_empty() {
-        true => (
+    let (code, text) = if before.0.is_empty() {
+        (
             "lock_info",
-            format!("\nPlumbline has created a lock file .terraform.lock.hcl to record the provider\nselections it made above. Include this file in your version control repository\nso that the same selections are made by default when you run \"{PLUMB} init\" in\nthe future."),
-        ),
-        false => (
+            format!(
+                "\nPlumbline has created a lock file .terraform.lock.hcl to record the provider\nselections it made above. Include this file in your version control repository\nso that the same selections are made by default when you run \"{PLUMB} init\" in\nthe future."
+            ),
+        )
+    } else {
+        (
             "dependencies_lock_changes_info",
             "\nPlumbline has made some changes to the provider dependency selections recorded\nin the .terraform.lock.hcl file. Review those changes and commit them to your\nversion control system if they represent changes you intended to make.".to_owned(),
-        ),
+        )
     };
     match &session.reporter.output_format {
         OutputFormat::Json(stream) => stream.initialization(code, &text),
@@ -222,13 +222,16 @@ impl InstallObserver for InstallProgress<'_> {
                 "- Reusing previous version of {} from the dependency lock file",
                 provider.for_display()
             ),
-            InstallEvent::Finding { provider, constraints } => match constraints.is_empty() {
-                true => format!("- Finding latest version of {}...", provider.for_display()),
-                false => format!(
-                    "- Finding {} versions matching \"{constraints}\"...",
-                    provider.for_display()
-                ),
-            },
+            InstallEvent::Finding { provider, constraints } => {
+                if constraints.is_empty() {
+                    format!("- Finding latest version of {}...", provider.for_display())
+                } else {
+                    format!(
+                        "- Finding {} versions matching \"{constraints}\"...",
+                        provider.for_display()
+                    )
+                }
+            }
             InstallEvent::AlreadyInstalled { provider, version } => {
                 format!("- Using previously-installed {} v{version}", provider.for_display())
             }
@@ -278,9 +281,10 @@ pub(crate) fn refused(errors: &[InstallError]) -> Diagnostics {
     let diagnostics = errors.iter().map(|error| {
         // If the message ends with a command, add no full stop, so that the command can be copied.
         let text = error.to_string();
-        let detail = match text.lines().last().is_some_and(|last| last.starts_with(' ')) {
-            true => text,
-            false => format!("{}.", text.trim_end_matches('.')),
+        let detail = if text.lines().last().is_some_and(|last| last.starts_with(' ')) {
+            text
+        } else {
+            format!("{}.", text.trim_end_matches('.'))
         };
         Diagnostic::error(error.summary(), detail)
     });

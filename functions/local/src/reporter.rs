@@ -70,9 +70,10 @@ impl Reporter {
         environment: &ProcessEnvironment,
         clock: Arc<dyn Clock>,
     ) -> Reporter {
-        let colour = match environment.colours() && !output_options.no_colour {
-            true => Colour::Ansi,
-            false => Colour::Plain,
+        let colour = if environment.colours() && !output_options.no_colour {
+            Colour::Ansi
+        } else {
+            Colour::Plain
         };
         let clock: views::Clock = Arc::new(move || -> Timestamp { clock.now() });
         let follows = output_options.works && !output_options.json && !output_options.no_colour;
@@ -89,13 +90,12 @@ impl Reporter {
             None => Box::new(io::stdout()),
         };
         let out: SharedWriter = Arc::new(Mutex::new(out));
-        let output_format = match output_options.json {
-            true => {
-                let stream = Stream::new(out.clone(), clock);
-                stream.version(env!("CARGO_PKG_VERSION"));
-                OutputFormat::Json(Arc::new(stream))
-            }
-            false => OutputFormat::Human(Arc::new(Progress::new(out.clone(), clock, colour))),
+        let output_format = if output_options.json {
+            let stream = Stream::new(out.clone(), clock);
+            stream.version(env!("CARGO_PKG_VERSION"));
+            OutputFormat::Json(Arc::new(stream))
+        } else {
+            OutputFormat::Human(Arc::new(Progress::new(out.clone(), clock, colour)))
         };
         let text =
             TextOptions { colour, width: width(), in_automation: environment.in_automation() };
@@ -216,12 +216,11 @@ impl Reporter {
             warnings.retain(|warning| parent.warn(warning, sources).is_err());
         }
         let warnings = grouped(warnings.into_iter().collect(), sources);
-        match self.compact_warnings && errors.is_empty() && !warnings.is_empty() {
-            true => self.say(&compact(&warnings, sources)),
-            false => {
-                let warnings = warnings.into_iter().map(WarningGroup::into_one).collect();
-                self.write_diagnostics(self.messages, &warnings, sources);
-            }
+        if self.compact_warnings && errors.is_empty() && !warnings.is_empty() {
+            self.say(&compact(&warnings, sources));
+        } else {
+            let warnings = warnings.into_iter().map(WarningGroup::into_one).collect();
+            self.write_diagnostics(self.messages, &warnings, sources);
         }
         let more = errors.len().saturating_sub(SHOWN_ERRORS);
         let errors: Diagnostics = errors.into_iter().take(SHOWN_ERRORS).collect();

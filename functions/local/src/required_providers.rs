@@ -71,14 +71,15 @@ pub(crate) fn check(
             ),
         ));
     }
-    match absent.is_empty() {
-        true => Ok(()),
-        false => Err(Failure::error(
+    if absent.is_empty() {
+        Ok(())
+    } else {
+        Err(Failure::error(
             "Required plugins are not installed",
             format!(
                 "The installed provider plugins are not consistent with the packages selected in the dependency lock file:{absent}\n\nTo install the plugins required for this configuration, run:\n  {PLUMB} init"
             ),
-        )),
+        ))
     }
 }
 

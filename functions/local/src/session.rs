@@ -473,9 +473,10 @@ impl Session {
         }
         self.require_initialized_storage()?;
         let root = &source.configuration.root.module;
-        let storage = match root.has_computed_storage() {
-            true => self.initialized_storage(root, &sources)?,
-            false => settings.storage.clone(),
+        let storage = if root.has_computed_storage() {
+            self.initialized_storage(root, &sources)?
+        } else {
+            settings.storage.clone()
         };
         self.storage.get_or_init(|| storage);
         source.backend = self.backend()?.configured(settings);

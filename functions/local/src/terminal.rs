@@ -44,9 +44,10 @@ pub(crate) fn follow(clock: Clock, painter: Painter) -> LiveTerminal {
 
 /// The size of the terminal, or a default if standard output is not one.
 pub(crate) fn size() -> Size {
-    let size = match io::stdout().is_terminal() {
-        true => rustix::termios::tcgetwinsize(io::stdout()).ok(),
-        false => None,
+    let size = if io::stdout().is_terminal() {
+        rustix::termios::tcgetwinsize(io::stdout()).ok()
+    } else {
+        None
     };
     match size {
         Some(size) if size.ws_col > 0 && size.ws_row > 0 => {

@@ -80,9 +80,10 @@ pub(crate) async fn values_for(
     }
     diagnostics.extend(found);
     diagnostics.extend(resolved.refuse_missing(module));
-    match diagnostics.has_errors() {
-        true => Err(fail(diagnostics)),
-        false => Ok((resolved.values, diagnostics)),
+    if diagnostics.has_errors() {
+        Err(fail(diagnostics))
+    } else {
+        Ok((resolved.values, diagnostics))
     }
 }
 
@@ -115,9 +116,10 @@ pub(crate) fn given(
         given_values_for(module, &*session.directory.files, Path::new(""), &inputs, sources);
     let (resolved, found) = given.resolve(module, sources);
     diagnostics.extend(found);
-    match diagnostics.has_errors() {
-        true => Err(Failure::Diagnostics(diagnostics, sources.clone())),
-        false => Ok((resolved.values, diagnostics)),
+    if diagnostics.has_errors() {
+        Err(Failure::Diagnostics(diagnostics, sources.clone()))
+    } else {
+        Ok((resolved.values, diagnostics))
     }
 }
 
@@ -135,11 +137,12 @@ async fn ask(
         let description = description.as_deref().unwrap_or_default().to_owned();
         let stop = &session.stop;
         let title = format!("var.{name}");
-        let answer = match variable.is_some_and(|it| it.sensitive || it.ephemeral)
+        let answer = if variable.is_some_and(|it| it.sensitive || it.ephemeral)
             && io::stdin().is_terminal()
         {
-            true => prompt::ask_secret(stop, session.reporter.messages, title, description).await,
-            false => prompt::ask(stop, session.reporter.messages, title, description).await,
+            prompt::ask_secret(stop, session.reporter.messages, title, description).await
+        } else {
+            prompt::ask(stop, session.reporter.messages, title, description).await
         };
         let answer = answer.map_err(|error| {
             Diagnostic::error(

@@ -141,10 +141,10 @@ impl FileSystem for Disk {
                 continue;
             }
             let ty = entry.file_type()?;
-            let kind = match ty.is_symlink() {
-                true => std::fs::metadata(entry.path())
-                    .map_or(FileKind::Other, |m| m.file_type().into()),
-                false => ty.into(),
+            let kind = if ty.is_symlink() {
+                std::fs::metadata(entry.path()).map_or(FileKind::Other, |m| m.file_type().into())
+            } else {
+                ty.into()
             };
             entries.push(DirectoryEntry { name: entry.file_name(), kind });
         }
@@ -249,9 +249,10 @@ impl FileSystem for Memory {
             return Ok(FileKind::File);
         }
         let root = path.as_os_str().is_empty();
-        match root || self.files.keys().any(|file| file.starts_with(&path)) {
-            true => Ok(FileKind::Directory),
-            false => Err(io::ErrorKind::NotFound.into()),
+        if root || self.files.keys().any(|file| file.starts_with(&path)) {
+            Ok(FileKind::Directory)
+        } else {
+            Err(io::ErrorKind::NotFound.into())
         }
     }
 }

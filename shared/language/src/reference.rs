@@ -322,9 +322,10 @@ impl Parser<'_> {
             ResourceMode::Ephemeral => "an ephemeral resource type",
             ResourceMode::List => "a list resource type",
         };
-        let hint = match mode == ResourceMode::Managed && &*ty == "caller" {
-            true => format!("\n\n{}", needs_newer_terraform("Using \"caller\" in an action")),
-            false => String::new(),
+        let hint = if mode == ResourceMode::Managed && &*ty == "caller" {
+            format!("\n\n{}", needs_newer_terraform("Using \"caller\" in an action"))
+        } else {
+            String::new()
         };
         let refused = |span| {
             invalid(

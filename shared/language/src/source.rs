@@ -133,9 +133,10 @@ impl SourceFile {
         // An offset past the end, which a span relative to escaped text can have, still gets a plausible column.
         let beyond = (byte as usize).saturating_sub(self.text.len());
         // In a JSON file, Terraform counts a tab as two columns. Tabs can only be whitespace there.
-        let tabs = match self.name.ends_with(".json") {
-            true => before.iter().filter(|byte| **byte == b'\t').count(),
-            false => 0,
+        let tabs = if self.name.ends_with(".json") {
+            before.iter().filter(|byte| **byte == b'\t').count()
+        } else {
+            0
         };
         let column = offset(graphemes(before) + tabs + beyond + 1);
         Position { line: offset(line), column, byte }

@@ -58,13 +58,14 @@ impl Checksum {
             Algorithm::Sha256 => sha2::Sha256::digest(bytes).to_vec(),
             Algorithm::Sha512 => sha2::Sha512::digest(bytes).to_vec(),
         };
-        match actual == self.value {
-            true => Ok(()),
-            false => Err(PackageError::ChecksumMismatch {
+        if actual == self.value {
+            Ok(())
+        } else {
+            Err(PackageError::ChecksumMismatch {
                 url: url.to_owned(),
                 expected: hex::encode(&self.value),
                 actual: hex::encode(actual),
-            }),
+            })
         }
     }
 }

@@ -71,10 +71,7 @@ fn request(url: &PackageUrl, netrc: &Netrc) -> Result<Request<Bytes>, PackageErr
 }
 
 fn granted(status: StatusCode) -> Result<(), PackageError> {
-    match status.is_success() {
-        true => Ok(()),
-        false => Err(PackageError::Status(status)),
-    }
+    if status.is_success() { Ok(()) } else { Err(PackageError::Status(status)) }
 }
 
 /// Finds the address in a page's `<meta name="terraform-get" content="…">` tag.

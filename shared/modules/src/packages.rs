@@ -158,9 +158,12 @@ impl PackageSources<'_> {
             let is_archive =
                 address.way != DownloadMethod::Git && archive_format(&mut url)?.is_some();
             let fetched = self.follow(package, to).await;
-            fetched.map_err(|source| match is_archive {
-                true => source,
-                false => PackageError::Folder { url: url.to_string(), source: source.into() },
+            fetched.map_err(|source| {
+                if is_archive {
+                    source
+                } else {
+                    PackageError::Folder { url: url.to_string(), source: source.into() }
+                }
             })
         })
     }
@@ -211,9 +214,10 @@ impl PackageSources<'_> {
         }
         // The other download methods refuse plain HTTP themselves.
         let is_clear = address.way == DownloadMethod::S3 && address.url.scheme != "https";
-        match self.reach == Reach::Networks && is_clear {
-            true => Err(HttpsError::Insecure(address.url.host.clone()).into()),
-            false => Ok(()),
+        if self.reach == Reach::Networks && is_clear {
+            Err(HttpsError::Insecure(address.url.host.clone()).into())
+        } else {
+            Ok(())
         }
     }
 
@@ -292,9 +296,12 @@ impl PackageSources<'_> {
             DownloadMethod::File => {
                 let path = url.unescaped_path();
                 let length = fs::metadata(&path).map(|metadata| metadata.len());
-                let content = length.and_then(|length| match length > LARGEST_ARCHIVE {
-                    true => Err(std::io::ErrorKind::FileTooLarge.into()),
-                    false => fs::read(&path),
+                let content = length.and_then(|length| {
+                    if length > LARGEST_ARCHIVE {
+                        Err(std::io::ErrorKind::FileTooLarge.into())
+                    } else {
+                        fs::read(&path)
+                    }
                 });
                 let content =
                     content.map_err(|e| PackageError::SourcePath(format!("{path}: {e}")))?;
@@ -313,9 +320,10 @@ impl PackageSources<'_> {
         let keys = self.objects.list(&location, limit).await?;
         let mut files = Vec::new();
         let mut left = self.bounds.bytes;
-        let prefix = match location.key.ends_with('/') {
-            true => location.key.clone(),
-            false => format!("{}/", location.key),
+        let prefix = if location.key.ends_with('/') {
+            location.key.clone()
+        } else {
+            format!("{}/", location.key)
         };
         for key in keys {
             // Skip folder markers, whose keys end in `/`.

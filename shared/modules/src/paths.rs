@@ -62,8 +62,5 @@ pub(super) fn follow_links_with(
             done = next;
         }
     }
-    Ok(match done.as_os_str().is_empty() {
-        true => PathBuf::from("."),
-        false => done,
-    })
+    Ok(if done.as_os_str().is_empty() { PathBuf::from(".") } else { done })
 }

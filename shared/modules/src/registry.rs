@@ -203,12 +203,11 @@ impl PackageSources<'_> {
         if named.is_empty() {
             return Err(failed("no source address in response".to_owned()));
         }
-        let named = match named.starts_with('/')
-            || named.starts_with("./")
-            || named.starts_with("../")
+        let named = if named.starts_with('/') || named.starts_with("./") || named.starts_with("../")
         {
-            true => answer.url.join(&named).map_err(|error| failed(error.to_string()))?.to_string(),
-            false => named,
+            answer.url.join(&named).map_err(|error| failed(error.to_string()))?.to_string()
+        } else {
+            named
         };
         match ModuleSource::parse(&named) {
             Ok(ModuleSource::Remote(remote)) => {

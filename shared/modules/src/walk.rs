@@ -210,10 +210,7 @@ impl<'a> Walk<'a> {
             self.refuse(refusal);
             return None;
         }
-        let at = match directory == Path::new(".") {
-            true => PathBuf::new(),
-            false => directory,
-        };
+        let at = if directory == Path::new(".") { PathBuf::new() } else { directory };
         let (module, diagnostics) =
             read_module_as(self.dialect, self.installer.files, &at, self.sources);
         self.in_files.extend(diagnostics);
@@ -232,9 +229,10 @@ impl<'a> Walk<'a> {
     }
 
     fn refuse(&mut self, refusal: Refusal) {
-        match refusal.may_pass {
-            true => self.temporary_failures += 1,
-            false => self.permanent_failures += 1,
+        if refusal.may_pass {
+            self.temporary_failures += 1;
+        } else {
+            self.permanent_failures += 1;
         }
         self.diagnostics.push(*refusal.diagnostic);
     }
@@ -421,10 +419,8 @@ impl<'a> Walk<'a> {
             ),
             _ => error("Failed to expand subdir globs", problem.to_string()),
         })?;
-        let directory = match inside.as_os_str().is_empty() {
-            true => directory,
-            false => directory.join(inside),
-        };
+        let directory =
+            if inside.as_os_str().is_empty() { directory } else { directory.join(inside) };
         Ok((directory, version, identity))
     }
 
@@ -517,11 +513,12 @@ fn check_for_cycle(
     let packages = caller.ancestors().filter(|caller| {
         matches!(&caller.source, Some((ModuleSource::Registry(_) | ModuleSource::Remote(_), _)))
     });
-    match packages.count() >= MAX_PACKAGE_DEPTH {
-        true => refused(format!(
+    if packages.count() >= MAX_PACKAGE_DEPTH {
+        refused(format!(
             "Module packages are nested more than {MAX_PACKAGE_DEPTH} levels deep. Check for a module that calls itself."
-        )),
-        false => Ok(()),
+        ))
+    } else {
+        Ok(())
     }
 }
 
@@ -565,11 +562,10 @@ fn escaped_error(path: &ModulePath, package: &ModuleSource) -> Diagnostic {
         ModuleSource::Registry(module) => (module.package(), false),
         ModuleSource::Local(path) => (path.to_string(), false),
     };
-    let more = match is_absolute {
-        true => {
-            "\n\nTerraform treats absolute filesystem paths as external modules which establish a new module package. To treat this directory as part of the same package as its caller, use a local path starting with either \"./\" or \"../\"."
-        }
-        false => "",
+    let more = if is_absolute {
+        "\n\nTerraform treats absolute filesystem paths as external modules which establish a new module package. To treat this directory as part of the same package as its caller, use a local path starting with either \"./\" or \"../\"."
+    } else {
+        ""
     };
     Diagnostic::error(
         "Local module path escapes module package",

@@ -27,10 +27,7 @@ impl TryFrom<String> for Path {
         let plain = |field: &String| {
             !field.is_empty() && field.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_')
         };
-        match fields.iter().all(plain) {
-            true => Ok(Path { context, fields, text }),
-            false => Err(unknown()),
-        }
+        if fields.iter().all(plain) { Ok(Path { context, fields, text }) } else { Err(unknown()) }
     }
 }
 

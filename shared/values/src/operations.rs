@@ -251,15 +251,13 @@ fn equal(a: &Value, b: &Value) -> Answer {
         let ty = a.ty();
         let other = b.ty();
         if !type_is_known(a) || !type_is_known(b) {
-            return match conforms(&ty, &other) || conforms(&other, &ty) {
-                true => Answer::Open,
-                false => Answer::No,
+            return if conforms(&ty, &other) || conforms(&other, &ty) {
+                Answer::Open
+            } else {
+                Answer::No
             };
         }
-        match ty == other {
-            true => equal_elements(a, b),
-            false => Answer::No,
-        }
+        if ty == other { equal_elements(a, b) } else { Answer::No }
     })
 }
 
@@ -294,14 +292,14 @@ fn may_be(unknown: &Value, known: &Value) -> bool {
         Kind::Null(_) => !r.not_null,
         Kind::String(s) => r.string_prefix.as_ref().is_none_or(|p| s.starts_with(&**p)),
         Kind::Number(n) => {
-            let above = r.number_min.as_ref().is_none_or(|b| match b.inclusive {
-                true => *n >= b.value,
-                false => *n > b.value,
-            });
-            let below = r.number_max.as_ref().is_none_or(|b| match b.inclusive {
-                true => *n <= b.value,
-                false => *n < b.value,
-            });
+            let above = r
+                .number_min
+                .as_ref()
+                .is_none_or(|b| if b.inclusive { *n >= b.value } else { *n > b.value });
+            let below = r
+                .number_max
+                .as_ref()
+                .is_none_or(|b| if b.inclusive { *n <= b.value } else { *n < b.value });
             above && below
         }
         _ => match known.length_range() {

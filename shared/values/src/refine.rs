@@ -96,9 +96,10 @@ impl Refiner {
         let (Some(min), Some(max)) = (&self.known.number_min, &self.known.number_max) else {
             return;
         };
-        self.contradiction |= match min.inclusive == max.inclusive {
-            true => min.value > max.value,
-            false => min.value >= max.value,
+        self.contradiction |= if min.inclusive == max.inclusive {
+            min.value > max.value
+        } else {
+            min.value >= max.value
         };
     }
     /// Declares the minimum length of a collection.

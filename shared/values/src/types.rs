@@ -276,9 +276,10 @@ impl fmt::Display for Type {
                     if i > 0 {
                         f.write_str(", ")?;
                     }
-                    match o.optional.contains(name) {
-                        true => write!(f, "{name}=optional({t})")?,
-                        false => write!(f, "{name}={t}")?,
+                    if o.optional.contains(name) {
+                        write!(f, "{name}=optional({t})")?;
+                    } else {
+                        write!(f, "{name}={t}")?;
                     }
                 }
                 f.write_str("})")

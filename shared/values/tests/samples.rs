@@ -75,9 +75,10 @@ pub(crate) fn values(ty: &Type, unknowns: bool) -> BoxedStrategy<Value> {
     let null = Just(Value::null(ty.clone()));
     let unknown = Just(Value::unknown(ty.clone()));
     let refined = Just(Value::unknown_not_null(ty.clone()));
-    match unknowns {
-        false => prop_oneof![9 => known(ty, false), 1 => null].boxed(),
-        true => prop_oneof![12 => known(ty, true), 1 => null, 1 => unknown, 1 => refined].boxed(),
+    if unknowns {
+        prop_oneof![12 => known(ty, true), 1 => null, 1 => unknown, 1 => refined].boxed()
+    } else {
+        prop_oneof![9 => known(ty, false), 1 => null].boxed()
     }
 }
 

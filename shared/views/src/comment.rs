@@ -297,10 +297,8 @@ fn push_by_module(changes: &[ChangeReport], limits: Limits, out: &mut String) {
     let mut left = changes.len();
     for (module, mut changes) in modules {
         changes.sort_by_key(|change| (std::cmp::Reverse(change.danger), change.verb()));
-        let mut heading = match module.is_empty() {
-            true => String::new(),
-            false => format!("#### {}\n\n", code(module)),
-        };
+        let mut heading =
+            if module.is_empty() { String::new() } else { format!("#### {}\n\n", code(module)) };
         for change in changes {
             let text = format!("{heading}{}\n", fenced("diff", &difference(change, limits)));
             // Skip a change that does not fit, since later ones may.
@@ -397,9 +395,10 @@ fn code_within(text: &str, letters: usize) -> String {
     let longest = text.split(|c| c != '`').map(str::len).max().unwrap_or_default();
     let fence = "`".repeat(longest + 1);
     // Padding separates a leading or trailing backtick from the fence. Markdown strips it.
-    match text.starts_with('`') || text.ends_with('`') || text.is_empty() {
-        true => format!("{fence} {text} {fence}"),
-        false => format!("{fence}{text}{fence}"),
+    if text.starts_with('`') || text.ends_with('`') || text.is_empty() {
+        format!("{fence} {text} {fence}")
+    } else {
+        format!("{fence}{text}{fence}")
     }
 }
 

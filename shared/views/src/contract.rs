@@ -69,9 +69,10 @@ fn write_reported(
     out: &mut dyn Write,
 ) -> io::Result<()> {
     let finding = &reported.finding;
-    let outcome = match reported.waived {
-        true => format!("{}, waived", finding.outcome),
-        false => finding.outcome.to_string(),
+    let outcome = if reported.waived {
+        format!("{}, waived", finding.outcome)
+    } else {
+        finding.outcome.to_string()
     };
     let name = format!("{:20}", finding.setting.name());
     let outcome = format!("{outcome:12}");

@@ -152,9 +152,10 @@ impl DriftReport {
                 let line =
                     "\n[bold]{}[reset] [yellow]could not be checked[reset] (error code: {}){}";
                 let code = look.code.as_deref().unwrap_or_default();
-                let before = match estate.has_drifted() {
-                    true => "; the last successful check found drift",
-                    false => "",
+                let before = if estate.has_drifted() {
+                    "; the last successful check found drift"
+                } else {
+                    ""
                 };
                 writeln!(out, "{}", colour.paint(line, &[&estate.estate, code, before]))?;
             } else if estate.is_unknown() {

@@ -13,10 +13,9 @@ pub(crate) fn wrap(text: &str, width: usize) -> String {
     }
     let lines: Vec<String> = text
         .split('\n')
-        .map(|line| match line.starts_with(' ') {
-            true => line.to_owned(),
-            false => wrap_line(line, width - 1),
-        })
+        .map(
+            |line| if line.starts_with(' ') { line.to_owned() } else { wrap_line(line, width - 1) },
+        )
         .collect();
     lines.join("\n")
 }
@@ -38,15 +37,12 @@ fn wrap_line(line: &str, limit: usize) -> String {
         if word.is_empty() {
             break;
         }
-        match column > 0 && column + spaces.len() + word.len() > limit {
-            true => {
-                out.push('\n');
-                column = word.len();
-            }
-            false => {
-                out.push_str(spaces);
-                column += spaces.len() + word.len();
-            }
+        if column > 0 && column + spaces.len() + word.len() > limit {
+            out.push('\n');
+            column = word.len();
+        } else {
+            out.push_str(spaces);
+            column += spaces.len() + word.len();
         }
         out.push_str(word);
         spaces = "";

@@ -40,9 +40,10 @@ fn instances_after(plan: &Plan) -> BTreeSet<&ResourceInstance> {
     let read = plan.refreshed.iter().filter(|(_, refreshed)| refreshed.current.is_some());
     let mut instances: BTreeSet<_> = read.map(|(address, _)| address).collect();
     for change in plan.changes.resources.iter().filter(|change| change.deposed.is_none()) {
-        match change.after.is_null() {
-            true => instances.remove(&change.address),
-            false => instances.insert(&change.address),
+        if change.after.is_null() {
+            instances.remove(&change.address)
+        } else {
+            instances.insert(&change.address)
         };
     }
     instances

@@ -34,9 +34,10 @@ impl Label {
         }
         let tags = map.get("tags").filter(|t| t.marks().is_empty() && t.is_wholly_known())?;
         let tags = tags.as_map()?;
-        match tags.contains_key("name") {
-            true => shown(tags.get("name"), "tags.name"),
-            false => shown(tags.get("Name"), "tags.Name"),
+        if tags.contains_key("name") {
+            shown(tags.get("name"), "tags.name")
+        } else {
+            shown(tags.get("Name"), "tags.Name")
         }
     }
 }

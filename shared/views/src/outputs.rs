@@ -29,9 +29,10 @@ pub enum RawOutputError {
 /// If the writer fails.
 pub fn write_all(outputs: &BTreeMap<Arc<str>, Value>, out: &mut dyn Write) -> io::Result<()> {
     for (name, value) in outputs {
-        match value.deep_marks().is_secret() {
-            true => writeln!(out, "{name} = <sensitive>")?,
-            false => writeln!(out, "{name} = {}", format_value(value))?,
+        if value.deep_marks().is_secret() {
+            writeln!(out, "{name} = <sensitive>")?;
+        } else {
+            writeln!(out, "{name} = {}", format_value(value))?;
         }
     }
     Ok(())
@@ -165,9 +166,10 @@ fn push_mapping(items: &BTreeMap<Arc<str>, Value>, indent: usize, out: &mut Stri
     out.push('{');
     for (key, item) in items {
         push_line(indent + 2, out);
-        match key.contains('\n') {
-            true => push_heredoc(key, indent + 2, out),
-            false => out.push_str(&crate::diff::quoted(key)),
+        if key.contains('\n') {
+            push_heredoc(key, indent + 2, out);
+        } else {
+            out.push_str(&crate::diff::quoted(key));
         }
         out.push_str(" = ");
         push_value(item, indent + 2, out);

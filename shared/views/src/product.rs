@@ -10,9 +10,10 @@ pub const TERRAFORM_VERSION: &str = language::version::COMPATIBLE_TERRAFORM_VERS
 /// Quotes a word for a shell, if necessary.
 pub fn shell_word(word: &str) -> String {
     let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_./:@=+,".contains(&byte);
-    match !word.is_empty() && word.bytes().all(plain) {
-        true => word.to_owned(),
-        false => values::quote::shell_quoted(&word),
+    if !word.is_empty() && word.bytes().all(plain) {
+        word.to_owned()
+    } else {
+        values::quote::shell_quoted(&word)
     }
 }
 

@@ -39,10 +39,11 @@ pub fn write_provider_schemas(
 
 fn push_provider(address: &ProviderAddress, schema: &ProviderSchema, out: &mut String) {
     let mut fields = Fields::begin(out, Escape::Html);
-    match address.is_builtin() {
+    if address.is_builtin() {
         // The builtin provider has no configuration block at all, which differs from an empty one.
-        true => fields.key("provider").push_str("{\"version\":0}"),
-        false => push_schema(&schema.provider, fields.key("provider")),
+        fields.key("provider").push_str("{\"version\":0}");
+    } else {
+        push_schema(&schema.provider, fields.key("provider"));
     }
     let kinds = [
         ("resource_schemas", &schema.resources),

@@ -50,9 +50,6 @@ fn value_text(value: &Value) -> String {
 /// Escapes control characters, which could break the line or affect the terminal.
 fn one_line(text: &str) -> String {
     text.chars()
-        .flat_map(|c| match c.is_control() {
-            true => c.escape_default().collect::<Vec<_>>(),
-            false => vec![c],
-        })
+        .flat_map(|c| if c.is_control() { c.escape_default().collect::<Vec<_>>() } else { vec![c] })
         .collect()
 }

@@ -43,9 +43,8 @@ impl ListedRun {
             hash.unwrap_or_default() + &pull_request.unwrap_or_default(),
             self.changes,
         ];
-        cells.map(|cell| match cell.is_empty() {
-            true => "-".to_owned(),
-            false => named(&cell).replace(['\n', '\t'], " "),
+        cells.map(|cell| {
+            if cell.is_empty() { "-".to_owned() } else { named(&cell).replace(['\n', '\t'], " ") }
         })
     }
 }

@@ -93,9 +93,10 @@ fn instances(count: usize) -> String {
 }
 
 fn record(member: &SetMember) -> String {
-    match member.revision.0.is_empty() {
-        true => "(no record)".to_owned(),
-        false => format!("(revision {})", member.revision.0),
+    if member.revision.0.is_empty() {
+        "(no record)".to_owned()
+    } else {
+        format!("(revision {})", member.revision.0)
     }
 }
 
@@ -135,10 +136,8 @@ fn set(members: &BTreeMap<ResourceInstance, SetMember>) -> Json {
                 ("configuring", paths.iter().map(path).collect())
             }
         };
-        let version = match member.version.is_absent() {
-            true => String::new(),
-            false => member.version.to_string(),
-        };
+        let version =
+            if member.version.is_absent() { String::new() } else { member.version.to_string() };
         Json::object([
             ("address", Json::string(address.to_string())),
             ("version", Json::string(version)),

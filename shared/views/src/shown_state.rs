@@ -181,11 +181,10 @@ fn close(
             continue;
         }
         let own = direct.get(resource).unwrap_or(none);
-        let open: Vec<_> = match entered.insert(resource) {
-            true => {
-                own.iter().filter(|d| !closure.contains_key(d) && !entered.contains(d)).collect()
-            }
-            false => Vec::new(),
+        let open: Vec<_> = if entered.insert(resource) {
+            own.iter().filter(|d| !closure.contains_key(d) && !entered.contains(d)).collect()
+        } else {
+            Vec::new()
         };
         if !open.is_empty() {
             stack.extend(open);

@@ -119,10 +119,7 @@ pub(crate) fn sensitive(value: &Value, shape: Shape<'_>) -> Json {
     if value.marks().is_sensitive() || shape.is_sensitive() {
         return Json::Bool(true);
     }
-    let shape = match shape.collects_singly() {
-        true => shape.element(),
-        false => shape,
-    };
+    let shape = if shape.collects_singly() { shape.element() } else { shape };
     let map = |e: &BTreeMap<Arc<str>, Value>| {
         let of = |key: &str| match shape {
             Shape::Block(_) | Shape::Nested(_) => shape.attribute(key),
@@ -146,10 +143,7 @@ pub(crate) fn sensitive(value: &Value, shape: Shape<'_>) -> Json {
         }
         Kind::Set(_, e) => {
             let items: Vec<Json> = e.iter().map(|v| sensitive(v, shape.element())).collect();
-            match items.iter().any(holds_true) {
-                true => Json::Bool(true),
-                false => Json::array(items),
-            }
+            if items.iter().any(holds_true) { Json::Bool(true) } else { Json::array(items) }
         }
         Kind::Map(_, e) | Kind::Object(e) => map(e),
     })

@@ -140,9 +140,10 @@ fn write_finding(verdict: &Verdict, out: &mut dyn Write) -> io::Result<()> {
         verdict.address.as_deref().unwrap_or_default(),
         verdict.path.as_deref().unwrap_or_default()
     );
-    match place.is_empty() {
-        true => writeln!(out, "      {}", verdict.message)?,
-        false => writeln!(out, "      {place}: {}", verdict.message)?,
+    if place.is_empty() {
+        writeln!(out, "      {}", verdict.message)?;
+    } else {
+        writeln!(out, "      {place}: {}", verdict.message)?;
     }
     if let Some(planned) = &verdict.planned {
         writeln!(out, "        planned: {planned}")?;

@@ -371,10 +371,8 @@ fn conclude(session: &Session, outcome: &ApplyOutcome, kind: Kind, flags: &Flags
     let outputs = applied.outputs.clone().filter(|_| !destroying).unwrap_or_default();
     match &reporter.output_format {
         OutputFormat::Json(stream) => {
-            let operation = match destroying {
-                true => stream::Operation::Destroy,
-                false => stream::Operation::Apply,
-            };
+            let operation =
+                if destroying { stream::Operation::Destroy } else { stream::Operation::Apply };
             if kind != Kind::Refresh {
                 stream.change_summary(applied.summary, operation);
             }

@@ -197,16 +197,18 @@ fn report_changes(done: Vec<io::Result<PathBuf>>, what: &str) -> u8 {
 pub(super) async fn complete(line: &str, environment: ProcessEnvironment) -> u8 {
     let mut before = words(line);
     // After unescaped whitespace, the cursor is at the start of a new word.
-    let current = match line.ends_with(char::is_whitespace) && !line.ends_with("\\ ") {
-        true => String::new(),
-        false => before.pop().unwrap_or_default(),
+    let current = if line.ends_with(char::is_whitespace) && !line.ends_with("\\ ") {
+        String::new()
+    } else {
+        before.pop().unwrap_or_default()
     };
     let answer = Place::of(before.get(1..).unwrap_or_default(), &current);
     let mut out = String::new();
     for (candidate, about) in &answer.offered {
-        match about.is_empty() {
-            true => out.push_str(&format!("{candidate}\n")),
-            false => out.push_str(&format!("{candidate}\t{about}\n")),
+        if about.is_empty() {
+            out.push_str(&format!("{candidate}\n"));
+        } else {
+            out.push_str(&format!("{candidate}\t{about}\n"));
         }
     }
     let (front, typed) = answer.typed;
@@ -256,9 +258,10 @@ impl Place {
             }
         }
         let Some(first) = before.next() else {
-            match current.starts_with('-') {
-                true => place.flags(GLOBAL.iter()),
-                false => place.commands(""),
+            if current.starts_with('-') {
+                place.flags(GLOBAL.iter());
+            } else {
+                place.commands("");
             }
             return place;
         };

@@ -37,33 +37,30 @@ async fn console(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     session.reporter.diagnostics(&warnings, &sources);
     let arguments = variables::arguments(flags);
     let plans = flags.switch("plan", false);
-    let (variables, found) = match plans {
-        true => variables::values(session, &source, arguments, false).await?,
-        false => variables::given(session, &source, arguments)?,
+    let (variables, found) = if plans {
+        variables::values(session, &source, arguments, false).await?
+    } else {
+        variables::given(session, &source, arguments)?
     };
     session.reporter.diagnostics(&found, &sources);
     let state = recorded(session).await?;
     let providers = session.providers(&session.directory.locks()?)?;
     let environment = session.engine(providers, Vec::new(), Parallelism::Default);
     let context = Context::new(environment, Stop::new());
-    let basis = match plans {
-        false => Basis::Recorded(state),
-        true => {
-            let options = PlanOptions::default();
-            let (plan, found) =
-                context.plan(&configuration, variables.clone(), state, options).await;
-            session.reporter.diagnostics(&found, &sources);
-            Basis::Planned(Arc::new(plan))
-        }
+    let basis = if plans {
+        let options = PlanOptions::default();
+        let (plan, found) = context.plan(&configuration, variables.clone(), state, options).await;
+        session.reporter.diagnostics(&found, &sources);
+        Basis::Planned(Arc::new(plan))
+    } else {
+        Basis::Recorded(state)
     };
     let (inspection, found) = context.inspect(&configuration, variables, basis).await;
     session.reporter.diagnostics(&found, &sources);
     let Some(inspection) = inspection else { return Ok(1) };
     let console = Console { session, inspection, sources };
-    let code = match io::stdin().is_terminal() {
-        true => console.run_interactive(),
-        false => console.answer_last(),
-    };
+    let code =
+        if io::stdin().is_terminal() { console.run_interactive() } else { console.answer_last() };
     console.inspection.close().await;
     code.map_err(|error| Failure::error("Failed to read standard input", format!("{error}.")))
 }

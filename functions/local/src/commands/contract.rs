@@ -30,9 +30,12 @@ async fn report(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         }
     };
     let colour = session.reporter.text.colour;
-    session.reporter.write(|out| match json {
-        true => contract::write_json(&report, out),
-        false => contract::write_text(&report, colour, out),
+    session.reporter.write(|out| {
+        if json {
+            contract::write_json(&report, out)
+        } else {
+            contract::write_text(&report, colour, out)
+        }
     });
     Ok(u8::from(!report.is_clean()))
 }

@@ -47,13 +47,15 @@ pub(super) fn too_short(outcome: &ApplyOutcome) -> Option<Diagnostic> {
     if calls.len() > LISTED {
         list += &format!("\n  - and {} more", calls.len() - LISTED);
     }
-    let longer = match longest.has_estimate() {
-        true => format!("-deadline={}", format(longest.needs.saturating_add(OVERHEAD))),
-        false => "a longer -deadline".to_owned(),
+    let longer = if longest.has_estimate() {
+        format!("-deadline={}", format(longest.needs.saturating_add(OVERHEAD)))
+    } else {
+        "a longer -deadline".to_owned()
     };
-    let so_far = match outcome.progress.is_fresh() {
-        true => "Nothing was changed",
-        false => "What was applied so far is recorded",
+    let so_far = if outcome.progress.is_fresh() {
+        "Nothing was changed"
+    } else {
+        "What was applied so far is recorded"
     };
     let mut detail = format!(
         "These calls cannot finish before the deadline:{list}\n\n{so_far}, and the plan is still usable. Run the same command with {longer}, or without a deadline."

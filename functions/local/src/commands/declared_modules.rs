@@ -21,21 +21,21 @@ pub(super) fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u
 
 fn show(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     flags.at_most(0, "To work in another directory, use the global -chdir flag.")?;
-    let modules = match session.directory.has_configuration() {
-        true => {
-            let (source, diagnostics) = session.load(Queries::Ignored)?;
-            let sources = source.configuration.sources.clone();
-            if diagnostics.has_errors() {
-                return Err(Failure::Diagnostics(diagnostics, sources));
-            }
-            session.reporter.diagnostics(&diagnostics, &sources);
-            declared_modules(&source.configuration, &session.directory.manifest()?)
+    let modules = if session.directory.has_configuration() {
+        let (source, diagnostics) = session.load(Queries::Ignored)?;
+        let sources = source.configuration.sources.clone();
+        if diagnostics.has_errors() {
+            return Err(Failure::Diagnostics(diagnostics, sources));
         }
-        false => Vec::new(),
+        session.reporter.diagnostics(&diagnostics, &sources);
+        declared_modules(&source.configuration, &session.directory.manifest()?)
+    } else {
+        Vec::new()
     };
-    session.reporter.print(&match flags.switch("json", false) {
-        true => modules_json(&modules).to_text(Escape::Html) + "\n",
-        false => module_tree(&modules),
+    session.reporter.print(&if flags.switch("json", false) {
+        modules_json(&modules).to_text(Escape::Html) + "\n"
+    } else {
+        module_tree(&modules)
     });
     Ok(0)
 }

@@ -100,9 +100,12 @@ fn write(
         Diagnostic::error("No such resource instance", unexplained.to_string())
     })?;
     let colour = session.reporter.text.colour;
-    session.reporter.write(|out| match flags.switch("json", false) {
-        true => writeln!(out, "{}", explanation.to_json().to_text(Escape::Html)),
-        false => explanation.write_text(colour, out),
+    session.reporter.write(|out| {
+        if flags.switch("json", false) {
+            writeln!(out, "{}", explanation.to_json().to_text(Escape::Html))
+        } else {
+            explanation.write_text(colour, out)
+        }
     });
     Ok(0)
 }

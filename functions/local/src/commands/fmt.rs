@@ -137,9 +137,10 @@ impl Work {
             if is_ignored(&name) {
                 continue;
             }
-            let inner = match path == Path::new(".") {
-                true => PathBuf::from(entry.file_name()),
-                false => path.join(entry.file_name()),
+            let inner = if path == Path::new(".") {
+                PathBuf::from(entry.file_name())
+            } else {
+                path.join(entry.file_name())
             };
             if entry.file_type().is_ok_and(|ty| ty.is_dir()) {
                 if self.recursive {

@@ -27,16 +27,17 @@ pub(super) fn check(root: &Path, path: &str, mode: PlanMode) -> Result<(), Failu
         ));
     }
     let is_beside = whole_file::folder_of(file).canonicalize().is_ok_and(|folder| folder == root);
-    match is_beside
+    if is_beside
         && file.extension().is_some_and(|extension| extension == "tf" || extension == "tofu")
     {
-        true => Ok(()),
-        false => Err(Failure::error(
+        Ok(())
+    } else {
+        Err(Failure::error(
             "Invalid generate-config-out flag",
             format!(
                 "The generated file must be part of the configuration, because the plan is made from it. Instead of {path:?}, give a \".tf\" file in the root module's directory."
             ),
-        )),
+        ))
     }
 }
 

@@ -73,9 +73,10 @@ fn about(command: &Command) -> String {
 fn flag(entry: &FlagEntry, text: &mut String) {
     let name = entry.display();
     let says = wrapped(entry.says, WIDTH - COLUMN, COLUMN);
-    let _ = match name.len() + 3 < COLUMN {
-        true => writeln!(text, "  {name:<width$}{says}", width = COLUMN - 2),
-        false => writeln!(text, "  {name}\n{:COLUMN$}{says}", ""),
+    let _ = if name.len() + 3 < COLUMN {
+        writeln!(text, "  {name:<width$}{says}", width = COLUMN - 2)
+    } else {
+        writeln!(text, "  {name}\n{:COLUMN$}{says}", "")
     };
 }
 

@@ -100,9 +100,10 @@ fn check_declared(
     if configuration.resource(&address.config()).is_some() {
         return Ok(());
     }
-    let place = match module == ModulePath::root() {
-        true => "the root module".to_owned(),
-        false => address.module.to_string(),
+    let place = if module == ModulePath::root() {
+        "the root module".to_owned()
+    } else {
+        address.module.to_string()
     };
     let ty = &address.resource.ty;
     let name = &address.resource.name;

@@ -136,12 +136,11 @@ fn tested_modules(
     let (files, mut diagnostics) = test_files(session, flags, sources);
     let (modules, found) = TestedModules::new(session, root)?.of_files(&files);
     diagnostics.extend(found);
-    match diagnostics.has_errors() {
-        true => Err(invalid_configuration(session, diagnostics, sources.clone())),
-        false => {
-            session.reporter.diagnostics(&diagnostics, sources);
-            Ok(modules)
-        }
+    if diagnostics.has_errors() {
+        Err(invalid_configuration(session, diagnostics, sources.clone()))
+    } else {
+        session.reporter.diagnostics(&diagnostics, sources);
+        Ok(modules)
     }
 }
 
@@ -188,9 +187,10 @@ async fn configure_backend(
         let given = backend::given(&session.directory, settings.storage.as_ref(), &arguments)?;
         session.directory.note_backend(project.estate.name.clone(), given.to_note().as_bytes())?;
     }
-    match flags.switch("reconfigure", false) || flags.switch("new-estate", false) {
-        true => saved_answer::forget(session)?,
-        false => saved_answer::forget_unused(session)?,
+    if flags.switch("reconfigure", false) || flags.switch("new-estate", false) {
+        saved_answer::forget(session)?;
+    } else {
+        saved_answer::forget_unused(session)?;
     }
     let keep = flags.switch("keep-records", false);
     if keep {
@@ -248,9 +248,10 @@ async fn first_contact(
     flags: &Flags,
 ) -> Result<ExistingObjects, Failure> {
     let backend = &session.backend()?.configured(settings);
-    let new_estate = match flags.switch("new-estate", false) {
-        true => NewEstate::Declared,
-        false => NewEstate::NotDeclared,
+    let new_estate = if flags.switch("new-estate", false) {
+        NewEstate::Declared
+    } else {
+        NewEstate::NotDeclared
     };
     let blocked = |error: Diagnostic| {
         session.reporter.report([Diagnostic::warning(error.summary, error.detail)]);
@@ -334,9 +335,10 @@ async fn install_modules(
         return Ok(());
     }
     let upgrade = flags.switch("upgrade", false);
-    match upgrade {
-        true => step(session, "upgrading_modules_message", "Upgrading modules..."),
-        false => step(session, "initializing_modules_message", "Initializing modules..."),
+    if upgrade {
+        step(session, "upgrading_modules_message", "Upgrading modules...");
+    } else {
+        step(session, "initializing_modules_message", "Initializing modules...");
     }
     let may_ask = flags.switch("input", session.environment.input());
     let noticed =

@@ -110,10 +110,7 @@ fn paragraphs(about: &str, text: &mut String) {
 
 /// Escapes a line of text. roff treats a line that starts with `.` or `'` as a command.
 fn line(text: &str) -> String {
-    match text.starts_with(['.', '\'']) {
-        true => format!("\\&{}", escaped(text)),
-        false => escaped(text),
-    }
+    if text.starts_with(['.', '\'']) { format!("\\&{}", escaped(text)) } else { escaped(text) }
 }
 
 /// Escapes backslashes and hyphens for roff.

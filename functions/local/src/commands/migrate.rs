@@ -455,11 +455,12 @@ async fn unread(session: &Session, settings: &BackendSettings, error: &BackendEr
         problem = with_workspaces(session, problem.clone()).await.unwrap_or(problem);
     }
     // Terraform may be initialized for another estate of this directory, and would then download that estate's state.
-    let advice = match settings.missing_settings().is_empty() {
-        true => how_to_fetch(),
-        false => format!(
+    let advice = if settings.missing_settings().is_empty() {
+        how_to_fetch()
+    } else {
+        format!(
             "Set this estate's `backend_config` or `backend_files` in plumb.toml, or run `{PLUMB} init -backend-config=...`."
-        ),
+        )
     };
     Failure::error(summary, format!("{problem}.\n\n{advice}"))
 }

@@ -88,9 +88,10 @@ impl Operation {
             return Err(UsageError::other("Incompatible refresh options", detail).into());
         }
         let parallelism = parallelism(flags)?;
-        let new_estate = match flags.switch("new-estate", false) {
-            true => NewEstate::Declared,
-            false => NewEstate::NotDeclared,
+        let new_estate = if flags.switch("new-estate", false) {
+            NewEstate::Declared
+        } else {
+            NewEstate::NotDeclared
         };
         let json = matches!(session.reporter.output_format, OutputFormat::Json(_));
         Ok(Operation {
@@ -242,13 +243,14 @@ pub(super) async fn plan(
 async fn marked_by_events(session: &Session, located: &LocatedProject, now: i64) -> SuspectedDrift {
     let root = local_server::folder(&located.root);
     let store_environment = session.store_environment();
-    let stores = match local_server::is_chosen(&located.root, &located.project) {
-        true => DeploymentStores::of_server(&located.project, &root, &*store_environment),
-        false => DeploymentStores {
+    let stores = if local_server::is_chosen(&located.root, &located.project) {
+        DeploymentStores::of_server(&located.project, &root, &*store_environment)
+    } else {
+        DeploymentStores {
             project: &located.project,
             root: &root,
             store_environment: &*store_environment,
-        },
+        }
     };
     let estate = EstateReference(located.estate.name.clone());
     run_store::events::suspected_drift_in(&stores, &estate, now).await
@@ -347,9 +349,10 @@ async fn load_and_plan(
     session.reporter.diagnostics(&diagnostics, &sources);
     session.reporter.report(outcome.verdicts.iter().filter_map(warning));
     let generated = !generated.is_empty();
-    let policy = match diagnostics.has_errors() {
-        true => Vec::new(),
-        false => policy::evaluate(session, &session.project()?, &outcome.saved).await?,
+    let policy = if diagnostics.has_errors() {
+        Vec::new()
+    } else {
+        policy::evaluate(session, &session.project()?, &outcome.saved).await?
     };
     policy::tell(session, outcome.saved.id.as_str(), &policy);
     Ok(Planned { context, outcome, configuration, given, ephemeral, generated, policy, read_only })

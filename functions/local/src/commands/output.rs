@@ -40,9 +40,8 @@ async fn output(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             reporter.report([no_outputs()]);
             return Ok(0);
         }
-        reporter.write(|out| match json {
-            true => outputs::write_all_json(&all, out),
-            false => outputs::write_all(&all, out),
+        reporter.write(|out| {
+            if json { outputs::write_all_json(&all, out) } else { outputs::write_all(&all, out) }
         });
         return Ok(0);
     };
@@ -64,9 +63,8 @@ async fn output(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         reporter.print(&text);
         return Ok(0);
     }
-    reporter.write(|out| match json {
-        true => outputs::write_one_json(value, out),
-        false => outputs::write_one(value, out),
+    reporter.write(|out| {
+        if json { outputs::write_one_json(value, out) } else { outputs::write_one(value, out) }
     });
     Ok(0)
 }

@@ -49,9 +49,10 @@ async fn plan(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let view = PlanView::new(outcome.plan());
     let applyable = view.is_applyable();
     if let Some(pending) = pending {
-        let key = match read_only {
-            true => plan_keys::disposable(session),
-            false => plan_keys::for_signing(session).await?,
+        let key = if read_only {
+            plan_keys::disposable(session)
+        } else {
+            plan_keys::for_signing(session).await?
         };
         let encoded = outcome.saved.encode(&key).await.map_err(backends::RunError::from)?;
         pending.save(&encoded.bytes)?;
@@ -65,8 +66,5 @@ async fn plan(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         session.reporter.say(&String::from_utf8_lossy(&text));
     }
     let left_to_do = applyable || !view.plan.changes.deferred.is_empty();
-    Ok(match flags.switch("detailed-exitcode", false) && left_to_do {
-        true => CHANGES,
-        false => 0,
-    })
+    Ok(if flags.switch("detailed-exitcode", false) && left_to_do { CHANGES } else { 0 })
 }

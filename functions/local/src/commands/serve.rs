@@ -188,14 +188,15 @@ fn address(flags: &Flags) -> Result<SocketAddr, UsageError> {
         let detail = format!("{text:?} is not an IP address and port, such as {LISTEN}.");
         UsageError::other("Invalid address", detail)
     })?;
-    match address.ip().is_loopback() || flags.switch(PLAIN, false) {
-        true => Ok(address),
-        false => Err(UsageError::other(
+    if address.ip().is_loopback() || flags.switch(PLAIN, false) {
+        Ok(address)
+    } else {
+        Err(UsageError::other(
             "This address requires TLS",
             format!(
                 "Other machines can reach {address}, so tokens and plans would cross the network unencrypted. Listen on a loopback address behind a TLS proxy. If all traffic to this address is already encrypted, add -{PLAIN}."
             ),
-        )),
+        ))
     }
 }
 

@@ -132,10 +132,8 @@ fn report(session: &Session, flags: &Flags, path: &str) -> Result<u8, Failure> {
     told.id = Some(saved.id.to_string());
     told.expires = Some(saved.expires);
     let mut out = Vec::new();
-    let written = match flags.switch("html", false) {
-        false => write_summary(&told, session.reporter.text.colour, &mut out),
-        true => {
-            let next = NextStep {
+    let written = if flags.switch("html", false) {
+        let next = NextStep {
                 sentence: "Nothing changes until this plan is applied. The apply first checks that the plan is still valid; you can also check that now."
                     .to_owned(),
                 commands: vec![
@@ -143,17 +141,18 @@ fn report(session: &Session, flags: &Flags, path: &str) -> Result<u8, Failure> {
                     ("Apply the plan".to_owned(), format!("{PLUMB} apply {}", shell_word(path))),
                 ],
             };
-            let report = RunReport {
-                estate: saved.estate.to_string(),
-                status: "saved plan".to_owned(),
-                facts: vec![Fact::code("Plan digest", plan.digest().to_string())],
-                next: told.has_changes().then_some(next),
-                verdicts: saved.snapshot.clone(),
-                plan: Some(told),
-                ..RunReport::default()
-            };
-            write_run_page(&report, PageOptions::default(), &mut out)
-        }
+        let report = RunReport {
+            estate: saved.estate.to_string(),
+            status: "saved plan".to_owned(),
+            facts: vec![Fact::code("Plan digest", plan.digest().to_string())],
+            next: told.has_changes().then_some(next),
+            verdicts: saved.snapshot.clone(),
+            plan: Some(told),
+            ..RunReport::default()
+        };
+        write_run_page(&report, PageOptions::default(), &mut out)
+    } else {
+        write_summary(&told, session.reporter.text.colour, &mut out)
     };
     written.map_err(|error| Failure::error("Failed to write the plan", error.to_string()))?;
     super::remote::write_out(session, flags, &out)?;
@@ -162,9 +161,8 @@ fn report(session: &Session, flags: &Flags, path: &str) -> Result<u8, Failure> {
 
 async fn state(session: &Session, json: bool, paged: bool) -> Result<u8, Failure> {
     let Some(shown) = read(session).await? else {
-        session.reporter.write(|out| match json {
-            true => state_json::write_no_state(out),
-            false => writeln!(out, "No state."),
+        session.reporter.write(|out| {
+            if json { state_json::write_no_state(out) } else { writeln!(out, "No state.") }
         });
         return Ok(0);
     };
@@ -181,11 +179,12 @@ fn write_state(
         return Err(Failure::Diagnostics(diagnostics, std::sync::Arc::new(Sources::new())));
     }
     let colour = session.reporter.text.colour;
-    match json {
-        true => session.reporter.write(|out| state_json::write_state(&state, out)),
-        false => pager::write(&session.environment, paged, |out| {
+    if json {
+        session.reporter.write(|out| state_json::write_state(&state, out));
+    } else {
+        pager::write(&session.environment, paged, |out| {
             state_text::write_state(&state, colour, out)
-        }),
+        });
     }
     Ok(0)
 }

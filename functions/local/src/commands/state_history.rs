@@ -40,9 +40,10 @@ pub(super) async fn purge(invocation: &Invocation, environment: ProcessEnvironme
 async fn remove_values(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let selection = selection(flags)?;
     let editable = Editable::open(session).await?;
-    let subject = match selection.is_everything() {
-        true => "all records".to_owned(),
-        false => flags.positional.join(", "),
+    let subject = if selection.is_everything() {
+        "all records".to_owned()
+    } else {
+        flags.positional.join(", ")
     };
     session.reporter.print(&format!(
         "Plumbline will remove all earlier values of {subject} from the history. They cannot be restored afterwards.\n"

@@ -39,10 +39,7 @@ async fn push(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         terms: session.project()?.project.terms(),
         principal: session.principal(),
     };
-    let rules = match flags.switch("force", false) {
-        true => PushRules::Forced,
-        false => PushRules::Checked,
-    };
+    let rules = if flags.switch("force", false) { PushRules::Forced } else { PushRules::Checked };
     handlers::state_edits::push::push(&editor, name, &file, rules).await?;
     session.register(&session.workspace, Occasion::Migration).await?;
     Ok(0)

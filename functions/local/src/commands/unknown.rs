@@ -34,12 +34,11 @@ pub(super) fn error(words: &[&str]) -> UsageError {
         ),
         _ => (similar_commands(&name), "To see all commands, run: plumb -help".to_owned()),
     };
-    match similar.is_empty() {
-        true => UsageError::other(&summary, listing),
-        false => {
-            let similar = alternatives(similar.iter().map(String::as_str));
-            UsageError::other(&summary, format!("Did you mean {similar}?\n\n{listing}"))
-        }
+    if similar.is_empty() {
+        UsageError::other(&summary, listing)
+    } else {
+        let similar = alternatives(similar.iter().map(String::as_str));
+        UsageError::other(&summary, format!("Did you mean {similar}?\n\n{listing}"))
     }
 }
 
@@ -71,8 +70,5 @@ fn is_similar(word: &str, candidate: &str) -> bool {
 fn alternatives<'a>(names: impl Iterator<Item = &'a str>) -> String {
     let mut quoted: Vec<String> = names.map(|name| format!("{name:?}")).collect();
     let last = quoted.pop().unwrap_or_default();
-    match quoted.is_empty() {
-        true => last,
-        false => format!("{} or {last}", quoted.join(", ")),
-    }
+    if quoted.is_empty() { last } else { format!("{} or {last}", quoted.join(", ")) }
 }

@@ -52,18 +52,20 @@ async fn configuration(session: &Session, flags: &Flags) -> Result<u8, Failure> 
     }
     session.reporter.diagnostics(&diagnostics, &sources);
     if !failed {
-        session.reporter.print(match diagnostics.is_empty() {
-            true => "Success! The configuration is valid.\n\n",
-            false => "Success! The configuration is valid, but there were some validation warnings as shown above.\n\n",
+        session.reporter.print(if diagnostics.is_empty() {
+            "Success! The configuration is valid.\n\n"
+        } else {
+            "Success! The configuration is valid, but there were some validation warnings as shown above.\n\n"
         });
     }
     Ok(u8::from(failed))
 }
 
 async fn check(session: &Session, flags: &Flags) -> Result<(Diagnostics, Arc<Sources>), Failure> {
-    let (source, mut diagnostics) = match flags.switch("query", false) {
-        true => session.load(Queries::Read)?,
-        false => session.load(Queries::Ignored)?,
+    let (source, mut diagnostics) = if flags.switch("query", false) {
+        session.load(Queries::Read)?
+    } else {
+        session.load(Queries::Ignored)?
     };
     let sources = source.configuration.sources.clone();
     let backend = source.configuration.root.module.settings.backend();
@@ -142,16 +144,12 @@ async fn stages(session: &Session, path: &str, flags: &Flags) -> Result<u8, Fail
     advice.combine_offers(&mut outcome.verdicts);
     let view = PlanVerdicts { plan: outcome.plan.as_str(), verdicts: &outcome.verdicts };
     let colour = session.reporter.text.colour;
-    session.reporter.write(|out| match json {
-        true => view.write_json(out),
-        false => view.write_text(colour, out),
-    });
+    session
+        .reporter
+        .write(|out| if json { view.write_json(out) } else { view.write_text(colour, out) });
     if !json {
         let sources = source::sources_of(&outcome.diagnostics, &saved.bundle);
         session.reporter.diagnostics(&outcome.diagnostics, &sources);
     }
-    Ok(match outcome.passes {
-        true => 0,
-        false => verdict_exit_code::of(flags, view.code()),
-    })
+    Ok(if outcome.passes { 0 } else { verdict_exit_code::of(flags, view.code()) })
 }

@@ -33,11 +33,10 @@ pub(super) fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u
     let environment = &session.environment;
     let stands_in = ["terraform", "tofu"].iter().any(|name| environment.invoked_as == *name)
         || (invocation.version && terragrunt::may_be_caller(&session.directory.path));
-    let mut text = match stands_in {
-        true => format!("Terraform v{TERRAFORM_VERSION}\non {platform}\n{NAME} v{own}\n"),
-        false => {
-            format!("{NAME} v{own}\non {platform}\nimplements Terraform v{TERRAFORM_VERSION}\n")
-        }
+    let mut text = if stands_in {
+        format!("Terraform v{TERRAFORM_VERSION}\non {platform}\n{NAME} v{own}\n")
+    } else {
+        format!("{NAME} v{own}\non {platform}\nimplements Terraform v{TERRAFORM_VERSION}\n")
     };
     for (address, lock) in &locks.0 {
         text.push_str(&format!("+ provider {address} v{}\n", lock.version));

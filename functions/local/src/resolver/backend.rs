@@ -214,8 +214,9 @@ fn parse(name: &str, text: &[u8], kind: &str) -> Result<BackendSettings, Failure
     let parse = if name.ends_with(".json") { parse_json_body } else { parse_body };
     let (body, mut diagnostics) = parse(&sources, file);
     let settings = BackendSettings::of_body(kind, &body, &mut diagnostics);
-    match diagnostics.has_errors() {
-        true => Err(Failure::Diagnostics(diagnostics, sources)),
-        false => Ok(settings),
+    if diagnostics.has_errors() {
+        Err(Failure::Diagnostics(diagnostics, sources))
+    } else {
+        Ok(settings)
     }
 }

@@ -67,9 +67,10 @@ impl Session {
     /// # Errors
     /// If they name different states.
     pub(crate) fn require_initialized_storage(&self) -> Result<(), Failure> {
-        match self.evaluated_backend_file().is_ok_and(|file| file.exists()) {
-            true => self.read_storage().map(drop),
-            false => Ok(()),
+        if self.evaluated_backend_file().is_ok_and(|file| file.exists()) {
+            self.read_storage().map(drop)
+        } else {
+            Ok(())
         }
     }
 
@@ -97,9 +98,10 @@ impl Session {
         if !module.has_computed_storage() {
             return Ok(());
         }
-        module.settings.storage = match may_switch {
-            true => self.evaluate_storage(module, sources)?,
-            false => self.initialized_storage(module, sources)?,
+        module.settings.storage = if may_switch {
+            self.evaluate_storage(module, sources)?
+        } else {
+            self.initialized_storage(module, sources)?
         };
         let note = BackendSettings::of_storage(module.settings.storage.as_ref()).to_note();
         let path = self.evaluated_backend_file()?;

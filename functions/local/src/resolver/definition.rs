@@ -11,9 +11,10 @@ impl Session {
         let Some(defined) = table.workspace.as_ref().filter(|it| **it != self.workspace) else {
             return Ok(());
         };
-        let (cause, remedy) = match self.workspace_is_overridden {
-            true => ("TF_WORKSPACE", "Unset the variable".to_owned()),
-            false => ("this directory", format!("Run `{PLUMB} workspace select {defined}`")),
+        let (cause, remedy) = if self.workspace_is_overridden {
+            ("TF_WORKSPACE", "Unset the variable".to_owned())
+        } else {
+            ("this directory", format!("Run `{PLUMB} workspace select {defined}`"))
         };
         let detail = format!(
             "plumb.toml gives the estate {} the workspace {defined:?}, but {cause} selects {:?}. {remedy}, or select another estate with -estate=NAME.",

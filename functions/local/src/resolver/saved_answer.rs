@@ -192,9 +192,10 @@ async fn is_still_empty(
 fn store_changed(session: &Session, saved: &Entry, resolution: &Resolution) -> Failure {
     let Answer { store, stored_as, .. } = &saved.answer;
     let was_next_to_state = store.ends_with(NEXT_TO_STATE);
-    let (summary, cause) = match resolution.location.is_next_to_state() && was_next_to_state {
-        true => ("Backend configuration changed", "the backend's settings"),
-        false => ("Record store changed", "plumb.toml and the backend block"),
+    let (summary, cause) = if resolution.location.is_next_to_state() && was_next_to_state {
+        ("Backend configuration changed", "the backend's settings")
+    } else {
+        ("Record store changed", "plumb.toml and the backend block")
     };
     let from = if was_next_to_state { store } else { "PLACE" };
     let wrapper = match session.directory.terragrunt {
@@ -299,9 +300,10 @@ pub(crate) fn forget_backend(session: &Session) -> Result<(), Failure> {
 /// As [`forget_unused`].
 pub(crate) fn forget_records(session: &Session) -> Result<(), Failure> {
     edit(session, read(session)?, |entry| {
-        Some(match entry.answer.workspace == session.workspace.as_str() {
-            true => Entry { lineage: String::new(), terraform_state: true, ..entry },
-            false => entry,
+        Some(if entry.answer.workspace == session.workspace.as_str() {
+            Entry { lineage: String::new(), terraform_state: true, ..entry }
+        } else {
+            entry
         })
     })
 }

@@ -343,9 +343,10 @@ impl Session {
         }
         let sources = Arc::new(Sources::new());
         let (module, diagnostics) = self.read_root(&sources);
-        match module.settings.storage.is_none() && diagnostics.has_errors() {
-            true => Err(Failure::Diagnostics(diagnostics, sources)),
-            false => Ok(()),
+        if module.settings.storage.is_none() && diagnostics.has_errors() {
+            Err(Failure::Diagnostics(diagnostics, sources))
+        } else {
+            Ok(())
         }
     }
 }

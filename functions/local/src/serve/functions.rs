@@ -233,10 +233,10 @@ impl Steps {
     fn runner(&self, function: &str) -> Runner {
         let now = self.clock.now();
         let after = |time: Duration| Deadline::at(now.saturating_add(time).unwrap_or(now));
-        match function.ends_with("LongRunner") {
-            true => Runner::new(Compute::ServeLong, now, after(LONG_INVOCATION)),
-            false => Runner::new(Compute::Serve, now, after(INVOCATION))
-                .with_long_runner(LONG_INVOCATION),
+        if function.ends_with("LongRunner") {
+            Runner::new(Compute::ServeLong, now, after(LONG_INVOCATION))
+        } else {
+            Runner::new(Compute::Serve, now, after(INVOCATION)).with_long_runner(LONG_INVOCATION)
         }
     }
 

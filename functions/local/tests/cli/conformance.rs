@@ -46,9 +46,10 @@ fn files_are_valid_or_refused_as_terraform_does() {
             found.sort();
             expected.sort();
         }
-        let agree = match fewer {
-            true => !found.is_empty() && found.iter().all(|summary| expected.contains(summary)),
-            false => found == expected,
+        let agree = if fewer {
+            !found.is_empty() && found.iter().all(|summary| expected.contains(summary))
+        } else {
+            found == expected
         };
         if !agree {
             let name = &case["name"];

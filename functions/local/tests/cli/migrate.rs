@@ -168,15 +168,14 @@ fn serve(state: String) -> String {
             }
             let asked = String::from_utf8_lossy(&asked).to_lowercase();
             // The Base64 of `me:secret`, in lower case.
-            let answer = match asked.contains("authorization: basic bwu6c2vjcmv0") {
-                true => format!(
+            let answer = if asked.contains("authorization: basic bwu6c2vjcmv0") {
+                format!(
                     "HTTP/1.1 200 OK\r\ncontent-length: {}\r\nconnection: close\r\n\r\n{state}",
                     state.len()
-                ),
-                false => {
-                    "HTTP/1.1 401 Unauthorized\r\ncontent-length: 0\r\nconnection: close\r\n\r\n"
-                        .to_owned()
-                }
+                )
+            } else {
+                "HTTP/1.1 401 Unauthorized\r\ncontent-length: 0\r\nconnection: close\r\n\r\n"
+                    .to_owned()
             };
             let _ = stream.write_all(answer.as_bytes());
         }

@@ -73,11 +73,12 @@ fn restore(scene: &Scene, run: &str, addresses: &[&str]) -> String {
 }
 
 fn holds(directory: &Path, text: &str) -> bool {
-    std::fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()).any(|path| match path
-        .is_dir()
-    {
-        true => holds(&path, text),
-        false => String::from_utf8_lossy(&std::fs::read(path).unwrap()).contains(text),
+    std::fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()).any(|path| {
+        if path.is_dir() {
+            holds(&path, text)
+        } else {
+            String::from_utf8_lossy(&std::fs::read(path).unwrap()).contains(text)
+        }
     })
 }
 
@@ -185,9 +186,10 @@ fn a_restore_asks_first_follows_a_move_and_can_be_undone() {
         let said = restore(&scene, &run[..8], addresses);
         let now = content(&pull(&scene));
         let good = content(&good);
-        match addresses.is_empty() {
-            true => assert_eq!(now, good),
-            false => assert_eq!(now["resources"], json!([good["resources"][0]])),
+        if addresses.is_empty() {
+            assert_eq!(now, good);
+        } else {
+            assert_eq!(now["resources"], json!([good["resources"][0]]));
         }
         let undo = said.lines().find_map(|line| line.strip_prefix("To undo: plumb ")).unwrap();
         let mut undo: Vec<&str> = undo.split(' ').map(|word| word.trim_matches('\'')).collect();
@@ -272,9 +274,10 @@ fn a_restore_follows_a_move_to_a_record_that_is_lost() {
         let run = last_run(&scene);
         scene.succeed(&["state", "mv", "terraform_data.db", "terraform_data.orders"]);
         let record = stored(&scene, "r/i/terraform_5fdata.orders");
-        match damaged {
-            true => std::fs::write(record, "{").unwrap(),
-            false => std::fs::remove_file(record).unwrap(),
+        if damaged {
+            std::fs::write(record, "{").unwrap();
+        } else {
+            std::fs::remove_file(record).unwrap();
         }
         restore(&scene, &run, &[selected]);
         assert_eq!(content(&pull(&scene)), content(&good));

@@ -177,10 +177,7 @@ impl Comparison<'_> {
                 .filter(|v| from.binary_search(v).is_err())
                 .map(|v| show(v, context))
                 .collect();
-            match only.is_empty() {
-                true => "nothing else".to_owned(),
-                false => shorten(only.join(", ")),
-            }
+            if only.is_empty() { "nothing else".to_owned() } else { shorten(only.join(", ")) }
         };
         self.found.push(Difference {
             path: path.clone(),

@@ -25,9 +25,10 @@ pub fn private_data(resource: &Resource, state: &Value) -> Arc<[u8]> {
         .filter(|(_, value)| value.deep_marks().is_secret())
         .map(|(name, _)| &**name)
         .collect();
-    match names.is_empty() {
-        true => Arc::default(),
-        false => serde_json::Value::from(names).to_string().into_bytes().into(),
+    if names.is_empty() {
+        Arc::default()
+    } else {
+        serde_json::Value::from(names).to_string().into_bytes().into()
     }
 }
 

@@ -36,9 +36,8 @@ fn restore(actual: &Value, planned: &Value, steps: &[PathStep]) -> Value {
             let Some(planned) = planned.as_slice().and_then(|items| items.get(*index)) else {
                 return planned.clone();
             };
-            actual.map_children(&mut |own, item| match own == *step {
-                true => restore(item, planned, rest),
-                false => item.clone(),
+            actual.map_children(&mut |own, item| {
+                if own == *step { restore(item, planned, rest) } else { item.clone() }
             })
         }
         _ => planned.clone(),

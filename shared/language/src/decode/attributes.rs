@@ -31,9 +31,10 @@ pub(super) fn value(
     if place.unknown {
         evaluator.log_postponed([expression], place.locals);
     }
-    let value = match place.unknown || !evaluator.refused.is_empty() {
-        true => Value::dynamic(),
-        false => evaluator.evaluate(expression, place.locals),
+    let value = if place.unknown || !evaluator.refused.is_empty() {
+        Value::dynamic()
+    } else {
+        evaluator.evaluate(expression, place.locals)
     };
     if holds_secrets(schema) {
         evaluator.sensitive_since(start);

@@ -206,8 +206,5 @@ fn keyed(
         return schema.empty_value();
     }
     let element = schema.block.implied_type();
-    match element.has_dynamic() {
-        true => Value::object(items),
-        false => Value::map(element, items),
-    }
+    if element.has_dynamic() { Value::object(items) } else { Value::map(element, items) }
 }

@@ -27,9 +27,10 @@ impl<'s> Forms<'s> {
             .filter(|name| body.attribute(name).is_none())
             .collect();
         // `is_modern` walks the whole schema, so call it only if there are candidates.
-        match candidates.is_empty() || is_modern(schema) {
-            true => Forms { as_blocks: Vec::new() },
-            false => Forms { as_blocks: candidates },
+        if candidates.is_empty() || is_modern(schema) {
+            Forms { as_blocks: Vec::new() }
+        } else {
+            Forms { as_blocks: candidates }
         }
     }
 

@@ -125,15 +125,16 @@ impl<'b> Generator<'b> {
                 .body
                 .attribute("iterator")
                 .is_some_and(|it| it.expression.as_traversal().is_some());
-            let mut error = match is_traversal {
-                true => Diagnostic::error(
+            let mut error = if is_traversal {
+                Diagnostic::error(
                     "Invalid dynamic iterator name",
                     "Dynamic iterator must be a single variable name.",
-                ),
-                false => Diagnostic::error(
+                )
+            } else {
+                Diagnostic::error(
                     "Invalid expression",
                     "A single static variable reference is required: only attribute access and indexing with constant keys. No calculations, function calls, template expressions, etc are allowed here.",
-                ),
+                )
             };
             error.subject = span;
             evaluator.diagnostics.push(error);

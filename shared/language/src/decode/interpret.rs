@@ -35,9 +35,10 @@ pub(super) fn interpret<'b>(
     schema_errors: &mut SchemaErrors,
 ) -> Cow<'b, Body> {
     let json = |attribute: &Attribute| attribute.syntax == Syntax::Json;
-    match body.attributes.iter().any(json) {
-        true => Cow::Owned(Interpreter { sources, schema_errors }.body(body, schema)),
-        false => Cow::Borrowed(body),
+    if body.attributes.iter().any(json) {
+        Cow::Owned(Interpreter { sources, schema_errors }.body(body, schema))
+    } else {
+        Cow::Borrowed(body)
     }
 }
 

@@ -91,9 +91,10 @@ fn block(evaluator: &mut Evaluator<'_>, body: &Body, schema: &Block, place: Plac
         let forms = content::Forms::of(body, schema);
         content::check(evaluator, body, schema, &forms);
         let attributes = schema.attributes.iter().map(|(name, attribute)| {
-            let value = match forms.as_blocks(name) {
-                true => attributes::from_blocks(evaluator, body, name, attribute, place),
-                false => attributes::value(evaluator, body, name, attribute, place),
+            let value = if forms.as_blocks(name) {
+                attributes::from_blocks(evaluator, body, name, attribute, place)
+            } else {
+                attributes::value(evaluator, body, name, attribute, place)
             };
             (name.clone(), value)
         });

@@ -67,9 +67,12 @@ fn walk(
             }
             _ => continue,
         };
-        with_stack(|| match dynamic::generates(block, name) {
-            true => generator(block, name, nested, generated, bound, found),
-            false => walk(&block.body, nested, generated, bound, found),
+        with_stack(|| {
+            if dynamic::generates(block, name) {
+                generator(block, name, nested, generated, bound, found)
+            } else {
+                walk(&block.body, nested, generated, bound, found)
+            }
         });
     }
 }

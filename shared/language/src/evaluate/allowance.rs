@@ -36,10 +36,7 @@ impl Evaluator<'_> {
     pub(super) fn account_for(&mut self, value: Value, place: Span) -> Value {
         let elements = value.as_slice().map_or(0, <[Value]>::len);
         let text = value.as_str().map_or(0, str::len);
-        match self.spend(text + elements * ELEMENT, place) {
-            true => value,
-            false => Value::dynamic(),
-        }
+        if self.spend(text + elements * ELEMENT, place) { value } else { Value::dynamic() }
     }
 
     /// Checks that the values together are small and shallow enough to be compared or converted.

@@ -368,10 +368,7 @@ impl Evaluator<'_> {
             self.diagnostics.truncate(start);
             return Value::bool(false);
         }
-        match value.is_wholly_known() {
-            true => Value::bool(true),
-            false => Value::unknown(Type::Bool),
-        }
+        if value.is_wholly_known() { Value::bool(true) } else { Value::unknown(Type::Bool) }
     }
 
     /// Calls a built-in function with the context that the scope has for this call. `marks` are those of a path argument.

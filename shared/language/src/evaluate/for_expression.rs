@@ -92,9 +92,10 @@ impl Evaluator<'_> {
         }
         self.reads.distinct_since(reads, 1);
         self.end_binding(start, bound);
-        match known {
-            true => Value::tuple(items).with_marks(marks),
-            false => Value::dynamic().with_marks(marks),
+        if known {
+            Value::tuple(items).with_marks(marks)
+        } else {
+            Value::dynamic().with_marks(marks)
         }
     }
 
@@ -157,9 +158,10 @@ impl Evaluator<'_> {
                         entry.insert(value);
                     }
                     Entry::Occupied(entry) => {
-                        let key = match marks.contains(Marks::CONCEALED) {
-                            true => "(sensitive value)".to_owned(),
-                            false => format!("{:?}", entry.key()),
+                        let key = if marks.contains(Marks::CONCEALED) {
+                            "(sensitive value)".to_owned()
+                        } else {
+                            format!("{:?}", entry.key())
                         };
                         let detail = format!(
                             "Two different items produced the key {key} in this 'for' expression. If duplicates are expected, use the ellipsis (...) after the value expression to enable grouping by key."

@@ -28,9 +28,10 @@ fn without_long_strings(mut text: &str) -> String {
     let mut result = String::new();
     while let Some((before, string, after)) = next_quoted(text) {
         result.push_str(before);
-        match string.len() > LONGEST_STRING {
-            true => result.push_str(&format!("(a string of about {} bytes)", string.len() - 2)),
-            false => result.push_str(string),
+        if string.len() > LONGEST_STRING {
+            result.push_str(&format!("(a string of about {} bytes)", string.len() - 2));
+        } else {
+            result.push_str(string);
         }
         text = after;
     }

@@ -315,9 +315,10 @@ impl<'a> Evaluator<'a> {
                 self.for_object(for_object, expression, locals)
             }
         };
-        match self.may_hold(std::slice::from_ref(&made), expression.span) {
-            true => made.into(),
-            false => Value::dynamic().into(),
+        if self.may_hold(std::slice::from_ref(&made), expression.span) {
+            made.into()
+        } else {
+            Value::dynamic().into()
         }
     }
 

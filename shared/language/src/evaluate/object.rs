@@ -60,9 +60,10 @@ impl Evaluator<'_> {
                 }
             }
         }
-        match known {
-            true => (Value::object(attributes).with_marks(marks), Some(parts)),
-            false => (Value::dynamic(), None),
+        if known {
+            (Value::object(attributes).with_marks(marks), Some(parts))
+        } else {
+            (Value::dynamic(), None)
         }
     }
 
@@ -103,14 +104,15 @@ impl Evaluator<'_> {
         let about = &item.key.expression;
         let json = is_json(item);
         if key.is_null() {
-            let error = match json {
-                false => Diagnostic::error("Null value as key", "Can't use a null value as a key.")
-                    .at(item.value.span),
-                true => Diagnostic::error(
+            let error = if json {
+                Diagnostic::error(
                     "Invalid object key expression",
                     "Cannot use null value as an object key.",
                 )
-                .at(about.span),
+                .at(about.span)
+            } else {
+                Diagnostic::error("Null value as key", "Can't use a null value as a key.")
+                    .at(item.value.span)
             };
             self.fail(error, about, locals);
             return None;
@@ -121,14 +123,13 @@ impl Evaluator<'_> {
                 _ => None,
             },
             Err(error) => {
-                let (summary, detail) = match json {
-                    false => {
-                        ("Incorrect key type", format!("Can't use this value as a key: {error}."))
-                    }
-                    true => (
+                let (summary, detail) = if json {
+                    (
                         "Invalid object key expression",
                         format!("Cannot use this expression as an object key: {error}."),
-                    ),
+                    )
+                } else {
+                    ("Incorrect key type", format!("Can't use this value as a key: {error}."))
                 };
                 let refusal = Diagnostic::error(summary, detail).at(about.span);
                 self.fail_as(FailureKind::of(&error), refusal, about, locals);

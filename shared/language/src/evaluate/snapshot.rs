@@ -160,9 +160,12 @@ fn short_number(number: &values::Number) -> String {
     let scientific = format!("{:.9e}", number.to_f64());
     let Some((mantissa, exponent)) = scientific.split_once('e') else { return text };
     let Ok(exponent) = exponent.parse::<i32>() else { return text };
-    let trim = |digits: &str| match digits.contains('.') {
-        true => digits.trim_end_matches('0').trim_end_matches('.').to_owned(),
-        false => digits.to_owned(),
+    let trim = |digits: &str| {
+        if digits.contains('.') {
+            digits.trim_end_matches('0').trim_end_matches('.').to_owned()
+        } else {
+            digits.to_owned()
+        }
     };
     if (-4..10).contains(&exponent) {
         let decimals = usize::try_from(9 - exponent).unwrap_or(0);

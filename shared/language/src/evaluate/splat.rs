@@ -50,10 +50,7 @@ impl Evaluator<'_> {
         let alone = open.filter(|_| !is_sequence && source.is_known());
         let alone = alone.and_then(|open| self.reads.narrow_to_keys(open).cloned());
         let alone = alone.map(|read| Origin(Read { extent: Extent::Value, ..read }));
-        let source = match is_sequence {
-            true => source,
-            false => Value::tuple([source]).with_marks(marks),
-        };
+        let source = if is_sequence { source } else { Value::tuple([source]).with_marks(marks) };
         let ty = source.ty();
         let Some(items) = source.as_slice() else {
             let result = self.splat_type(node, &ty, locals);
@@ -145,8 +142,9 @@ impl Evaluator<'_> {
 }
 
 fn of_type(item: Value, ty: &Type) -> Value {
-    match item.is_known() || item.ty() != Type::Dynamic {
-        true => item,
-        false => Value::unknown(ty.clone()).with_marks(item.marks()),
+    if item.is_known() || item.ty() != Type::Dynamic {
+        item
+    } else {
+        Value::unknown(ty.clone()).with_marks(item.marks())
     }
 }

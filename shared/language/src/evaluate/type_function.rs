@@ -44,9 +44,10 @@ pub(super) fn console(
     if !evaluator.diagnostics.is_empty() || !evaluator.refused.is_empty() {
         return None;
     }
-    Some(match std::ptr::eq(argument, expression) {
-        true => ConsoleResult::Value(value),
-        false => ConsoleResult::Type(type_text(&value.ty())),
+    Some(if std::ptr::eq(argument, expression) {
+        ConsoleResult::Value(value)
+    } else {
+        ConsoleResult::Type(type_text(&value.ty()))
     })
 }
 
@@ -85,9 +86,10 @@ pub fn type_text(ty: &Type) -> String {
 }
 
 fn write_type(ty: &Type, indent: usize, out: &mut String) {
-    match out.len() > LONGEST_TEXT {
-        true => out.push('…'),
-        false => with_stack(|| write_level(ty, indent, out)),
+    if out.len() > LONGEST_TEXT {
+        out.push('…');
+    } else {
+        with_stack(|| write_level(ty, indent, out));
     }
 }
 

@@ -34,17 +34,19 @@ pub fn format(sources: &Sources, file: FileId) -> Result<Vec<u8>, Diagnostics> {
     let rewritten = rewriting::apply(&pieces, &rewrites);
     let lay_out = |pieces| {
         let pieces = spaced(pieces);
-        match pieces.iter().map(|piece| piece.spaces).sum::<usize>() > MAX_SPACES {
-            true => Err(Diagnostics::from(too_large(file))),
-            false => Ok(pieces::write(&pieces)),
+        if pieces.iter().map(|piece| piece.spaces).sum::<usize>() > MAX_SPACES {
+            Err(Diagnostics::from(too_large(file)))
+        } else {
+            Ok(pieces::write(&pieces))
         }
     };
     let Some(rewritten) = rewritten else { return lay_out(pieces) };
     let result = lay_out(rewritten)?;
-    match parses(&result) {
-        true => Ok(result),
+    if parses(&result) {
+        Ok(result)
+    } else {
         // A multi-line interpolation may no longer parse without its quotes.
-        false => lay_out(pieces),
+        lay_out(pieces)
     }
 }
 

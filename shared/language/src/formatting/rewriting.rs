@@ -36,9 +36,10 @@ pub(super) fn of(body: &Body) -> Vec<Rewrite> {
 /// `within` holds the type of the enclosing block if that is at the top level. Deeper blocks get two empty names.
 fn collect(body: &Body, within: &[&str], rewrites: &mut Vec<Rewrite>) {
     for attribute in &body.attributes {
-        let to = match within == ["variable"] && &*attribute.name == "type" {
-            true => Spelling::Type,
-            false => Spelling::Value,
+        let to = if within == ["variable"] && &*attribute.name == "type" {
+            Spelling::Type
+        } else {
+            Spelling::Value
         };
         rewrites.push(Rewrite { span: attribute.expression.span, to });
     }

@@ -274,14 +274,12 @@ impl Function {
             Some(result_type) => result_type(&converted)?,
             None => self.returns.ty(),
         };
-        let result = match unknown || (self.unpredictable && context.pure_only) {
-            true => Value::unknown(ty),
-            false => self.bounded(implementation(context, &converted, &ty)?, arguments)?,
+        let result = if unknown || (self.unpredictable && context.pure_only) {
+            Value::unknown(ty)
+        } else {
+            self.bounded(implementation(context, &converted, &ty)?, arguments)?
         };
-        let result = match self.maybe_null {
-            true => result,
-            false => result.refine_not_null(),
-        };
+        let result = if self.maybe_null { result } else { result.refine_not_null() };
         Ok(result.with_marks(marks))
     }
 

@@ -135,9 +135,10 @@ fn anytrue(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Fai
     if elements.iter().any(|e| e.as_bool() == Some(true)) {
         return Ok(Value::bool(true));
     }
-    match elements.iter().all(Value::is_known) {
-        true => Ok(Value::bool(false)),
-        false => Ok(Value::unknown(ty.clone())),
+    if elements.iter().all(Value::is_known) {
+        Ok(Value::bool(false))
+    } else {
+        Ok(Value::unknown(ty.clone()))
     }
 }
 

@@ -86,9 +86,10 @@ fn refusal(got: &Type, want: &Type) -> Failure {
 /// Returns `want` if the value's type has a conversion to it.
 fn convertible(value: &Value, want: Type) -> Result<Type, Failure> {
     let got = value.ty();
-    match conversion_exists(&got, &want, Safety::Unsafe) {
-        true => Ok(want),
-        false => Err(refusal(&got, &want)),
+    if conversion_exists(&got, &want, Safety::Unsafe) {
+        Ok(want)
+    } else {
+        Err(refusal(&got, &want))
     }
 }
 

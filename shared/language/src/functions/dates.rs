@@ -171,10 +171,7 @@ impl Rest<'_> {
     fn two(&mut self, part: &str, least: i64, most: i64) -> Result<i64, Failure> {
         let number = self.digits(2).ok_or_else(|| self.refuse(part))?;
         self.0 = self.0.get(2..).unwrap_or_default();
-        match (least..=most).contains(&number) {
-            true => Ok(number),
-            false => Err(self.refuse(part)),
-        }
+        if (least..=most).contains(&number) { Ok(number) } else { Err(self.refuse(part)) }
     }
     fn literal(&mut self, literal: &str) -> Result<(), Failure> {
         match self.0.strip_prefix(literal) {

@@ -83,10 +83,7 @@ pub(super) fn power(base: f64, exponent: f64) -> f64 {
         }
         bits >>= 1;
     }
-    match exponent < 0.0 {
-        true => scaled(1.0 / mantissa, -scale),
-        false => scaled(mantissa, scale),
-    }
+    if exponent < 0.0 { scaled(1.0 / mantissa, -scale) } else { scaled(mantissa, scale) }
 }
 
 /// Splits a finite number into a mantissa from 0.5 to 1 and a power of two, like C's `frexp`.
@@ -107,8 +104,9 @@ fn scaled(number: f64, scale: i64) -> f64 {
     // Scale in steps, because the power of two may be out of range even if the product is not.
     let step = scale.clamp(-1000, 1000);
     let product = number * 2_f64.powi(step as i32);
-    match step == scale || product == 0.0 || product.is_infinite() {
-        true => product,
-        false => scaled(product, scale - step),
+    if step == scale || product == 0.0 || product.is_infinite() {
+        product
+    } else {
+        scaled(product, scale - step)
     }
 }

@@ -248,10 +248,7 @@ fn parse_verb(format: &str, start: usize, next: usize) -> Result<Verb<'_>, Failu
     }
     verb.raw = format.get(start..=at).unwrap_or_default();
     let longest = verb.width.unwrap_or(0).max(verb.precision.unwrap_or(0));
-    match longest > LONGEST_STRING {
-        true => check_length(longest).map(|()| verb),
-        false => Ok(verb),
-    }
+    if longest > LONGEST_STRING { check_length(longest).map(|()| verb) } else { Ok(verb) }
 }
 
 fn unexpected(format: &str, at: usize) -> Failure {
@@ -349,9 +346,10 @@ fn pad(verb: &Verb<'_>, shown: &str, out: &mut String) {
     let have = verb.width.map_or(0, |_| shown.graphemes(true).count());
     let missing = verb.width.unwrap_or(0).saturating_sub(have);
     let fill = if verb.zero { "0" } else { " " }.repeat(missing);
-    match verb.minus {
-        true => out.extend([shown, &fill]),
-        false => out.extend([&fill, shown]),
+    if verb.minus {
+        out.extend([shown, &fill]);
+    } else {
+        out.extend([&fill, shown]);
     }
 }
 

@@ -216,12 +216,11 @@ fn parse_class(chars: &[char], at: &mut usize) -> Result<Item, GlobError> {
             return Ok(Item::Class { negative, ranges });
         }
         let low = one(at)?;
-        let high = match chars.get(*at) == Some(&'-') {
-            true => {
-                *at += 1;
-                one(at)?
-            }
-            false => low,
+        let high = if chars.get(*at) == Some(&'-') {
+            *at += 1;
+            one(at)?
+        } else {
+            low
         };
         ranges.push((low, high));
     }

@@ -99,13 +99,14 @@ impl Network {
     }
     /// The IPv4 range that a mapped range stands for, or else the range itself.
     fn unmapped(self) -> Network {
-        match self.is_mapped() {
-            true => Network {
+        if self.is_mapped() {
+            Network {
                 address: self.address & u128::from(u32::MAX),
                 bits: self.bits.saturating_sub(96),
                 width: 32,
-            },
-            false => self,
+            }
+        } else {
+            self
         }
     }
     fn show(self, address: u128) -> String {
@@ -257,9 +258,10 @@ fn cidrsubnets(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, 
         // Terraform takes a subnet at address zero for one that has wrapped around.
         let start = start.filter(|s| *s != 0 && network.contains(*s) && !network.is_mapped());
         let Some(start) = start else {
-            let after = match network.is_mapped() {
-                true => "<nil>".to_owned(),
-                false => last.unwrap_or(network).to_string(),
+            let after = if network.is_mapped() {
+                "<nil>".to_owned()
+            } else {
+                last.unwrap_or(network).to_string()
             };
             return Err(refuse(format!(
                 "not enough remaining address space for a subnet with a prefix of {bits} bits after {after}"

@@ -265,9 +265,10 @@ fn flatten(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Fai
         return Err(Failure::other("can only flatten lists, sets and tuples"));
     }
     let Flattened { items, marks, known, .. } = Flattened::of(value)?;
-    match known {
-        true => Ok(Value::tuple(items).with_marks(marks)),
-        false => Ok(Value::unknown(ty.clone()).with_marks(marks)),
+    if known {
+        Ok(Value::tuple(items).with_marks(marks))
+    } else {
+        Ok(Value::unknown(ty.clone()).with_marks(marks))
     }
 }
 

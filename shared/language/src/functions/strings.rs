@@ -208,10 +208,7 @@ fn replace(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Fail
     if let Some(expression) = expression {
         return expressions::replace_all(expression, s, by).map(Value::string);
     }
-    let count = match pattern.is_empty() {
-        true => s.chars().count() + 1,
-        false => s.matches(pattern).count(),
-    };
+    let count = if pattern.is_empty() { s.chars().count() + 1 } else { s.matches(pattern).count() };
     check_length(s.len().saturating_add(count.saturating_mul(by.len())))?;
     Ok(Value::string(s.replace(pattern, by)))
 }
@@ -220,9 +217,10 @@ fn split(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failur
     let separator = text(a, 0);
     let s = text(a, 1);
     check_count(s.matches(separator).count())?;
-    let parts = match separator.is_empty() {
-        true => s.chars().map(|c| Value::string(c.encode_utf8(&mut [0; 4]))).collect(),
-        false => s.split(separator).map(Value::string).collect(),
+    let parts = if separator.is_empty() {
+        s.chars().map(|c| Value::string(c.encode_utf8(&mut [0; 4]))).collect()
+    } else {
+        s.split(separator).map(Value::string).collect()
     };
     Ok(Value::list(Type::String, parts))
 }

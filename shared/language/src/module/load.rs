@@ -99,12 +99,11 @@ pub fn load_with(
     };
     loader.diagnostics.extend(diagnostics);
     // If the root module has errors, its calls are not loaded.
-    let (module, children) = match loader.diagnostics.has_errors() {
-        true => (module, IndexMap::new()),
-        false => {
-            let module = EarlyScope::root(module, inputs, &sources).with_resolved_backend();
-            loader.children(&EarlyScope::root(module, inputs, &sources), &mut Vec::new())
-        }
+    let (module, children) = if loader.diagnostics.has_errors() {
+        (module, IndexMap::new())
+    } else {
+        let module = EarlyScope::root(module, inputs, &sources).with_resolved_backend();
+        loader.children(&EarlyScope::root(module, inputs, &sources), &mut Vec::new())
     };
     let mut diagnostics = loader.diagnostics;
     let root =
@@ -212,9 +211,10 @@ fn decode_file(
     let file = sources.add(shown, text);
     let (body, more) = parse_file(name, sources, file);
     diagnostics.extend(more);
-    let (decoded, more) = match is_query_file(name) {
-        true => ModuleFile::decode_query(body, sources),
-        false => ModuleFile::decode(body, sources, is_override(name), dialect),
+    let (decoded, more) = if is_query_file(name) {
+        ModuleFile::decode_query(body, sources)
+    } else {
+        ModuleFile::decode(body, sources, is_override(name), dialect)
     };
     diagnostics.extend(more);
     Some(decoded)

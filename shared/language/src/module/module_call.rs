@@ -146,9 +146,10 @@ impl Decoder<'_> {
         let source = content.take("source").map(|attribute| attribute.expression);
         let source_span = source.as_ref().map(|expression| expression.span);
         let expressions = SourceExpressions::new(source, content.take("version"));
-        let (source, version) = match expressions.computed {
-            true => (None, None),
-            false => (expressions.source.as_ref(), expressions.version.as_ref()),
+        let (source, version) = if expressions.computed {
+            (None, None)
+        } else {
+            (expressions.source.as_ref(), expressions.version.as_ref())
         };
         let has_version = version.is_some();
         let version = version.and_then(|attribute| self.version_requirement(attribute));
@@ -217,9 +218,10 @@ impl Decoder<'_> {
             );
             return None;
         }
-        let source = match with_version {
-            true => ModuleSource::parse_versioned(text),
-            false => ModuleSource::parse(text),
+        let source = if with_version {
+            ModuleSource::parse_versioned(text)
+        } else {
+            ModuleSource::parse(text)
         };
         match source {
             Ok(ModuleSource::Registry(module)) => {

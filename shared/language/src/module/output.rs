@@ -85,9 +85,10 @@ impl Decoder<'_> {
         let span = block.header_span();
         let label = block.labels.first()?.clone();
         let relaxed = self.overriding;
-        let mut content = match relaxed {
-            false => self.content(block.body, &SCHEMA),
-            true => self.relaxed_content(block.body, &SCHEMA),
+        let mut content = if relaxed {
+            self.relaxed_content(block.body, &SCHEMA)
+        } else {
+            self.content(block.body, &SCHEMA)
         };
         self.check_identifier(&label.text, "Invalid output name", label.span);
         let description = content.take("description");

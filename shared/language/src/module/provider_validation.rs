@@ -156,10 +156,7 @@ fn is_default(dialect: Dialect, provider: &ProviderAddress) -> bool {
 }
 
 fn module_text(node: &ModuleNode) -> String {
-    match node.path.is_root() {
-        true => "the root module".to_owned(),
-        false => node.path.to_string(),
-    }
+    if node.path.is_root() { "the root module".to_owned() } else { node.path.to_string() }
 }
 
 impl Check<'_, '_> {
@@ -365,21 +362,22 @@ impl Check<'_, '_> {
                 .unwrap_or_else(|| default_provider(self.node.module.dialect, &name.local_name));
             if !declared && alias.is_none() && !self.names.empty.contains_key(name) {
                 let shown = provider.for_display();
-                match is_default(self.node.module.dialect, &provider) {
-                    true => self.warn(
+                if is_default(self.node.module.dialect, &provider) {
+                    self.warn(
                         "Reference to undefined provider",
                         format!(
                             "There is no explicit declaration for local provider name \"{name}\" in {own}, so Terraform is assuming you mean to pass a configuration for \"{shown}\".\n\nIf you also control the child module, add a required_providers entry named \"{name}\" with the source address \"{shown}\"."
                         ),
                         child.name_span,
-                    ),
-                    false => self.error(
+                    );
+                } else {
+                    self.error(
                         "Reference to undefined provider",
                         format!(
                             "The child module does not declare any provider requirement with the local name \"{name}\".\n\nIf you also control the child module, you can add a required_providers entry named \"{name}\" with the source address \"{shown}\" to accept this provider configuration."
                         ),
                         child.name_span,
-                    ),
+                    );
                 }
             }
             let given_provider = caller

@@ -103,11 +103,12 @@ fn check_arguments(call: &ModuleCall, child: &Module, diagnostics: &mut Diagnost
     }
     for block in &body.blocks {
         let name = &block.type_name;
-        let hint = match child.variables.contains_key(name) {
-            true => format!(
+        let hint = if child.variables.contains_key(name) {
+            format!(
                 " Did you mean to define argument \"{name}\"? If so, use the equals sign to assign it a value."
-            ),
-            false => String::new(),
+            )
+        } else {
+            String::new()
         };
         let detail = format!("Blocks of type \"{name}\" are not expected here.{hint}");
         let error = Diagnostic::error("Unsupported block type", detail).at(block.type_span);
@@ -285,10 +286,7 @@ impl ModuleNode {
     }
 
     fn shown(&self) -> String {
-        match self.path.is_root() {
-            true => "the root module".to_owned(),
-            false => self.path.to_string(),
-        }
+        if self.path.is_root() { "the root module".to_owned() } else { self.path.to_string() }
     }
 }
 

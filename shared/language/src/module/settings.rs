@@ -438,10 +438,7 @@ impl Decoder<'_> {
     /// Evaluates a constant string. Returns `None` for anything else, without reporting an error.
     fn plain_string(&mut self, expression: &Expression) -> Option<Arc<str>> {
         let (value, diagnostics) = constant(expression);
-        match diagnostics.has_errors() {
-            true => None,
-            false => value.as_str().map(Arc::from),
-        }
+        if diagnostics.has_errors() { None } else { value.as_str().map(Arc::from) }
     }
 
     fn configuration_aliases(

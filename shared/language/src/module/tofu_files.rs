@@ -32,9 +32,10 @@ pub(super) fn unread(files: &dyn FileSystem, root: &ModuleNode) -> Diagnostics {
             "{} is not read, because the root module has neither .tofu files nor a lock file from OpenTofu. {HOW_TO_SELECT_OPENTOFU} To skip such files as Terraform does, set dialect = \"terraform\".",
             directory.join(name).display()
         );
-        diagnostics.push(match is_local {
-            true => Diagnostic::error(summary, detail).at(call),
-            false => Diagnostic::warning(summary, detail).at(call),
+        diagnostics.push(if is_local {
+            Diagnostic::error(summary, detail).at(call)
+        } else {
+            Diagnostic::warning(summary, detail).at(call)
         });
     }
     diagnostics

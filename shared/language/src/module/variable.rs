@@ -197,10 +197,8 @@ impl Decoder<'_> {
     pub(super) fn type_expression(&self, expression: &Expression) -> Expression {
         let ExpressionKind::JsonString(text) = &expression.kind else { return expression.clone() };
         let (inner, diagnostics) = text.expression(self.sources);
-        let kind = match diagnostics.has_errors() {
-            false => inner.kind.clone(),
-            true => ExpressionKind::Invalid,
-        };
+        let kind =
+            if diagnostics.has_errors() { ExpressionKind::Invalid } else { inner.kind.clone() };
         // Errors about the whole type point at the string.
         Expression { kind, span: expression.span }
     }
@@ -247,10 +245,8 @@ impl Decoder<'_> {
         if failed {
             return (any(), TextForm::Expression);
         }
-        let form = match constraint.ty.is_primitive() {
-            true => TextForm::Literal,
-            false => TextForm::Expression,
-        };
+        let form =
+            if constraint.ty.is_primitive() { TextForm::Literal } else { TextForm::Expression };
         (constraint, form)
     }
 }
@@ -264,9 +260,10 @@ fn plain(ty: Type) -> TypeConstraint {
 
 /// Formats a conversion error with its path, as in `["b"].a: a number is required`.
 pub(crate) fn conversion_text(error: &ConversionError) -> String {
-    match error.path.is_root() {
-        true => error.message.clone(),
-        false => format!("{}: {}", error.path, error.message),
+    if error.path.is_root() {
+        error.message.clone()
+    } else {
+        format!("{}: {}", error.path, error.message)
     }
 }
 

@@ -123,9 +123,10 @@ fn visit_children<'e>(
             visit(Visit::Call(call));
             let takes_type = matches!(&*call.name, "convert" | "core::convert");
             for (index, argument) in call.arguments.iter().enumerate() {
-                match takes_type && index == 1 {
-                    true => visit_type(argument, bound, visit),
-                    false => visit_traversals(argument, bound, visit),
+                if takes_type && index == 1 {
+                    visit_type(argument, bound, visit);
+                } else {
+                    visit_traversals(argument, bound, visit);
                 }
             }
         }

@@ -69,9 +69,10 @@ fn write_entries<'v>(
     }
     for (at, (key, value)) in entries.enumerate() {
         // An object whose first name is `for` would be read as a loop.
-        match is_identifier(key) && (at > 0 || &**key != "for") {
-            true => out.push_str(key),
-            false => out.push_str(&string_literal(key)),
+        if is_identifier(key) && (at > 0 || &**key != "for") {
+            out.push_str(key);
+        } else {
+            out.push_str(&string_literal(key));
         }
         out.push_str(" = ");
         with_stack(|| write(value, out));

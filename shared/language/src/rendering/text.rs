@@ -147,12 +147,11 @@ const LONGEST: usize = 2_000;
 /// Cuts off the start of the last line if it is too long.
 fn last_of_line(text: &str) -> Cow<'_, str> {
     let line = text.rfind('\n').map_or(0, |at| at + 1);
-    match text.len() - line > LONGEST {
-        true => {
-            let from = boundary(text, text.len() - LONGEST);
-            format!("{}…{}", &text[..line], &text[from..]).into()
-        }
-        false => text.into(),
+    if text.len() - line > LONGEST {
+        let from = boundary(text, text.len() - LONGEST);
+        format!("{}…{}", &text[..line], &text[from..]).into()
+    } else {
+        text.into()
     }
 }
 
@@ -161,9 +160,12 @@ fn starts_of_lines(text: &str) -> Cow<'_, str> {
     if text.split('\n').all(|line| line.len() <= LONGEST) {
         return text.into();
     }
-    let cut = |line: &str| match line.len() > LONGEST {
-        true => format!("{}…", &line[..boundary(line, LONGEST)]),
-        false => line.to_owned(),
+    let cut = |line: &str| {
+        if line.len() > LONGEST {
+            format!("{}…", &line[..boundary(line, LONGEST)])
+        } else {
+            line.to_owned()
+        }
     };
     text.split('\n').map(cut).collect::<Vec<_>>().join("\n").into()
 }

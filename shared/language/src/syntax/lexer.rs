@@ -166,10 +166,7 @@ impl<'t> Lexer<'t> {
 
     /// Scans a line comment. Unless comments are kept, it becomes a newline token.
     fn line_comment(&mut self, start: usize) -> Option<Token> {
-        let kind = match self.keep_comments {
-            true => TokenKind::Comment,
-            false => TokenKind::Newline,
-        };
+        let kind = if self.keep_comments { TokenKind::Comment } else { TokenKind::Newline };
         match self.text[start..].iter().position(|byte| *byte == b'\n') {
             Some(length) => Some(self.token(kind, start, start + length + 1)),
             None if self.keep_comments => Some(self.token(kind, start, self.text.len())),

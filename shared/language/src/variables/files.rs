@@ -151,13 +151,12 @@ impl Gathering<'_> {
         };
         let file = self.sources.add(shown.clone(), text);
         let before = self.diagnostics.len();
-        let arguments = match shown.ends_with(".json") {
-            true => {
-                let (arguments, diagnostics) = parse_json_arguments(self.sources, file);
-                self.diagnostics.extend(diagnostics);
-                arguments
-            }
-            false => self.native_arguments(file, &shown),
+        let arguments = if shown.ends_with(".json") {
+            let (arguments, diagnostics) = parse_json_arguments(self.sources, file);
+            self.diagnostics.extend(diagnostics);
+            arguments
+        } else {
+            self.native_arguments(file, &shown)
         };
         if self.diagnostics.len() > before {
             // In a malformed file the end of a secret value is unknown, so withhold the whole file.

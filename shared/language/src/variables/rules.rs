@@ -194,9 +194,10 @@ fn error_message(
 ) -> Option<String> {
     let before = evaluation.diagnostics.len();
     let value = evaluation.expression(&rule.error_message);
-    match evaluation.diagnostics.len() > before {
-        true => words.invalid_message(),
-        false => message_of(evaluation, rule, &value, words),
+    if evaluation.diagnostics.len() > before {
+        words.invalid_message()
+    } else {
+        message_of(evaluation, rule, &value, words)
     }
 }
 

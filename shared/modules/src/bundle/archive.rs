@@ -119,9 +119,12 @@ pub(super) fn read_entries_with(
     bounds: Bounds,
     read_content: &mut ReadContent<'_>,
 ) -> Result<Entries, BundleError> {
-    let failed = |error: io::Error| match is_exceeded(&error) {
-        true => BundleError::TooLarge { limit: bounds.bytes, unit: "bytes" },
-        false => BundleError::Damaged(error),
+    let failed = |error: io::Error| {
+        if is_exceeded(&error) {
+            BundleError::TooLarge { limit: bounds.bytes, unit: "bytes" }
+        } else {
+            BundleError::Damaged(error)
+        }
     };
     let unpacked = Bounded { inner: tar, left: bounds.bytes };
     let mut archive = Archive::new(unpacked);
@@ -227,19 +230,19 @@ impl BundleFiles {
             let is_link = entry.is_symlink();
             let mut content = Vec::new();
             let read = Bounded { inner: entry, left }.read_to_end(&mut content);
-            read.map_err(|error| match is_exceeded(&error) {
-                true => BundleError::TooLarge { limit: bounds.bytes, unit: "bytes" },
-                false => BundleError::DamagedZip(error),
+            read.map_err(|error| {
+                if is_exceeded(&error) {
+                    BundleError::TooLarge { limit: bounds.bytes, unit: "bytes" }
+                } else {
+                    BundleError::DamagedZip(error)
+                }
             })?;
             left = left.saturating_sub(content.len() as u64);
-            match is_link {
-                true => {
-                    let target = String::from_utf8(content);
-                    links.insert(path, target.map_or(Link::Nowhere, Link::Relative));
-                }
-                false => {
-                    files.insert(path, BundleFile { content: content.into(), executable });
-                }
+            if is_link {
+                let target = String::from_utf8(content);
+                links.insert(path, target.map_or(Link::Nowhere, Link::Relative));
+            } else {
+                files.insert(path, BundleFile { content: content.into(), executable });
             }
         }
         Entries { files, links, markers: BTreeMap::new() }.resolve(bounds)

@@ -37,9 +37,10 @@ impl Mount {
         let kind = if part.is_empty() { GapKind::Submodule } else { GapKind::BrokenLink };
         let content =
             [kind.marker(), format!("\0{commit}\0{submodule}\0{part}").as_bytes()].concat();
-        match content.len() < PLACEHOLDER_LIMIT {
-            true => BundleFile { content: content.into(), executable: false },
-            false => kind.placeholder(),
+        if content.len() < PLACEHOLDER_LIMIT {
+            BundleFile { content: content.into(), executable: false }
+        } else {
+            kind.placeholder()
         }
     }
 }
@@ -109,9 +110,10 @@ impl BundleFiles {
             let path = format!("{}{separator}{}", mount.path, &path[mount.part.len()..]);
             self.files.insert(path, mounted(file));
         }
-        match self.files.len() as u64 > OUTLINE_BOUNDS.entries {
-            true => Err(BundleError::TooLarge { limit: OUTLINE_BOUNDS.entries, unit: "entries" }),
-            false => Ok(()),
+        if self.files.len() as u64 > OUTLINE_BOUNDS.entries {
+            Err(BundleError::TooLarge { limit: OUTLINE_BOUNDS.entries, unit: "entries" })
+        } else {
+            Ok(())
         }
     }
 }

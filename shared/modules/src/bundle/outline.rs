@@ -66,9 +66,10 @@ impl CommitFiles {
         let tar = &mut MultiGzDecoder::new(archive);
         let mut room = MAX_CONTENT_SIZE;
         let mut content = |path: &str, content: &mut dyn Read, size: u64| {
-            Ok(Some(match size <= room && is_needed(path) {
-                true => read_within(&mut room, content, size)?,
-                false => Stub { commit, size, path }.to_bytes(),
+            Ok(Some(if size <= room && is_needed(path) {
+                read_within(&mut room, content, size)?
+            } else {
+                Stub { commit, size, path }.to_bytes()
             }))
         };
         let entries =

@@ -65,9 +65,10 @@ impl BundleFiles {
             return Err(BundleError::EstateTooLarge { limit: bounds.entries, unit: "entries" });
         }
         let sizes = self.files.values().map(BundleFile::size);
-        match sizes.fold(count * TAR_OVERHEAD, u64::saturating_add) > bounds.bytes {
-            true => Err(BundleError::EstateTooLarge { limit: bounds.bytes, unit: "bytes" }),
-            false => Ok(()),
+        if sizes.fold(count * TAR_OVERHEAD, u64::saturating_add) > bounds.bytes {
+            Err(BundleError::EstateTooLarge { limit: bounds.bytes, unit: "bytes" })
+        } else {
+            Ok(())
         }
     }
 }

@@ -76,9 +76,10 @@ impl<'a> GitHubRevision<'a> {
         }
         let files = files.finish()?;
         // An archive does not include the content of submodules.
-        match files.get(".gitmodules").is_some_and(|file| !file.content.is_empty()) {
-            true => Err(PackageError::NoGit),
-            false => Ok(files),
+        if files.get(".gitmodules").is_some_and(|file| !file.content.is_empty()) {
+            Err(PackageError::NoGit)
+        } else {
+            Ok(files)
         }
     }
 

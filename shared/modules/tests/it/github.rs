@@ -86,11 +86,10 @@ async fn a_token_restores_them_through_the_api_or_the_module_is_refused() {
         ]);
         scene.packages.github_token = Some(Secret::new("token"));
         let outcome = scene.install().await;
-        match restored {
-            true => assert_eq!(scene.read(INSTALLED), "# subnets\n", "{:?}", outcome.errors),
-            false => {
-                outcome.assert_refused("Failed to download module", "it omits 0.tf and 200 other")
-            }
+        if restored {
+            assert_eq!(scene.read(INSTALLED), "# subnets\n", "{:?}", outcome.errors);
+        } else {
+            outcome.assert_refused("Failed to download module", "it omits 0.tf and 200 other");
         }
     }
 }

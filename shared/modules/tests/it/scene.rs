@@ -114,9 +114,10 @@ impl Scene {
         let all = diagnostics.iter().chain(installed.diagnostics.iter());
         for diagnostic in all.chain(installed.in_files.iter()) {
             let text = format!("{}: {}", diagnostic.summary, diagnostic.detail);
-            match diagnostic.is_error() {
-                true => outcome.errors.push(text),
-                false => outcome.warnings.push(text),
+            if diagnostic.is_error() {
+                outcome.errors.push(text);
+            } else {
+                outcome.warnings.push(text);
             }
         }
         outcome

@@ -194,9 +194,10 @@ pub async fn give_back(
     let file = state_file::write(&state, terraform_version).map_err(RunError::StateUnwritable)?;
     let serial = header.serial;
     replace(backend, held, file.into(), estate, header).await?;
-    match estate.retire(serial).await? {
-        true => Ok(Written { backup }),
-        false => Err(HandoverError::RecordsChanged(place)),
+    if estate.retire(serial).await? {
+        Ok(Written { backup })
+    } else {
+        Err(HandoverError::RecordsChanged(place))
     }
 }
 
@@ -253,11 +254,10 @@ async fn replace(
         return Ok(written.map(drop)?);
     }
     written?;
-    Err(match now == before {
-        true => {
-            let problem = "the server accepted the state but did not store it".to_owned();
-            BackendError::Unwritable { place: backend.place(), problem }.into()
-        }
-        false => HandoverError::Raced(backend.place()),
+    Err(if now == before {
+        let problem = "the server accepted the state but did not store it".to_owned();
+        BackendError::Unwritable { place: backend.place(), problem }.into()
+    } else {
+        HandoverError::Raced(backend.place())
     })
 }

@@ -22,10 +22,7 @@ impl OtherWorkspaces {
 
     /// `text`, followed by the workspaces if there are any. Neither it nor the result ends with a full stop.
     pub fn after(&self, text: impl fmt::Display) -> String {
-        match self.is_empty() {
-            true => text.to_string(),
-            false => format!("{text}.\n\n{self}"),
-        }
+        if self.is_empty() { text.to_string() } else { format!("{text}.\n\n{self}") }
     }
 }
 

@@ -304,9 +304,10 @@ impl TerraformState {
         let is_related = Pointer::find(&file).is_some()
             || has_lineage_of(&header, &file)
             || is_superseded(&header, &file);
-        match header.has_written_pointer() && has_content(&file) && !is_related {
-            true => Err(StateSourceError::Unrelated { place }.into()),
-            false => Ok(()),
+        if header.has_written_pointer() && has_content(&file) && !is_related {
+            Err(StateSourceError::Unrelated { place }.into())
+        } else {
+            Ok(())
         }
     }
 

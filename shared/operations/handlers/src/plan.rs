@@ -226,12 +226,13 @@ async fn cut_off(
     let others = Others::of(&context.estate, reading, &context.terms).await?;
     let dead = claims.into_iter().filter_map(|(address, claim)| {
         let TransactionStatus::Dead(body) = others.fate_of(claim) else { return None };
-        let remedy = match body.phase != Phase::Fenced && body.can_go_on(context.now()) {
-            true => format!(
+        let remedy = if body.phase != Phase::Fenced && body.can_go_on(context.now()) {
+            format!(
                 "Apply its plan {} again to resume. Otherwise the outcome is checked by the next apply that changes this instance, or by any apply after {}.",
                 body.plan, moment(body.expires)
-            ),
-            false => "The next apply of this estate checks the outcome, even if it has no changes.".to_owned(),
+            )
+        } else {
+            "The next apply of this estate checks the outcome, even if it has no changes.".to_owned()
         };
         let run = &body.run;
         let principal = &body.principal;

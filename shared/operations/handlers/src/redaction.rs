@@ -228,13 +228,12 @@ impl Redactor {
             let mut paths = Vec::new();
             while let Some((path, part)) = open.pop() {
                 let mut keys = part.as_map().into_iter().flat_map(|map| map.keys());
-                match text_of(&part).is_some_and(|text| is_secret(&text))
+                if text_of(&part).is_some_and(|text| is_secret(&text))
                     || keys.any(|key| self.whole.contains(&**key))
                 {
-                    true => paths.push(path),
-                    false => {
-                        part.for_each_child(|step, it| open.push((path.child(step), it.clone())))
-                    }
+                    paths.push(path);
+                } else {
+                    part.for_each_child(|step, it| open.push((path.child(step), it.clone())));
                 }
             }
             *value = value.mark_paths(paths.iter().map(|path| (path, Marks::CONCEALED)));

@@ -122,9 +122,10 @@ pub fn from_bundle(bundle: &Bundle) -> (Source, Diagnostics) {
         Some(saved.and_then(|json| serde_json::from_slice(json).ok()).unwrap_or_default());
     // The plan either passed the check or was made with the setting that skips it.
     inputs.ignore_required_version = true;
-    inputs.dialect = Some(match bundle.files.contains_key(OPENTOFU_MARKER) {
-        true => Dialect::OpenTofu,
-        false => Dialect::Terraform,
+    inputs.dialect = Some(if bundle.files.contains_key(OPENTOFU_MARKER) {
+        Dialect::OpenTofu
+    } else {
+        Dialect::Terraform
     });
     let (source, diagnostics) = from_fetched(&inputs);
     (Source { bundle: bundle.clone(), ..source }, diagnostics)
@@ -133,9 +134,10 @@ pub fn from_bundle(bundle: &Bundle) -> (Source, Diagnostics) {
 /// The files that diagnostics from validating or applying a plan refer to. Those read the plan's bundle, which may number its
 /// files differently than the directory that was planned.
 pub fn sources_of(diagnostics: &Diagnostics, bundle: &Bundle) -> Arc<Sources> {
-    match diagnostics.is_empty() {
-        true => Arc::default(),
-        false => from_bundle(bundle).0.configuration.sources.clone(),
+    if diagnostics.is_empty() {
+        Arc::default()
+    } else {
+        from_bundle(bundle).0.configuration.sources.clone()
     }
 }
 

@@ -153,9 +153,10 @@ impl Decoder {
         address: &ResourceInstance,
         stored: &StoredObject,
     ) -> Result<Object, Diagnostic> {
-        let current = match stored.schema_version == schema.version {
-            true => values::json::from_json(stored.attributes.as_bytes(), schema.ty()).ok(),
-            false => None,
+        let current = if stored.schema_version == schema.version {
+            values::json::from_json(stored.attributes.as_bytes(), schema.ty()).ok()
+        } else {
+            None
         };
         let value = match current {
             Some(value) => value,

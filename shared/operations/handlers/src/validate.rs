@@ -77,22 +77,21 @@ async fn run_stages(
         Err(error) => (None, Err(error.to_string())),
     };
     // Never start providers with the configuration of a plan that is not authentic.
-    let world = match genuine {
-        true => {
-            let saved = plan.contents_for_showing();
-            let (mut replanning, mut errors) =
-                replan(&context.unobserved(), saved, &ephemeral, waivers).await;
-            let recorded = records.as_ref().ok().map(|(reading, _)| &*reading.state);
-            let is_refused = records.as_ref().ok().is_none_or(|(reading, others)| {
-                check_records(saved, reading, others).iter().any(Verdict::is_reject)
-            });
-            if conceal_overtaken(&mut replanning, saved, recorded) && is_refused {
-                // The plan is refused anyway because its records have changed, and an error may quote a secret from one of them.
-                errors = Diagnostics::new();
-            }
-            Some((replanning, errors))
+    let world = if genuine {
+        let saved = plan.contents_for_showing();
+        let (mut replanning, mut errors) =
+            replan(&context.unobserved(), saved, &ephemeral, waivers).await;
+        let recorded = records.as_ref().ok().map(|(reading, _)| &*reading.state);
+        let is_refused = records.as_ref().ok().is_none_or(|(reading, others)| {
+            check_records(saved, reading, others).iter().any(Verdict::is_reject)
+        });
+        if conceal_overtaken(&mut replanning, saved, recorded) && is_refused {
+            // The plan is refused anyway because its records have changed, and an error may quote a secret from one of them.
+            errors = Diagnostics::new();
         }
-        false => None,
+        Some((replanning, errors))
+    } else {
+        None
     };
     require_uninterrupted(context)?;
     let facts = Facts {

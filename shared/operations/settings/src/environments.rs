@@ -15,11 +15,12 @@ use std::path::{Path, PathBuf};
 /// If it is not valid in all of those.
 pub fn check_environment(name: &str) -> Result<(), String> {
     let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c));
-    match is_plain && !name.split('.').any(str::is_empty) {
-        true => Ok(()),
-        false => Err(format!(
+    if is_plain && !name.split('.').any(str::is_empty) {
+        Ok(())
+    } else {
+        Err(format!(
             "{name:?} cannot name an environment; use letters, digits, `-`, `_` and single dots between them"
-        )),
+        ))
     }
 }
 
@@ -38,9 +39,10 @@ pub(crate) fn listed(names: &[String]) -> Result<BTreeSet<String>, String> {
             return Err(format!("`environments` has {name:?} twice; remove one"));
         }
     }
-    match environments.is_empty() {
-        true => Err("`environments` is empty; list some, or remove the table".to_owned()),
-        false => Ok(environments),
+    if environments.is_empty() {
+        Err("`environments` is empty; list some, or remove the table".to_owned())
+    } else {
+        Ok(environments)
     }
 }
 
@@ -55,12 +57,11 @@ pub(crate) fn found(
         return Err(format!("{file:?} contains `*`; write {PLACEHOLDER} in its place"));
     }
     let in_directory = |file: &String| Path::new(directory).join(file);
-    let (kind, patterns): (_, Vec<PathBuf>) = match directory.contains(PLACEHOLDER) {
-        true => (FileKind::Directory, vec![directory.into()]),
-        false => {
-            let patterns = entry.files().filter(|file| file.contains(PLACEHOLDER));
-            (FileKind::File, patterns.map(in_directory).collect())
-        }
+    let (kind, patterns): (_, Vec<PathBuf>) = if directory.contains(PLACEHOLDER) {
+        (FileKind::Directory, vec![directory.into()])
+    } else {
+        let patterns = entry.files().filter(|file| file.contains(PLACEHOLDER));
+        (FileKind::File, patterns.map(in_directory).collect())
     };
     let shared: BTreeSet<PathBuf> =
         entry.files().map(|file| normalize(&in_directory(file))).collect();

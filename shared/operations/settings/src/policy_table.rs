@@ -74,9 +74,10 @@ impl PolicyTable {
                 return Err("a policy must set either command = [\"PROGRAM\", …] or an opa table with program and bundle".to_owned());
             }
         }
-        match self.time_out.0 <= LONGEST {
-            true => Ok(()),
-            false => Err(format!("a policy can run for at most {LONGEST}s; reduce its time_out")),
+        if self.time_out.0 <= LONGEST {
+            Ok(())
+        } else {
+            Err(format!("a policy can run for at most {LONGEST}s; reduce its time_out"))
         }
     }
 
@@ -106,9 +107,12 @@ impl PolicyTable {
     /// on `PATH`.
     #[must_use]
     pub fn relative_to(&self, folder: &Path) -> PolicyTable {
-        let at = |program: &str| match program.contains('/') {
-            true => folder.join(program).to_string_lossy().into_owned(),
-            false => program.to_owned(),
+        let at = |program: &str| {
+            if program.contains('/') {
+                folder.join(program).to_string_lossy().into_owned()
+            } else {
+                program.to_owned()
+            }
         };
         let mut table = self.clone();
         if let Some(first) = table.command.first_mut() {

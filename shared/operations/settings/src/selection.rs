@@ -121,13 +121,14 @@ impl WorkspaceName {
             return Ok(of.clone());
         }
         let name = format!("{of}{SEPARATOR}{self}");
-        match project.estates.contains_key(&name) {
-            false => Ok(EstateName::new(&name)?),
-            true => Err(WorkspaceError::Taken {
+        if project.estates.contains_key(&name) {
+            Err(WorkspaceError::Taken {
                 workspace: self.to_string(),
                 estate: of.to_string(),
                 taken: name,
-            }),
+            })
+        } else {
+            Ok(EstateName::new(&name)?)
         }
     }
 }

@@ -238,9 +238,10 @@ impl Transactions {
     pub(crate) fn check(&self) -> Result<(), ProjectError> {
         // The lease is renewed after a third of its length, and the skew is subtracted from it
         // before each call.
-        match self.lease.0 > 2 * self.skew {
-            true => Ok(()),
-            false => Err(ProjectError::Lease { lease: self.lease.0, skew: self.skew }),
+        if self.lease.0 > 2 * self.skew {
+            Ok(())
+        } else {
+            Err(ProjectError::Lease { lease: self.lease.0, skew: self.skew })
         }
     }
 }

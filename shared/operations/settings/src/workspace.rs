@@ -98,9 +98,10 @@ impl WorkspaceName {
     /// The path of this workspace's state in a `local` backend. `path` is the default workspace's
     /// file, and `workspaces` is the directory of the others.
     pub fn state_file(&self, path: &str, workspaces: &str) -> String {
-        match self.is_default() {
-            true => path.to_owned(),
-            false => format!("{workspaces}/{self}/terraform.tfstate"),
+        if self.is_default() {
+            path.to_owned()
+        } else {
+            format!("{workspaces}/{self}/terraform.tfstate")
         }
     }
 }

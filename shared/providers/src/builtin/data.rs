@@ -50,32 +50,28 @@ fn unknown_id() -> Value {
 }
 
 fn output_of(input: &Value) -> Value {
-    match input.is_null() {
-        true => input.clone(),
-        false => Value::unknown(input.ty()),
-    }
+    if input.is_null() { input.clone() } else { Value::unknown(input.ty()) }
 }
 
 pub(super) fn plan(request: PlanResourceRequest) -> PlanResourceResponse {
     let mut requires_replace = Vec::new();
-    let planned_state = match request.proposed_new_state.is_null() {
-        true => request.proposed_new_state,
-        false => {
-            let mut planned = attributes(&request.proposed_new_state);
-            let prior = attributes(&request.prior_state);
-            let input = planned["input"].clone();
-            let replaced = planned["triggers_replace"] != prior["triggers_replace"];
-            if request.prior_state.is_null() || replaced {
-                if !request.prior_state.is_null() {
-                    requires_replace.push(Path::attribute("triggers_replace"));
-                }
-                planned.insert("id".into(), unknown_id());
-                planned.insert("output".into(), output_of(&input));
-            } else if input != prior["input"] {
-                planned.insert("output".into(), Value::unknown(input.ty()));
+    let planned_state = if request.proposed_new_state.is_null() {
+        request.proposed_new_state
+    } else {
+        let mut planned = attributes(&request.proposed_new_state);
+        let prior = attributes(&request.prior_state);
+        let input = planned["input"].clone();
+        let replaced = planned["triggers_replace"] != prior["triggers_replace"];
+        if request.prior_state.is_null() || replaced {
+            if !request.prior_state.is_null() {
+                requires_replace.push(Path::attribute("triggers_replace"));
             }
-            Value::object(planned)
+            planned.insert("id".into(), unknown_id());
+            planned.insert("output".into(), output_of(&input));
+        } else if input != prior["input"] {
+            planned.insert("output".into(), Value::unknown(input.ty()));
         }
+        Value::object(planned)
     };
     PlanResourceResponse {
         planned_state,

@@ -276,10 +276,8 @@ impl Https for HttpsClient {
     ) -> Result<Response<u64>, HttpsError> {
         let (answer, host) = self.adapted_to(&request).head(request).await?;
         let (head, body) = answer.into_parts();
-        let length = match head.status.is_success() {
-            true => self.copy(&host, body, limit, into).await?,
-            false => 0,
-        };
+        let length =
+            if head.status.is_success() { self.copy(&host, body, limit, into).await? } else { 0 };
         Ok(Response::from_parts(head, length))
     }
 

@@ -59,11 +59,10 @@ impl HttpsError {
 }
 
 fn advice(cause: &(dyn Error + 'static)) -> &'static str {
-    match is_untrusted(cause) {
-        true => {
-            " (if a private authority signs its certificate, set SSL_CERT_FILE to a bundle that includes it)"
-        }
-        false => ADVICE,
+    if is_untrusted(cause) {
+        " (if a private authority signs its certificate, set SSL_CERT_FILE to a bundle that includes it)"
+    } else {
+        ADVICE
     }
 }
 

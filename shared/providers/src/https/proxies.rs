@@ -191,10 +191,7 @@ fn proxy(variable: &str, text: &str) -> ParsedProxy {
             "invalid proxy in the environment variable {variable}: {why}; set it to a URL such as http://proxy.example.com:3128, or unset it"
         ))
     };
-    let with_scheme = match text.contains("://") {
-        true => text.to_owned(),
-        false => format!("http://{text}"),
-    };
+    let with_scheme = if text.contains("://") { text.to_owned() } else { format!("http://{text}") };
     let url: Url = with_scheme.parse().map_err(|_| refused("it is not a valid URL"))?;
     if !matches!(url.scheme(), "http" | "https") {
         return Err(refused(&format!("{} proxies are not supported", url.scheme())));

@@ -287,9 +287,10 @@ impl CliConfigSurroundings<'_> {
                     after.split_at(end.unwrap_or(after.len()))
                 }
             };
-            match name.is_empty() {
-                true => out.push('$'),
-                false => out.push_str(&(self.variable)(name).unwrap_or_default()),
+            if name.is_empty() {
+                out.push('$');
+            } else {
+                out.push_str(&(self.variable)(name).unwrap_or_default());
             }
             rest = tail;
         }

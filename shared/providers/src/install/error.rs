@@ -206,10 +206,7 @@ fn modules_hint(provider: &ProviderAddress) -> String {
 
 fn list(locations: &[String]) -> String {
     let lines: String = locations.iter().map(|location| format!("\n  - {location}")).collect();
-    match lines.is_empty() {
-        true => String::new(),
-        false => format!("\n{lines}"),
-    }
+    if lines.is_empty() { String::new() } else { format!("\n{lines}") }
 }
 
 fn wrong(got: &PackageHash, expected: &[PackageHash]) -> String {

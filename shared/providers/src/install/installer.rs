@@ -95,10 +95,7 @@ impl Installer {
                 Err(error) => errors.push(error),
             }
         }
-        match errors.is_empty() {
-            true => Ok(locks),
-            false => Err(errors),
-        }
+        if errors.is_empty() { Ok(locks) } else { Err(errors) }
     }
 
     /// Selects the version to install. Returns `None` if the provider needs no installation.

@@ -106,12 +106,11 @@ impl fmt::Display for Locks {
         for (address, lock) in &self.0 {
             write!(f, "\nprovider \"{address}\" {{\n")?;
             let constraints = lock.constraints.to_string();
-            match constraints.is_empty() {
-                true => writeln!(f, "  version = \"{}\"", lock.version)?,
-                false => {
-                    writeln!(f, "  version     = \"{}\"", lock.version)?;
-                    writeln!(f, "  constraints = \"{constraints}\"")?;
-                }
+            if constraints.is_empty() {
+                writeln!(f, "  version = \"{}\"", lock.version)?;
+            } else {
+                writeln!(f, "  version     = \"{}\"", lock.version)?;
+                writeln!(f, "  constraints = \"{constraints}\"")?;
             }
             if !lock.hashes.is_empty() {
                 f.write_str("  hashes = [\n")?;

@@ -91,15 +91,19 @@ impl Installer {
             expected,
         };
         let authentication = match expected {
-            Expected::Listed { archive, signer, .. } => match archive == packed {
-                true => signer.map_or(Authentication::VerifiedChecksum, Authentication::Signed),
-                false => return Err(wrong(packed, vec![archive])),
-            },
+            Expected::Listed { archive, signer, .. } => {
+                if archive == packed {
+                    signer.map_or(Authentication::VerifiedChecksum, Authentication::Signed)
+                } else {
+                    return Err(wrong(packed, vec![archive]));
+                }
+            }
             Expected::AnyOf(hashes) => {
                 let unpacked = hash(PackageHash::of_archive).await.map_err(unreadable)?;
-                match hashes.contains(&packed) || hashes.contains(&unpacked) {
-                    true => Authentication::VerifiedChecksum,
-                    false => return Err(wrong(packed, hashes)),
+                if hashes.contains(&packed) || hashes.contains(&unpacked) {
+                    Authentication::VerifiedChecksum
+                } else {
+                    return Err(wrong(packed, hashes));
                 }
             }
             Expected::Anything => Authentication::Unauthenticated,

@@ -125,9 +125,10 @@ pub(super) fn extract(
     to: impl io::Write + Send,
 ) -> Result<Vec<u8>, UnpackError> {
     let mut to = Sha256Writer::new(to);
-    match entry.size < LARGE {
-        true => entry.extract(reader, &mut to)?,
-        false => write_behind(&mut to, |queue| entry.extract(reader, queue))??,
+    if entry.size < LARGE {
+        entry.extract(reader, &mut to)?;
+    } else {
+        write_behind(&mut to, |queue| entry.extract(reader, queue))??;
     }
     Ok(to.finish())
 }

@@ -95,11 +95,10 @@ fn parse(text: &str) -> Result<(Version, usize), &'static str> {
             let valid = text.split('.').all(|id| {
                 !id.is_empty() && id.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-')
             });
-            match valid {
-                true => Ok(text.to_owned()),
-                false => {
-                    Err("prerelease and build metadata may contain only letters, digits, - and .")
-                }
+            if valid {
+                Ok(text.to_owned())
+            } else {
+                Err("prerelease and build metadata may contain only letters, digits, - and .")
             }
         }
     };

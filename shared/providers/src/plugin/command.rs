@@ -117,15 +117,16 @@ async fn follow(mut reader: impl AsyncRead + Unpin, output: ShowLine<'_>) {
     let mut line = Vec::new();
     let mut buffer = vec![0; 8 * 1024];
     loop {
-        let read = match line.is_empty() {
-            true => reader.read(&mut buffer).await,
-            false => match tokio::time::timeout(PARTIAL_LINE, reader.read(&mut buffer)).await {
+        let read = if line.is_empty() {
+            reader.read(&mut buffer).await
+        } else {
+            match tokio::time::timeout(PARTIAL_LINE, reader.read(&mut buffer)).await {
                 Ok(read) => read,
                 Err(_) => {
                     emit_partial(&mut line);
                     continue;
                 }
-            },
+            }
         };
         let Ok(read @ 1..) = read else { break };
         for byte in &buffer[..read] {
@@ -153,9 +154,10 @@ fn find(
 ) -> Result<PathBuf, CommandError> {
     let program = &command.program;
     if program.contains('/') {
-        return match command.directory.join(program).exists() {
-            true => Ok(PathBuf::from(program)),
-            false => Err(CommandError::NoFile { program: program.clone() }),
+        return if command.directory.join(program).exists() {
+            Ok(PathBuf::from(program))
+        } else {
+            Err(CommandError::NoFile { program: program.clone() })
         };
     }
     let path = inherited.iter().find(|(name, _)| name == "PATH").map(|(_, value)| value);

@@ -611,13 +611,14 @@ impl Provider for PluginProvider {
         let call = &methods::STOP;
         let answer: wire::stop_provider::Response =
             self.client.call(call, wire::stop_provider::Request {}).await?;
-        match answer.error.is_empty() {
-            true => Ok(()),
-            false => Err(ProviderError::Transport {
+        if answer.error.is_empty() {
+            Ok(())
+        } else {
+            Err(ProviderError::Transport {
                 provider: self.client.address.clone(),
                 call: call.name,
                 detail: answer.error,
-            }),
+            })
         }
     }
 

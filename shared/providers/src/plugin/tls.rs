@@ -89,11 +89,12 @@ impl ServerCertVerifier for PinnedCertificate {
         _ocsp_response: &[u8],
         _now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        match *end_entity == self.pinned {
-            true => Ok(ServerCertVerified::assertion()),
-            false => Err(Error::InvalidCertificate(CertificateError::Other(OtherError(Arc::new(
+        if *end_entity == self.pinned {
+            Ok(ServerCertVerified::assertion())
+        } else {
+            Err(Error::InvalidCertificate(CertificateError::Other(OtherError(Arc::new(
                 NotThePlugin,
-            ))))),
+            )))))
         }
     }
     fn verify_tls12_signature(

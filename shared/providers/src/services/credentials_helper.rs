@@ -186,9 +186,10 @@ impl CredentialsHelper {
         }
         if !status.success() {
             let said = String::from_utf8_lossy(&error_output).trim().to_owned();
-            let said = match said.is_empty() {
-                true => format!("it failed with {status} and no error message"),
-                false => said,
+            let said = if said.is_empty() {
+                format!("it failed with {status} and no error message")
+            } else {
+                said
             };
             return Err(HelperError::Failed { program: program.to_owned(), said });
         }

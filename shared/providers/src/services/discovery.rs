@@ -154,9 +154,10 @@ impl Services {
                 .map(String::as_str)
                 .collect();
             let host = host.clone();
-            return Err(match others.is_empty() {
-                true => DiscoveryError::NotOffered { host, service },
-                false => DiscoveryError::OtherVersion { host, service, offered: others.join(", ") },
+            return Err(if others.is_empty() {
+                DiscoveryError::NotOffered { host, service }
+            } else {
+                DiscoveryError::OtherVersion { host, service, offered: others.join(", ") }
             });
         };
         let unusable = |detail: String| DiscoveryError::Unusable { host: host.clone(), detail };

@@ -43,15 +43,17 @@ pub struct Unauthorized {
 
 fn unauthorized(host: &HostName, given: bool, helper: Option<&str>) -> String {
     let variable = host.as_str().replace('-', "__").replace('.', "_");
-    let wanted = match given {
-        true => format!("host {host} rejected the given authentication credentials"),
-        false => format!("host {host} requires authentication credentials"),
+    let wanted = if given {
+        format!("host {host} rejected the given authentication credentials")
+    } else {
+        format!("host {host} requires authentication credentials")
     };
     let helper = helper.map(|helper| format!(" ({helper})")).unwrap_or_default();
     // A port cannot be part of a variable's name.
-    let variable = match variable.contains(':') {
-        true => String::new(),
-        false => format!("the environment variable TF_TOKEN_{variable} or "),
+    let variable = if variable.contains(':') {
+        String::new()
+    } else {
+        format!("the environment variable TF_TOKEN_{variable} or ")
     };
     format!(
         "{wanted}{helper}: set a token in {variable}a credentials block of the CLI configuration"

@@ -62,10 +62,7 @@ impl Scene {
             .iter()
             .map(|(ty, c)| (ProviderAddress::implied(ty), c.parse().unwrap()))
             .collect();
-        let mode = match upgrade {
-            true => InstallMode::Upgrade,
-            false => InstallMode::Locked,
-        };
+        let mode = if upgrade { InstallMode::Upgrade } else { InstallMode::Locked };
         let request = InstallRequest { requirements: &requirements, locks, mode };
         self.installer.install(request, &mut |_: InstallEvent<'_>| {}).await
     }

@@ -36,9 +36,10 @@ fn serve(scene: &Scene, root: &Path, folder: &Path) {
             continue;
         }
         let content = std::fs::read(&path).unwrap();
-        let page = match path.extension().is_some_and(|e| e == "json") {
-            true => Page::json(String::from_utf8(content).unwrap()),
-            false => Page::file(content),
+        let page = if path.extension().is_some_and(|e| e == "json") {
+            Page::json(String::from_utf8(content).unwrap())
+        } else {
+            Page::file(content)
         };
         let name = path.strip_prefix(root).unwrap().to_str().unwrap();
         scene.registry.site.put(format!("/mirror/{name}"), page);

@@ -138,9 +138,10 @@ async fn join<T>(futures: Vec<impl Future<Output = T>>) -> Vec<T> {
                 *result = Some(value);
             }
         }
-        match waiting.iter().all(|(_, result)| result.is_some()) {
-            true => std::task::Poll::Ready(()),
-            false => std::task::Poll::Pending,
+        if waiting.iter().all(|(_, result)| result.is_some()) {
+            std::task::Poll::Ready(())
+        } else {
+            std::task::Poll::Pending
         }
     })
     .await;

@@ -73,15 +73,14 @@ async fn nothing_that_is_not_whole_stays() {
     ] {
         scene.registry.site.put(x.archive_path(LINUX), page);
         let error = scene.refusal(&[("x", "")]).await;
-        match cut {
-            true => assert!(
+        if cut {
+            assert!(
                 matches!(&error, InstallError::Download { reason: DownloadError::Https(_), .. }),
                 "{error}"
-            ),
-            false => {
-                assert!(matches!(error, InstallError::WrongPackage { .. }), "{error}");
-                assert!(error.to_string().contains("archive has incorrect checksum zh:"));
-            }
+            );
+        } else {
+            assert!(matches!(error, InstallError::WrongPackage { .. }), "{error}");
+            assert!(error.to_string().contains("archive has incorrect checksum zh:"));
         }
         assert_eq!(error.summary(), "Failed to install provider");
         assert_eq!(scene.files(), Vec::<std::path::PathBuf>::new());

@@ -220,9 +220,8 @@ async fn a_source_that_fails_is_reported_as_such_and_leaves_nothing() {
     let scene = Scene::new();
     let archive = large_archive();
     let lock = lock(scene.hash(&archive, PackageHash::of_archive_bytes));
-    let fail = |range: Range<u64>| match range.start == 16 << 20 {
-        true => Err(io::ErrorKind::ConnectionReset.into()),
-        false => Ok(()),
+    let fail = |range: Range<u64>| {
+        if range.start == 16 << 20 { Err(io::ErrorKind::ConnectionReset.into()) } else { Ok(()) }
     };
     let error = scene.install_from(Source(&archive, &fail), &lock).await.unwrap_err();
     let InstallError::Files { source, .. } = error else { panic!("{error}") };

@@ -73,9 +73,10 @@ impl EstateLabel {
         let well_ended =
             ends.iter().all(|end| end.is_some_and(|byte| byte.is_ascii_alphanumeric()));
         let inside = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.');
-        match well_ended && estate.len() <= 63 && estate.bytes().all(inside) {
-            true => Ok(Self(estate.to_owned())),
-            false => Err(Refusal::EstateNotALabel { estate: estate.to_owned() }),
+        if well_ended && estate.len() <= 63 && estate.bytes().all(inside) {
+            Ok(Self(estate.to_owned()))
+        } else {
+            Err(Refusal::EstateNotALabel { estate: estate.to_owned() })
         }
     }
 
@@ -94,10 +95,7 @@ pub(super) fn check_namespace(name: &str) -> Result<(), Refusal> {
         && name.bytes().all(inside)
         && !name.starts_with('-')
         && !name.ends_with('-');
-    match sound {
-        true => Ok(()),
-        false => Err(Refusal::NamespaceName { namespace: name.to_owned() }),
-    }
+    if sound { Ok(()) } else { Err(Refusal::NamespaceName { namespace: name.to_owned() }) }
 }
 
 #[cfg(test)]

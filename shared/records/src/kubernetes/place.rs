@@ -31,10 +31,7 @@ impl Place {
 
     /// Quotes `text` for a POSIX shell if necessary.
     pub(super) fn word(text: &str) -> String {
-        match is_plain(text) {
-            true => text.to_owned(),
-            false => format!("'{}'", text.replace('\'', r"'\''")),
-        }
+        if is_plain(text) { text.to_owned() } else { format!("'{}'", text.replace('\'', r"'\''")) }
     }
 }
 

@@ -252,12 +252,13 @@ impl KubernetesStore {
         splits: bool,
     ) -> Result<Version, StoreError> {
         self.estate.check_key(key)?;
-        let seen = match expected.is_absent() {
-            true => None,
-            false => match SecretVersion::parse(expected) {
+        let seen = if expected.is_absent() {
+            None
+        } else {
+            match SecretVersion::parse(expected) {
                 Some(seen) => Some(seen),
                 None => return Err(self.conflict(key, expected).await?),
-            },
+            }
         };
         let packed = Packed::new(body);
         let size = packed.content.len();
@@ -300,9 +301,10 @@ impl KubernetesStore {
         let name = secret.metadata.name.as_deref().unwrap_or_default();
         let mut doubt = None;
         for attempt in 1..=ATTEMPTS {
-            let sent = match expected.is_absent() {
-                true => self.requests.create(secret).await,
-                false => self.requests.replace(name, secret).await,
+            let sent = if expected.is_absent() {
+                self.requests.create(secret).await
+            } else {
+                self.requests.replace(name, secret).await
             };
             match sent {
                 Ok(written) => {

@@ -90,9 +90,10 @@ impl Commands {
     /// The bucket's ARN. A bucket that is given by name is assumed to be in the `aws` partition.
     #[must_use]
     pub fn bucket_arn(&self) -> String {
-        match self.bucket.starts_with("arn:") {
-            true => self.bucket.clone(),
-            false => format!("arn:aws:s3:::{}", self.bucket),
+        if self.bucket.starts_with("arn:") {
+            self.bucket.clone()
+        } else {
+            format!("arn:aws:s3:::{}", self.bucket)
         }
     }
 }
@@ -194,8 +195,9 @@ pub(super) fn quote(word: &str) -> String {
         c.is_ascii_alphanumeric()
             || matches!(c, '-' | '_' | '.' | '/' | ':' | '=' | ',' | '@' | '+')
     };
-    match !word.is_empty() && word.chars().all(is_plain) {
-        true => word.to_owned(),
-        false => format!("'{}'", word.replace('\'', r"'\''")),
+    if !word.is_empty() && word.chars().all(is_plain) {
+        word.to_owned()
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
     }
 }

@@ -44,15 +44,12 @@ pub(super) fn key_remedy(denial: &Denial, commands: &Commands) -> Remedy {
         ),
         (PolicyKind::Resource, how) => {
             let undisclosed = how == BlameKind::Undisclosed;
-            let advice = match undisclosed {
-                true => {
-                    "For cross-account access, check that the key exists in that region, and ask its owner to allow \
+            let advice = if undisclosed {
+                "For cross-account access, check that the key exists in that region, and ask its owner to allow \
                      it in the key policy. The identity's own policy must also allow it."
-                }
-                false => {
-                    "Ask the key's administrator to allow the identity to use the key, with a grant or in the key \
+            } else {
+                "Ask the key's administrator to allow the identity to use the key, with a grant or in the key \
                      policy."
-                }
             };
             match denial.principal.as_deref().and_then(commands::grantee) {
                 Some(grantee) if !undisclosed => Remedy::command(

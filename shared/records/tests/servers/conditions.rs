@@ -271,13 +271,10 @@ async fn many_bodies_are_read_in_parallel_and_within_the_bound() {
 #[tokio::test]
 async fn all_bodies_or_an_error() {
     let (store, _proxy) = behind(Server::SeaweedFs, nothing, |seen| {
-        match seen.is_read() && seen.target.contains("/r/17") {
-            true => error(
-                "500 Internal Server Error",
-                "InternalError",
-                "We encountered an internal error.",
-            ),
-            false => Fault::Passes,
+        if seen.is_read() && seen.target.contains("/r/17") {
+            error("500 Internal Server Error", "InternalError", "We encountered an internal error.")
+        } else {
+            Fault::Passes
         }
     })
     .await;

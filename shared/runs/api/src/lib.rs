@@ -198,9 +198,10 @@ impl<'a> Api<'a> {
                 Some(_) => Box::pin(self.handle_trial(route, request)).await?,
                 None => self.dispatch(route, request).await?,
             };
-            match response_size::fits(&response.body) {
-                true => Ok(response),
-                false => Err(ApiError::ResponseTooLarge),
+            if response_size::fits(&response.body) {
+                Ok(response)
+            } else {
+                Err(ApiError::ResponseTooLarge)
             }
         })
     }
@@ -255,9 +256,10 @@ impl<'a> Api<'a> {
     ) -> Result<&'r Principal, ApiError> {
         let principal = request.principal.as_ref().ok_or(ApiError::Nobody)?;
         let known = self.deployment.estates.contains_key(estate.0.as_str());
-        match known && self.deployment.permits(principal, action, &estate.0) {
-            true => Ok(principal),
-            false => Err(ApiError::Forbidden { action, estate: estate.0.to_string() }),
+        if known && self.deployment.permits(principal, action, &estate.0) {
+            Ok(principal)
+        } else {
+            Err(ApiError::Forbidden { action, estate: estate.0.to_string() })
         }
     }
 }

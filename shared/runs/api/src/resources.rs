@@ -169,9 +169,10 @@ impl Api<'_> {
         let mut estates = self.readable_estates(request)?;
         let action = if estates.is_empty() { Action::Read } else { Action::Resources };
         estates.retain(|estate| self.permitted_details(request, estate).is_ok());
-        match estates.is_empty() {
-            true => Err(ApiError::ForbiddenEverywhere { action, principal: principal.to_string() }),
-            false => Ok(estates),
+        if estates.is_empty() {
+            Err(ApiError::ForbiddenEverywhere { action, principal: principal.to_string() })
+        } else {
+            Ok(estates)
         }
     }
 }

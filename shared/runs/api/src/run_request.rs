@@ -50,10 +50,7 @@ pub(super) struct RunRequest {
 
 impl RunRequest {
     pub(super) fn of(request: &ApiRequest) -> Result<RunRequest, ApiError> {
-        match request.is_form() {
-            true => RunRequest::of_form(request.fields()),
-            false => request.parsed(),
-        }
+        if request.is_form() { RunRequest::of_form(request.fields()) } else { request.parsed() }
     }
 
     /// An empty field counts as absent, because a browser sends every field of a form.

@@ -333,8 +333,9 @@ impl Api<'_> {
 pub(super) fn begun(request: &ApiRequest, to_root: &str, state: &StoredRun) -> ApiResponse {
     let run = state.id.as_str();
     let estate = in_query(state.estate.0.as_str());
-    match request.is_form() {
-        true => ApiResponse::see_other(format!("{to_root}runs/{run}?estate={estate}")),
-        false => ApiResponse::json(202, &Started { run: run.to_owned() }),
+    if request.is_form() {
+        ApiResponse::see_other(format!("{to_root}runs/{run}?estate={estate}"))
+    } else {
+        ApiResponse::json(202, &Started { run: run.to_owned() })
     }
 }

@@ -37,9 +37,10 @@ pub async fn after_refusal(
     let mut is_stopped = false;
     let decide = async |step: &mut Step<'_>| {
         is_stopped = name == StepName::Apply && step.state.request.stopped_by.is_some();
-        match is_stopped {
-            true => Ok(Answer::Continue { run: step.run.clone() }),
-            false => decide(step, name, &refusal).await,
+        if is_stopped {
+            Ok(Answer::Continue { run: step.run.clone() })
+        } else {
+            decide(step, name, &refusal).await
         }
     };
     let answer = step(environment, Invocation { run }, decide).await?;

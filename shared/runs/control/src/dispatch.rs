@@ -186,9 +186,10 @@ impl Dispatcher<'_> {
                     failures.extend(Box::pin(outbox.note_order(&run, kind)).await?);
                     failures.extend(outbox.start_executions(self.executions).await);
                 }
-                match plan_early {
-                    true => Response::PlanEarly { answer, plan_early },
-                    false => Response::Order(answer),
+                if plan_early {
+                    Response::PlanEarly { answer, plan_early }
+                } else {
+                    Response::Order(answer)
                 }
             }
             Request::Reconcile(invocation) => {

@@ -47,9 +47,10 @@ impl Author {
 
 /// A principal without its account or issuer: `user/ada` for `arn:aws:iam::111122223333:user/ada`.
 pub fn short_name(principal: &str) -> &str {
-    let name = match principal.starts_with("arn:") {
-        true => principal.splitn(6, ':').nth(5),
-        false => principal.split_once('#').map(|(_, subject)| subject),
+    let name = if principal.starts_with("arn:") {
+        principal.splitn(6, ':').nth(5)
+    } else {
+        principal.split_once('#').map(|(_, subject)| subject)
     };
     name.unwrap_or(principal)
 }

@@ -120,9 +120,10 @@ impl Run {
 
     /// The estates downstream, for the run of a pull request and for a run that destroys.
     pub fn downstream(&self) -> &BTreeSet<EstateReference> {
-        match self.request.options.destroy {
-            true => &self.request.downstream,
-            false => &self.progress.downstream,
+        if self.request.options.destroy {
+            &self.request.downstream
+        } else {
+            &self.progress.downstream
         }
     }
 

@@ -81,8 +81,9 @@ frozen! {
 pub(super) fn refuse_variables<'a, E: de::Error>(
     steps: impl IntoIterator<Item = &'a working::AccessTable>,
 ) -> Result<(), E> {
-    match steps.into_iter().all(|step| step.variables.is_empty()) {
-        true => Ok(()),
-        false => Err(E::unknown_field("variables", &["role", "environment"])),
+    if steps.into_iter().all(|step| step.variables.is_empty()) {
+        Ok(())
+    } else {
+        Err(E::unknown_field("variables", &["role", "environment"]))
     }
 }

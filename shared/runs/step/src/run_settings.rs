@@ -86,12 +86,13 @@ fn refuse_other_estate(
     workspace: &WorkspaceName,
 ) -> Result<(), WorkspaceError> {
     let records = workspace.estate(estate, &Project::default())?;
-    match deployment.estates.contains_key(records.as_str()) {
-        false => Ok(()),
-        true => Err(WorkspaceError::Deployed {
+    if deployment.estates.contains_key(records.as_str()) {
+        Err(WorkspaceError::Deployed {
             workspace: workspace.to_string(),
             estate: estate.to_string(),
             owner: records.to_string(),
-        }),
+        })
+    } else {
+        Ok(())
     }
 }

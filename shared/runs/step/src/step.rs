@@ -388,10 +388,7 @@ pub fn refuse_stopped<R>(state: &Run<R>) -> Result<(), StepError> {
 /// Fails if the run did not start within [`BEGINS_WITHIN`] of its request.
 fn refuse_late(state: &Run, clock: &dyn Clock) -> Result<(), StepError> {
     let late = || clock.seconds() - state.request.requested > BEGINS_WITHIN;
-    match state.status() == Status::Requested && late() {
-        true => Err(StepError::Late),
-        false => Ok(()),
-    }
+    if state.status() == Status::Requested && late() { Err(StepError::Late) } else { Ok(()) }
 }
 
 async fn open(

@@ -146,9 +146,10 @@ impl RunStates {
             position = state.progress.notes.len();
         }
         for log in &mut state.progress.logs {
-            log.notes_before = match is_undecided || log.step == StepName::Plan {
-                true => log.notes_before.min(position),
-                false => log.notes_before.max(position).saturating_add(rendering.text.iter().len()),
+            log.notes_before = if is_undecided || log.step == StepName::Plan {
+                log.notes_before.min(position)
+            } else {
+                log.notes_before.max(position).saturating_add(rendering.text.iter().len())
             };
         }
         state.progress.notes.splice(position..position, rendering.text);

@@ -139,9 +139,8 @@ async fn a_run_is_listed_before_it_is_there_and_once() {
     let answer = {
         let torn_off = torn_off.clone();
         // The first request is interrupted after its first write.
-        move |_: &Write| match torn_off.swap(false, Ordering::SeqCst) {
-            true => Answer::Lose,
-            false => Answer::Deliver,
+        move |_: &Write| {
+            if torn_off.swap(false, Ordering::SeqCst) { Answer::Lose } else { Answer::Deliver }
         }
     };
     let store = Arc::new(ObservedStore::new(MemoryStore::new(), answer));
@@ -256,9 +255,10 @@ async fn nor_who_wrote_what_an_older_push_brought_and_nobody_has_applied() {
         clock.advance(60);
         states.begin(new("r2", "network", by("ada"))).await.unwrap();
         let decided = decide(&states, &state, Decision::Approved, &ada()).await;
-        match refused {
-            true => assert!(matches!(decided, Err(ApprovalError::OwnChange { .. })), "{ended}"),
-            false => assert!(decided.is_ok(), "{ended}: {decided:?}"),
+        if refused {
+            assert!(matches!(decided, Err(ApprovalError::OwnChange { .. })), "{ended}");
+        } else {
+            assert!(decided.is_ok(), "{ended}: {decided:?}");
         }
     }
 }

@@ -63,13 +63,12 @@ impl CommitRange {
             commits: Some(Vec::new()),
             contains_base: true,
         };
-        let forward = match base == head {
-            true => nothing(),
-            false => repository.additions(base, head).await?,
-        };
-        let backward = match forward.contains_base {
-            true => nothing(),
-            false => repository.additions(head, base).await?,
+        let forward =
+            if base == head { nothing() } else { repository.additions(base, head).await? };
+        let backward = if forward.contains_base {
+            nothing()
+        } else {
+            repository.additions(head, base).await?
         };
         let is_ahead = |side: &Additions| side.comparison != Comparison::Contained;
         let order = CommitOrder::of(is_ahead(&forward), is_ahead(&backward));

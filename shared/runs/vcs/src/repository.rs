@@ -181,11 +181,10 @@ pub async fn resolve(
         RevisionName::Ref(name) => branch_or_tag(repository, name).await?,
         RevisionName::Hash(sha) => sha.clone(),
     };
-    match sha == head
-        || found(repository.compare(&head, &sha).await)? == Some(Comparison::Contained)
-    {
-        true => Ok(commit(sha)),
-        false => Err(RepositoryError::OffBranch { name: name.clone(), branch: branch.clone() }),
+    if sha == head || found(repository.compare(&head, &sha).await)? == Some(Comparison::Contained) {
+        Ok(commit(sha))
+    } else {
+        Err(RepositoryError::OffBranch { name: name.clone(), branch: branch.clone() })
     }
 }
 

@@ -260,9 +260,10 @@ async fn reject(
 /// Chooses the name of the apply's session. The plan is not authenticated yet. That is safe, because the role is the same under
 /// either name and a forged plan is never applied.
 fn session_name(settings: &DeployedEstate, plan: &SavedPlan) -> SessionName {
-    match settings.apply.role.is_some() && needs_fixed_session(plan) {
-        true => SessionName::Fixed,
-        false => SessionName::OfRun,
+    if settings.apply.role.is_some() && needs_fixed_session(plan) {
+        SessionName::Fixed
+    } else {
+        SessionName::OfRun
     }
 }
 
@@ -280,9 +281,10 @@ async fn conclude(
     let view = PlanVerdicts { plan: outcome.plan.id.as_str(), verdicts: &outcome.verdicts };
     let rejected = outcome.verdicts.iter().any(Verdict::is_reject);
     let mut step_output = StepOutput::default();
-    step_output = match rejected {
-        true => step_output.verdicts(view.plan, view.verdicts)?,
-        false => step_output.checked(view.verdicts),
+    step_output = if rejected {
+        step_output.verdicts(view.plan, view.verdicts)?
+    } else {
+        step_output.checked(view.verdicts)
     };
     step_output = step_output.standing(&outcome.progress);
     let sources = source::sources_of(&outcome.diagnostics, &outcome.plan.bundle);

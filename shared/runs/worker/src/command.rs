@@ -68,9 +68,10 @@ impl fmt::Display for End {
 impl Finished {
     /// A sentence that starts with `subject`, and the output.
     pub(crate) fn describe(&self, subject: &str) -> String {
-        match self.output.is_empty() {
-            true => format!("{subject} {}.", self.end),
-            false => format!("{subject} {}:\n\n{}", self.end, self.output),
+        if self.output.is_empty() {
+            format!("{subject} {}.", self.end)
+        } else {
+            format!("{subject} {}:\n\n{}", self.end, self.output)
         }
     }
 }

@@ -39,10 +39,13 @@ pub(crate) async fn note_read(
     }
     let awaited = step.state.progress.awaited.as_ref();
     let is_early = awaited.is_some_and(|awaited| !read.is_subset(awaited));
-    step.note(StepOutput::default(), |state| match is_early {
-        // The set only grows from one attempt to the next, so the number of attempts is finite.
-        true => state.progress.read.extend(read.iter().cloned()),
-        false => state.progress.read.clone_from(&read),
+    step.note(StepOutput::default(), |state| {
+        if is_early {
+            // The set only grows from one attempt to the next, so the number of attempts is finite.
+            state.progress.read.extend(read.iter().cloned())
+        } else {
+            state.progress.read.clone_from(&read)
+        }
     })
     .await?;
     Ok(is_early)

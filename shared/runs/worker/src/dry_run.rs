@@ -120,9 +120,10 @@ async fn check_state(
     };
     let result: Result<_, StepError> = Box::pin(read).await;
     // The resolver reports an unreadable state only as text, and the caller has to know its cause.
-    let backend_error = match result.is_err() || caveat.is_some() {
-        true => Box::pin(state.terraform.read()).await.err(),
-        false => None,
+    let backend_error = if result.is_err() || caveat.is_some() {
+        Box::pin(state.terraform.read()).await.err()
+    } else {
+        None
     };
     diagnostics.extend(caveat.filter(|_| backend_error.is_none()));
     step.redact(inputs);

@@ -89,9 +89,10 @@ impl Resolution<'_> {
             return Ok(Answer::Rejected { run: step.run.clone(), code });
         }
         let adopts = step.origin()?.options.adopt.is_some();
-        let diagnostics = match is_done {
-            true => Diagnostics::new(),
-            false => self.carry_out(step, &address, unresolved).await?,
+        let diagnostics = if is_done {
+            Diagnostics::new()
+        } else {
+            self.carry_out(step, &address, unresolved).await?
         };
         let sources = &self.source.configuration.sources;
         let step_output =
@@ -100,9 +101,10 @@ impl Resolution<'_> {
             return step.failed("apply", step_output).await;
         }
         inventory::publish(step, estate, &saved.plan).await;
-        let done = match adopts {
-            true => format!("Adopted {address}."),
-            false => format!("Dismissed the unresolved changes of {address}."),
+        let done = if adopts {
+            format!("Adopted {address}.")
+        } else {
+            format!("Dismissed the unresolved changes of {address}.")
         };
         step.note(step_output.applied(&done, None), |_| {}).await?;
         Ok(Answer::Success { run: step.run.clone() })

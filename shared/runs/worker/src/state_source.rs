@@ -331,9 +331,10 @@ async fn wrong_workspace(
     if !has_others || listed.contains(workspace.as_str()) {
         return Ok(None);
     }
-    let confirm = match workspace.is_default() {
-        true => "set workspace = \"default\" in deployment.toml".to_owned(),
-        false => format!("run `{PLUMB} workspace new {workspace}` on the deployment's records"),
+    let confirm = if workspace.is_default() {
+        "set workspace = \"default\" in deployment.toml".to_owned()
+    } else {
+        format!("run `{PLUMB} workspace new {workspace}` on the deployment's records")
     };
     let detail = format!(
         "The workspace {workspace:?} has no records, but the estate {} has other workspaces. Check `workspace` in deployment.toml and plumb.toml. If this workspace has no infrastructure yet, {confirm}.",

@@ -27,9 +27,10 @@ pub(crate) async fn resume(
     outcome: &ApplyOutcome,
     output: StepOutput,
 ) -> Result<Answer, StepError> {
-    let attempts = match outcome.diagnostics.has_errors() {
-        true => transaction(context, outcome).await?.map_or(0, |it| it.progressless_attempts),
-        false => 0,
+    let attempts = if outcome.diagnostics.has_errors() {
+        transaction(context, outcome).await?.map_or(0, |it| it.progressless_attempts)
+    } else {
+        0
     };
     if attempts == 0 {
         step.note(output, |_| {}).await?;
@@ -43,11 +44,12 @@ pub(crate) async fn resume(
         return fail(step, context, outcome, output, &reason).await;
     }
     // Errors that name a request differ each time, so storing them all would flood the run's page and comment.
-    let output = match attempts.is_power_of_two() {
-        true => output.line(&format!(
+    let output = if attempts.is_power_of_two() {
+        output.line(&format!(
             "The apply made no progress in attempt {attempts} of {ATTEMPTS}. It is tried again."
-        )),
-        false => StepOutput::default(),
+        ))
+    } else {
+        StepOutput::default()
     };
     step.note(output, |_| {}).await?;
     // Other applies may take over a paused transaction after the margin, so most of that is left for the next invocation to start.

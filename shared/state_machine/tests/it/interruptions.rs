@@ -117,10 +117,8 @@ async fn answered(executions: &LocalExecutions, script: &Script) {
 #[tokio::test]
 async fn a_write_of_which_nobody_hears_is_neither_lost_nor_repeated() {
     for lost in 1..=WRITES {
-        let answer = move |write: &Write| match write.number == lost {
-            true => Answer::Lose,
-            false => Answer::Deliver,
-        };
+        let answer =
+            move |write: &Write| if write.number == lost { Answer::Lose } else { Answer::Deliver };
         let store: Arc<dyn RecordStore> = Arc::new(ObservedStore::new(MemoryStore::new(), answer));
         let script = asking(answers("success"));
         let executions = executions(&store, &script, 1);
@@ -141,12 +139,13 @@ fn a_process_that_is_killed_at_any_write_is_gone_on_with() {
         let kept = Arc::new(MemoryStore::new());
         let dies = Arc::new(Notify::new());
         let at = dies.clone();
-        let answer = move |write: &Write| match write.number == lost {
-            true => {
+        let answer = move |write: &Write| {
+            if write.number == lost {
                 at.notify_one();
                 Answer::Withhold
+            } else {
+                Answer::Deliver
             }
-            false => Answer::Deliver,
         };
         let observed: Arc<dyn RecordStore> = Arc::new(ObservedStore::new(kept.clone(), answer));
         let kept: Arc<dyn RecordStore> = kept;

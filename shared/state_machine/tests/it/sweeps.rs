@@ -102,9 +102,10 @@ impl Resources for Fleet {
             tokio::task::yield_now().await;
         }
         *self.running.lock().unwrap() -= 1;
-        match self.broken.contains(&run) {
-            true => Ok(json!({"answer": "failed", "code": "plan", "run": payload["run"]})),
-            false => Ok(json!({"answer": "nothing_to_do", "run": payload["run"]})),
+        if self.broken.contains(&run) {
+            Ok(json!({"answer": "failed", "code": "plan", "run": payload["run"]}))
+        } else {
+            Ok(json!({"answer": "nothing_to_do", "run": payload["run"]}))
         }
     }
 

@@ -75,25 +75,28 @@ impl fmt::Display for Action {
 }
 impl fmt::Display for ConfigAction {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.module.is_root() {
-            true => write!(f, "{}", self.action),
-            false => write!(f, "{}.{}", self.module, self.action),
+        if self.module.is_root() {
+            write!(f, "{}", self.action)
+        } else {
+            write!(f, "{}.{}", self.module, self.action)
         }
     }
 }
 impl fmt::Display for AbsoluteAction {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.module.is_root() {
-            true => write!(f, "{}", self.action),
-            false => write!(f, "{}.{}", self.module, self.action),
+        if self.module.is_root() {
+            write!(f, "{}", self.action)
+        } else {
+            write!(f, "{}.{}", self.module, self.action)
         }
     }
 }
 impl fmt::Display for ActionInstance {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.module.is_root() {
-            true => write!(f, "{}{}", self.action, self.key),
-            false => write!(f, "{}.{}{}", self.module, self.action, self.key),
+        if self.module.is_root() {
+            write!(f, "{}{}", self.action, self.key)
+        } else {
+            write!(f, "{}.{}{}", self.module, self.action, self.key)
         }
     }
 }

@@ -48,9 +48,12 @@ impl<'a> Scanner<'a> {
         (end > 0).then(|| &self.rest[..end])
     }
     fn name(&mut self, what: &str) -> Scan<&'a str> {
-        let name = self.peek_name().ok_or_else(|| match self.rest.is_empty() {
-            true => format!("expected {what}"),
-            false => format!("expected {what} at {:?}", self.rest),
+        let name = self.peek_name().ok_or_else(|| {
+            if self.rest.is_empty() {
+                format!("expected {what}")
+            } else {
+                format!("expected {what} at {:?}", self.rest)
+            }
         })?;
         self.rest = &self.rest[name.len()..];
         Ok(name)
@@ -115,15 +118,13 @@ impl<'a> Scanner<'a> {
                 format!("an instance key must be a whole number or a quoted string, not {digits}")
             })?)
         };
-        match self.take(']') {
-            true => Ok(key),
-            false => Err("a closing bracket is missing".into()),
-        }
+        if self.take(']') { Ok(key) } else { Err("a closing bracket is missing".into()) }
     }
     fn end(&self) -> Scan<()> {
-        match self.rest.is_empty() {
-            true => Ok(()),
-            false => Err(format!("unexpected text after the address: {:?}", self.rest)),
+        if self.rest.is_empty() {
+            Ok(())
+        } else {
+            Err(format!("unexpected text after the address: {:?}", self.rest))
         }
     }
 
@@ -206,9 +207,10 @@ fn parse<T>(text: &str, read: impl FnOnce(&mut Scanner<'_>) -> Scan<T>) -> Resul
 
 /// Converts to a module path. Fails if any step has an instance key.
 fn without_keys(module: &ModuleInstance) -> Scan<ModulePath> {
-    match module.0.iter().all(|s| s.key == InstanceKey::None) {
-        true => Ok(module.path()),
-        false => Err("a module instance key is not allowed here".into()),
+    if module.0.iter().all(|s| s.key == InstanceKey::None) {
+        Ok(module.path())
+    } else {
+        Err("a module instance key is not allowed here".into())
     }
 }
 
@@ -301,21 +303,21 @@ impl FromStr for ProviderConfigAddress {
                 return Err("a closing bracket is missing".into());
             }
             let provider = source.parse::<ProviderAddress>().map_err(|e| e.reason)?;
-            let alias = match s.rest.is_empty() {
-                true => None,
-                false => {
-                    s.dot("an alias")?;
-                    Some(Arc::from(s.name("an alias")?))
-                }
+            let alias = if s.rest.is_empty() {
+                None
+            } else {
+                s.dot("an alias")?;
+                Some(Arc::from(s.name("an alias")?))
             };
             let block = ProviderConfigAddress { module, provider, alias };
             if !s.take('[') {
                 return Ok(block);
             }
             let key = s.quoted()?;
-            match s.take(']') {
-                true => Ok(block.with_key(key.into())),
-                false => Err("a closing bracket is missing".into()),
+            if s.take(']') {
+                Ok(block.with_key(key.into()))
+            } else {
+                Err("a closing bracket is missing".into())
             }
         })
     }

@@ -67,9 +67,10 @@ impl ProviderAddress {
     }
     /// Formats the address as Terraform displays it, omitting the default host.
     pub fn for_display(&self) -> String {
-        match &*self.host == Self::DEFAULT_HOST {
-            true => format!("{}/{}", self.namespace, self.ty),
-            false => self.to_string(),
+        if &*self.host == Self::DEFAULT_HOST {
+            format!("{}/{}", self.namespace, self.ty)
+        } else {
+            self.to_string()
         }
     }
 }

@@ -138,25 +138,28 @@ impl fmt::Display for Resource {
 }
 impl fmt::Display for ConfigResource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.module.is_root() {
-            true => write!(f, "{}", self.resource),
-            false => write!(f, "{}.{}", self.module, self.resource),
+        if self.module.is_root() {
+            write!(f, "{}", self.resource)
+        } else {
+            write!(f, "{}.{}", self.module, self.resource)
         }
     }
 }
 impl fmt::Display for AbsoluteResource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.module.is_root() {
-            true => write!(f, "{}", self.resource),
-            false => write!(f, "{}.{}", self.module, self.resource),
+        if self.module.is_root() {
+            write!(f, "{}", self.resource)
+        } else {
+            write!(f, "{}.{}", self.module, self.resource)
         }
     }
 }
 impl fmt::Display for ResourceInstance {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.module.is_root() {
-            true => write!(f, "{}{}", self.resource, self.key),
-            false => write!(f, "{}.{}{}", self.module, self.resource, self.key),
+        if self.module.is_root() {
+            write!(f, "{}{}", self.resource, self.key)
+        } else {
+            write!(f, "{}.{}{}", self.module, self.resource, self.key)
         }
     }
 }

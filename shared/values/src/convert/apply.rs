@@ -46,9 +46,10 @@ fn element(value: &Value, want: &Type, step: PathStep, path: &mut Steps) -> Resu
     }
     path.push(step);
     // If the collection's element type is dynamic, this element's own type is still unchecked.
-    let result = match exists(&ty, want, Safety::Unsafe) {
-        true => apply(value, want, path),
-        false => Err(ConversionError::new(path, mismatch_message(&ty, want))),
+    let result = if exists(&ty, want, Safety::Unsafe) {
+        apply(value, want, path)
+    } else {
+        Err(ConversionError::new(path, mismatch_message(&ty, want)))
     };
     path.pop();
     result

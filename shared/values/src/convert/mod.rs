@@ -38,9 +38,10 @@ impl ConversionError {
     /// Returns the message prefixed with the path, as Terraform shows it:
     /// `.a["k"]: a number is required`.
     pub fn with_path(&self) -> String {
-        match self.path.is_root() {
-            true => self.message.clone(),
-            false => format!("{}: {}", self.path, self.message),
+        if self.path.is_root() {
+            self.message.clone()
+        } else {
+            format!("{}: {}", self.path, self.message)
         }
     }
     /// Like [`ConversionError::with_path`], but puts `prefix`, an expression for the value, before

@@ -25,9 +25,10 @@ impl Unified {
     /// # Errors
     /// Fails if the value does not convert, which only unsafe conversions can cause.
     pub fn convert(&self, value: &Value) -> Result<Value, ConversionError> {
-        match self.undecided {
-            true => Ok(Value::dynamic().with_marks(value.deep_marks())),
-            false => convert(value, &self.ty),
+        if self.undecided {
+            Ok(Value::dynamic().with_marks(value.deep_marks()))
+        } else {
+            convert(value, &self.ty)
         }
     }
 }
@@ -99,9 +100,10 @@ fn unify_distinct(types: &[&Type], safety: Safety) -> Option<Unified> {
         (Shape::Set, Type::set),
     ] {
         if has(kind) && only(&[kind, Shape::Dynamic]) {
-            return match dynamic {
-                true => Some(undecided()),
-                false => collections(types, collection, safety),
+            return if dynamic {
+                Some(undecided())
+            } else {
+                collections(types, collection, safety)
             };
         }
     }
@@ -116,15 +118,9 @@ fn unify_distinct(types: &[&Type], safety: Safety) -> Option<Unified> {
             return Some(u);
         }
     } else if has(Shape::Object) && only(&[Shape::Object, Shape::Dynamic]) {
-        return match dynamic {
-            true => Some(undecided()),
-            false => objects(types, safety),
-        };
+        return if dynamic { Some(undecided()) } else { objects(types, safety) };
     } else if has(Shape::Tuple) && only(&[Shape::Tuple, Shape::Dynamic]) {
-        return match dynamic {
-            true => Some(undecided()),
-            false => tuples(types, safety),
-        };
+        return if dynamic { Some(undecided()) } else { tuples(types, safety) };
     } else if has(Shape::Object) && has(Shape::Tuple) {
         return None;
     }

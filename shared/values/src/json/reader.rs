@@ -111,10 +111,7 @@ impl<'a> Reader<'a> {
         while matches!(self.bytes.get(self.at), Some(b'0'..=b'9')) {
             self.at += 1;
         }
-        match self.at > from {
-            true => Ok(()),
-            false => self.unexpected(context),
-        }
+        if self.at > from { Ok(()) } else { self.unexpected(context) }
     }
 
     pub(super) fn string(&mut self) -> Result<Cow<'a, str>> {
@@ -283,9 +280,6 @@ impl<'a> Reader<'a> {
     /// Fails with `message` unless only whitespace remains.
     pub(super) fn end(&mut self, message: &str) -> Result<()> {
         self.space();
-        match self.at == self.bytes.len() {
-            true => Ok(()),
-            false => error(message),
-        }
+        if self.at == self.bytes.len() { Ok(()) } else { error(message) }
     }
 }

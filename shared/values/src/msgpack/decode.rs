@@ -18,9 +18,8 @@ const MAX_REFINEMENT_SIZE: usize = 1024;
 pub fn from_msgpack(bytes: &[u8], ty: &Type) -> Result<Value> {
     let mut reader = Reader { rest: bytes };
     let mut path = Vec::new();
-    reader.value(&ty.without_optional(), &mut path, 0).map_err(|e| match path.is_empty() {
-        true => e,
-        false => MessagePackError(format!("{}: {}", Path(path), e.0)),
+    reader.value(&ty.without_optional(), &mut path, 0).map_err(|e| {
+        if path.is_empty() { e } else { MessagePackError(format!("{}: {}", Path(path), e.0)) }
     })
 }
 
@@ -108,9 +107,10 @@ impl<'a> Reader<'a> {
         self.checked_length(length)
     }
     fn checked_length(&self, length: usize) -> Result<usize> {
-        match length <= self.rest.len() {
-            true => Ok(length),
-            false => error("a length exceeds the remaining MessagePack data"),
+        if length <= self.rest.len() {
+            Ok(length)
+        } else {
+            error("a length exceeds the remaining MessagePack data")
         }
     }
     fn integer(&mut self) -> Result<Option<i128>> {
@@ -207,10 +207,8 @@ impl<'a> Reader<'a> {
             },
             Type::List(t) | Type::Set(t) => {
                 let list = matches!(ty, Type::List(_));
-                let length = self.array_len(match list {
-                    true => "a list is required",
-                    false => "a set is required",
-                })?;
+                let length =
+                    self.array_len(if list { "a list is required" } else { "a set is required" })?;
                 let mut items = Vec::new();
                 for i in 0..length {
                     path.push(PathStep::Index(i));
@@ -330,10 +328,13 @@ fn unknown(kind: i8, body: &[u8], ty: &Type) -> Result<Value> {
             return error(format!("an unknown {} cannot be refined by {key}", ty.friendly_name()));
         }
         refiner = match i64::try_from(key).unwrap_or_default() {
-            key::NULLNESS => match r.bool("a null refinement must be a boolean")? {
-                true => refiner.null(),
-                false => refiner.not_null(),
-            },
+            key::NULLNESS => {
+                if r.bool("a null refinement must be a boolean")? {
+                    refiner.null()
+                } else {
+                    refiner.not_null()
+                }
+            }
             key::STRING_PREFIX => {
                 refiner.string_prefix_full(r.string("a string prefix must be a string")?)
             }

@@ -181,9 +181,10 @@ impl Number {
             if self.is_zero() && other.is_zero() || self.is_infinite() && other.is_infinite() {
                 return None;
             }
-            return Some(match self.is_zero() || other.is_infinite() {
-                true => Number::zero(negative, precision),
-                false => Number { repr: Repr::Infinite { negative, precision } },
+            return Some(if self.is_zero() || other.is_infinite() {
+                Number::zero(negative, precision)
+            } else {
+                Number { repr: Repr::Infinite { negative, precision } }
             });
         };
         Some(Number::exact(a.divide(&b, precision), precision))

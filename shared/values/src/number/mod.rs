@@ -344,9 +344,10 @@ impl Number {
     /// therefore still equals itself after a round trip through a provider or the stored state, which changes its
     /// precision.
     pub(crate) fn cmp_as_written(&self, other: &Number) -> Ordering {
-        match self == other && self.precision() == other.precision() {
-            true => Ordering::Equal,
-            false => self.as_written().cmp(&other.as_written()),
+        if self == other && self.precision() == other.precision() {
+            Ordering::Equal
+        } else {
+            self.as_written().cmp(&other.as_written())
         }
     }
 
@@ -356,9 +357,10 @@ impl Number {
             return self.clone();
         }
         let sent = self.to_f64_exact().and_then(Number::from_f64).unwrap_or_else(|| self.clone());
-        match sent.precision() > INTEGER_PRECISION {
-            true => sent,
-            false => Number::parse(&sent.to_string()).unwrap_or(sent),
+        if sent.precision() > INTEGER_PRECISION {
+            sent
+        } else {
+            Number::parse(&sent.to_string()).unwrap_or(sent)
         }
     }
 

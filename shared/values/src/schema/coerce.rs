@@ -135,17 +135,11 @@ impl NestedBlock {
             let element = settle_elements(&element, items.iter_mut()).unwrap_or(element);
             return Value::set(element, items);
         }
-        match element.has_dynamic() {
-            true => Value::tuple(items),
-            false => Value::list(element, items),
-        }
+        if element.has_dynamic() { Value::tuple(items) } else { Value::list(element, items) }
     }
 
     fn mapping(&self, items: BTreeMap<Arc<str>, Value>) -> Value {
         let element = self.block.implied_type();
-        match element.has_dynamic() {
-            true => Value::object(items),
-            false => Value::map(element, items),
-        }
+        if element.has_dynamic() { Value::object(items) } else { Value::map(element, items) }
     }
 }

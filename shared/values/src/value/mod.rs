@@ -194,10 +194,8 @@ impl Value {
     /// A set. The elements are sorted and deduplicated, and their marks move to the set itself.
     pub fn set(element: Type, items: Vec<Value>) -> Value {
         let marks = items.iter().fold(Marks::NONE, |m, v| m | v.deep_marks());
-        let items = match marks.is_empty() {
-            true => items,
-            false => items.iter().map(Value::unmark_deep).collect(),
-        };
+        let items =
+            if marks.is_empty() { items } else { items.iter().map(Value::unmark_deep).collect() };
         let items = set_order::sort_and_dedup(items);
         Value { kind: Kind::Set(element, Elements::<Vec<Value>>::new(items)), marks }
     }

@@ -72,9 +72,10 @@ impl Ord for Kind {
             a: &Arc<Elements<C>>,
             b: &Arc<Elements<C>>,
         ) -> std::cmp::Ordering {
-            match Arc::ptr_eq(a, b) {
-                true => std::cmp::Ordering::Equal,
-                false => deep(|| a.items.cmp(&b.items)),
+            if Arc::ptr_eq(a, b) {
+                std::cmp::Ordering::Equal
+            } else {
+                deep(|| a.items.cmp(&b.items))
             }
         }
         match (self, other) {

@@ -24,10 +24,7 @@ struct ProviderConfig {
 }
 
 fn key(name: &str, module: &ModulePath) -> String {
-    match module.is_root() {
-        true => name.to_owned(),
-        false => format!("{module}:{name}"),
-    }
+    if module.is_root() { name.to_owned() } else { format!("{module}:{name}") }
 }
 
 /// The constraints that one module puts on a provider, in their normal form.

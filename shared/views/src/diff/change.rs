@@ -129,10 +129,7 @@ impl Change {
     }
     /// Turns the change into a no-op unless one of the paths in `relevant` ends at or inside this value.
     pub(crate) fn unless_irrelevant(self) -> Change {
-        match self.relevant.leads_here() {
-            true => self,
-            false => self.as_no_op(),
-        }
+        if self.relevant.leads_here() { self } else { self.as_no_op() }
     }
     /// Treats an explicit null like an absent value.
     pub(crate) fn implicit(self) -> Change {

@@ -40,21 +40,24 @@ impl Style {
     }
 
     pub(super) fn symbol(self, action: Action) -> String {
-        match self.no_symbols {
-            true => String::new(),
-            false => format!("{} ", action_symbol(self.colour, action)),
+        if self.no_symbols {
+            String::new()
+        } else {
+            format!("{} ", action_symbol(self.colour, action))
         }
     }
     pub(super) fn null_suffix(self, action: Action) -> String {
-        match action == Action::Delete && !self.no_null_suffix {
-            true => self.colour.paint(" [dark_gray]-> null[reset]", &[]),
-            false => String::new(),
+        if action == Action::Delete && !self.no_null_suffix {
+            self.colour.paint(" [dark_gray]-> null[reset]", &[])
+        } else {
+            String::new()
         }
     }
     pub(super) fn replacement(self, replace: bool) -> String {
-        match replace || self.forces_replacement {
-            true => self.colour.paint(" [red]# forces replacement[reset]", &[]),
-            false => String::new(),
+        if replace || self.forces_replacement {
+            self.colour.paint(" [red]# forces replacement[reset]", &[])
+        } else {
+            String::new()
         }
     }
     pub(super) fn hidden(self, what: &str, count: usize) -> String {
@@ -165,15 +168,12 @@ impl Diff {
             return None;
         }
         let indent = spaces(indent);
-        let template = match before {
-            true => {
-                "  # [yellow]Warning[reset]: this {} will no longer be marked as sensitive\n{}  # \
+        let template = if before {
+            "  # [yellow]Warning[reset]: this {} will no longer be marked as sensitive\n{}  # \
                  after applying this change."
-            }
-            false => {
-                "  # [yellow]Warning[reset]: this {} will be marked as sensitive and will \
+        } else {
+            "  # [yellow]Warning[reset]: this {} will be marked as sensitive and will \
                  not\n{}  # display in UI output after applying this change."
-            }
         };
         let mut warning = style.colour.paint(template, &[what, &indent]);
         if inner == Action::NoOp && matches!(self.kind, DiffKind::Sensitive { .. }) {
@@ -215,9 +215,10 @@ pub(super) fn spaces(indent: usize) -> String {
 pub(crate) fn attribute_name(name: &str) -> String {
     let mut chars = name.chars();
     let starts = chars.next().is_some_and(|c| c.is_alphabetic() || c == '_');
-    match starts && chars.all(|c| c.is_alphanumeric() || c == '_' || c == '-') {
-        true => name.to_owned(),
-        false => quoted(name),
+    if starts && chars.all(|c| c.is_alphanumeric() || c == '_' || c == '-') {
+        name.to_owned()
+    } else {
+        quoted(name)
     }
 }
 

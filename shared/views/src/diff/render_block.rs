@@ -41,17 +41,16 @@ impl Diff {
                 }
                 let style = Style { forces_replacement: group.replace, ..style };
                 let name = format!("{}{label} ", attribute_name(name));
-                match sensitive {
-                    false => push_entry(&mut out, diff, indent + 1, (style, style), &name, ""),
-                    true => {
-                        let kind = DiffKind::SensitiveBlock {
-                            inner: diff.action,
-                            before: group.before_sensitive,
-                            after: group.after_sensitive,
-                        };
-                        let cover = Diff::new(kind, action, diff.replace);
-                        push_entry(&mut out, &cover, indent + 1, (style, style), &name, "");
-                    }
+                if sensitive {
+                    let kind = DiffKind::SensitiveBlock {
+                        inner: diff.action,
+                        before: group.before_sensitive,
+                        after: group.after_sensitive,
+                    };
+                    let cover = Diff::new(kind, action, diff.replace);
+                    push_entry(&mut out, &cover, indent + 1, (style, style), &name, "");
+                } else {
+                    push_entry(&mut out, diff, indent + 1, (style, style), &name, "");
                 }
             }
         }

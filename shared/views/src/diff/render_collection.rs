@@ -103,10 +103,8 @@ impl Diff {
             return self.render_empty("{}", replace, style);
         }
         let names: Vec<String> = elements.keys().map(|k| quoted(k)).collect();
-        let width = match schema {
-            true => 0,
-            false => names.iter().map(String::len).max().unwrap_or_default(),
-        };
+        let width =
+            if schema { 0 } else { names.iter().map(String::len).max().unwrap_or_default() };
         let inner = Style {
             no_null_suffix: self.action == Action::Delete || schema,
             forces_replacement: self.replace && schema,

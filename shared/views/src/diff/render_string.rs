@@ -25,10 +25,7 @@ impl<'a> Text<'a> {
         {
             return Text::Json(json);
         }
-        match text.contains('\n') {
-            true => Text::Lines(text.trim()),
-            false => Text::Line(text),
-        }
+        if text.contains('\n') { Text::Lines(text.trim()) } else { Text::Line(text) }
     }
     /// The string quoted on one line. Empty for JSON.
     fn simple(&self, style: Style) -> String {
@@ -157,9 +154,10 @@ impl Diff {
         let mut replace = String::new();
         if diff.action == Action::NoOp && self.action == Action::Update {
             // Only the JSON's formatting changes, which would be invisible without a note.
-            whitespace = match self.replace {
-                true => " # whitespace changes force replacement",
-                false => " # whitespace changes",
+            whitespace = if self.replace {
+                " # whitespace changes force replacement"
+            } else {
+                " # whitespace changes"
             };
             inner.unchanged = true;
             action = Action::NoOp;
@@ -170,16 +168,17 @@ impl Diff {
             action = Action::NoOp;
         }
         let text = diff.render(indent + 1, inner);
-        match text.contains('\n') {
-            true => format!(
+        if text.contains('\n') {
+            format!(
                 "jsonencode({whitespace}\n{}{}{text}{replace}\n{}{}){}",
                 spaces(indent + 1),
                 style.symbol(action),
                 spaces(indent),
                 style.symbol(Action::NoOp),
                 style.null_suffix(self.action)
-            ),
-            false => format!("jsonencode({text}){whitespace}{replace}"),
+            )
+        } else {
+            format!("jsonencode({text}){whitespace}{replace}")
         }
     }
 }

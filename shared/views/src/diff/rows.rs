@@ -362,9 +362,10 @@ impl Rows {
                     self.value(last, whole.clone());
                 }
                 skipped.clear();
-                match same {
-                    true => part = whole.clone(),
-                    false => show_next = true,
+                if same {
+                    part = whole.clone();
+                } else {
+                    show_next = true;
                 }
             }
             self.value(diff, part);

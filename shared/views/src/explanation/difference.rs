@@ -50,10 +50,8 @@ pub(super) fn difference_at(
         return None;
     }
     let sensitive = is_hidden(view, change, path);
-    let after = match hidden {
-        true => "(known after apply)".to_owned(),
-        false => one_line(after.as_ref(), sensitive),
-    };
+    let after =
+        if hidden { "(known after apply)".to_owned() } else { one_line(after.as_ref(), sensitive) };
     Some((one_line(before.as_ref(), sensitive), after))
 }
 

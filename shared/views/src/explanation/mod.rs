@@ -133,21 +133,19 @@ pub fn explain(
     let address = known_addresses::resolve(&scene, address)?;
     let change = scene.change(&address);
     let refresh_only = saved.plan.mode == PlanMode::RefreshOnly;
-    let shown = match refresh_only {
-        true => scene.drift(&address),
-        false => change,
-    };
+    let shown = if refresh_only { scene.drift(&address) } else { change };
     let action = shown.map_or(Action::NoOp, |change| change.action);
     let attributes = shown.map(|change| scene.attributes(change, refresh_only)).unwrap_or_default();
     let because = reasons::because(&scene, &address, shown, &attributes);
     let declared = scene.block(&address.config()).map(|block| scene.place(block.span));
-    let (depends_on, dependents, outputs) = match refresh_only {
-        true => Default::default(),
-        false => (
+    let (depends_on, dependents, outputs) = if refresh_only {
+        Default::default()
+    } else {
+        (
             scene.depends_on(&address, change),
             scene.dependents(&address),
             scene.changed_outputs(&address),
-        ),
+        )
     };
     Ok(Explanation {
         declared,

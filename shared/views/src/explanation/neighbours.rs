@@ -51,14 +51,13 @@ impl Scene<'_> {
             let outside = drift.and_then(|drift| {
                 super::difference::difference_at(&self.view, drift, &difference.path)
             });
-            let written = match refresh_only {
-                true => None,
-                false => self.references_at(&resource, &difference.path),
-            };
+            let written =
+                if refresh_only { None } else { self.references_at(&resource, &difference.path) };
             let Some((place, references)) = written else {
-                let decided = match refresh_only {
-                    true => None,
-                    false => Some(decided(block, &difference.path, difference.is_removed)),
+                let decided = if refresh_only {
+                    None
+                } else {
+                    Some(decided(block, &difference.path, difference.is_removed))
                 };
                 let place = None;
                 let from = Vec::new();
@@ -183,11 +182,12 @@ impl Scene<'_> {
             }
         }
         // If the instance itself does not change, it causes no other change.
-        match self.change(address).is_some_and(|change| change.action != Action::NoOp)
+        if self.change(address).is_some_and(|change| change.action != Action::NoOp)
             || self.drift(address).is_some()
         {
-            true => found.into_values().collect(),
-            false => Vec::new(),
+            found.into_values().collect()
+        } else {
+            Vec::new()
         }
     }
 

@@ -60,9 +60,10 @@ fn shortened(text: &str) -> String {
             out.push('…');
             break;
         }
-        match c.is_control() || is_misleading(c) {
-            true => out.extend(c.escape_unicode()),
-            false => out.push(c),
+        if c.is_control() || is_misleading(c) {
+            out.extend(c.escape_unicode());
+        } else {
+            out.push(c);
         }
     }
     out

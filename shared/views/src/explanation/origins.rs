@@ -389,10 +389,8 @@ impl Scene<'_> {
                         .sensitive_paths
                         .iter()
                         .any(|hidden| path.starts_with(&concealment::marked_path(hidden).0));
-                let before = match sensitive {
-                    true => "(sensitive value)".to_owned(),
-                    false => one_line_json(was),
-                };
+                let before =
+                    if sensitive { "(sensitive value)".to_owned() } else { one_line_json(was) };
                 Some(InstanceOutcome {
                     address: address.clone(),
                     action: Action::NoOp,
@@ -420,10 +418,7 @@ impl Scene<'_> {
         };
         if let Some(argument) = body.attribute(name) {
             let expression = narrowed_by_path(&argument.expression, rest);
-            let place = self.place(match rest.is_empty() {
-                true => argument.span,
-                false => expression.span,
-            });
+            let place = self.place(if rest.is_empty() { argument.span } else { expression.span });
             return Some((Some(place), references_in(expression)));
         }
         let part = blocks_of_type(&body, name);

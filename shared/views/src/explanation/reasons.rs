@@ -166,11 +166,10 @@ fn read(scene: &Scene<'_>, change: &ResourceInstanceChange, sentences: &mut Vec<
                 .collect();
             let mut names = changing_addresses(scene, &scope, references);
             names.extend(module_call_dependencies(scene, &address.module));
-            sentences.push(match names.is_empty() {
-                true => "depends_on refers to something with pending changes".to_owned(),
-                false => {
-                    format!("depends_on refers to objects with pending changes: {}", listed(&names))
-                }
+            sentences.push(if names.is_empty() {
+                "depends_on refers to something with pending changes".to_owned()
+            } else {
+                format!("depends_on refers to objects with pending changes: {}", listed(&names))
             });
         }
         Some(ActionReason::ReadBecauseCheckNested) => {
@@ -230,17 +229,19 @@ fn replaced(
                 .flat_map(language::reference::references_in)
                 .collect();
             let names = changing_addresses(scene, &scope, references);
-            sentences.push(match names.is_empty() {
-                true => "replace_triggered_by refers to something that changes".to_owned(),
-                false => format!("replace_triggered_by refers to objects that change: {}", listed(&names)),
+            sentences.push(if names.is_empty() {
+                "replace_triggered_by refers to something that changes".to_owned()
+            } else {
+                format!("replace_triggered_by refers to objects that change: {}", listed(&names))
             });
         }
         _ => {
             let forced = attributes.iter().filter(|a| a.difference.forces_replacement);
             let names: Vec<String> = forced.map(name).collect();
-            sentences.push(match names.is_empty() {
-                true => "the provider cannot change it in place".to_owned(),
-                false => format!("the provider cannot update these attributes in place: {}", listed(&names)),
+            sentences.push(if names.is_empty() {
+                "the provider cannot change it in place".to_owned()
+            } else {
+                format!("the provider cannot update these attributes in place: {}", listed(&names))
             });
         }
     }
@@ -297,18 +298,16 @@ fn differs(attributes: &[ExplainedAttribute], what: &str) -> String {
     if names.is_empty() {
         names = attributes.iter().map(name).collect();
     }
-    match names.is_empty() {
-        true => "its sensitive marks or the provider's private data change".to_owned(),
-        false => format!("{what} {}", listed(&names)),
+    if names.is_empty() {
+        "its sensitive marks or the provider's private data change".to_owned()
+    } else {
+        format!("{what} {}", listed(&names))
     }
 }
 
 fn listed(names: &[String]) -> String {
     let shown = names.iter().take(NAMED).cloned().collect::<Vec<_>>().join(", ");
-    match names.len() > NAMED {
-        true => format!("{shown} and {} more", names.len() - NAMED),
-        false => shown,
-    }
+    if names.len() > NAMED { format!("{shown} and {} more", names.len() - NAMED) } else { shown }
 }
 
 /// Describes what each stage of a saved plan's validation checks about an instance before anything is applied.
@@ -320,9 +319,10 @@ pub(super) fn checks(scene: &Scene<'_>, address: &ResourceInstance) -> Vec<(Stag
     let managed = address.resource.mode == ResourceMode::Managed;
     let mut checks = Vec::new();
     if written.is_some() || managed {
-        let record = match member.revision.0.is_empty() {
-            true => "that no other run has recorded an object for it".to_owned(),
-            false => format!("that its record is still at revision {}", member.revision.0),
+        let record = if member.revision.0.is_empty() {
+            "that no other run has recorded an object for it".to_owned()
+        } else {
+            format!("that its record is still at revision {}", member.revision.0)
         };
         checks.push((Stage::Records, record));
     }

@@ -204,9 +204,10 @@ fn neighbours(colour: Colour, title: &str, neighbours: &[Neighbour], text: &mut 
     }
     heading(colour, title, text);
     for neighbour in neighbours {
-        let state = match neighbour.outside {
-            true => "changed outside of this configuration",
-            false => verb(neighbour.action),
+        let state = if neighbour.outside {
+            "changed outside of this configuration"
+        } else {
+            verb(neighbour.action)
         };
         let _ = writeln!(text, "  {} ({state})", neighbour.address);
         for link in &neighbour.links {

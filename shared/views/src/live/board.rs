@@ -182,9 +182,10 @@ impl Board {
         if let Some(work) = &mut *self.lock()
             && work.running.remove(&key(object)).is_some()
         {
-            match succeeded {
-                true => work.done += 1,
-                false => work.failed += 1,
+            if succeeded {
+                work.done += 1;
+            } else {
+                work.failed += 1;
             }
             if let Some(to_do) = &mut work.to_do {
                 to_do.finish(object.address, succeeded);
@@ -231,10 +232,11 @@ impl ToDo {
 
     fn finish(&mut self, address: &ResourceInstance, succeeded: bool) {
         let Some(left) = self.left.get_mut(address) else { return };
-        *left = match succeeded {
-            true => left.saturating_sub(1),
+        *left = if succeeded {
+            left.saturating_sub(1)
+        } else {
             // After a failure, the instance's remaining steps are not tried.
-            false => 0,
+            0
         };
         if *left == 0 {
             self.left.remove(address);
@@ -251,16 +253,13 @@ impl ToDo {
         let begin = self.left.keys().filter(|address| !is_running(address)).take(MAX_EXAMINED);
         let waiting = begin.filter_map(|address| {
             let here = address.config();
-            let on: Vec<String> = match self.deletions.contains(address) {
-                true => {
-                    let dependents = self.dependents.get(&here).into_iter().flatten();
-                    dependents.filter(unfinished).map(ToString::to_string).collect()
-                }
-                false => {
-                    let after = self.after.get(address).into_iter().flat_map(|after| after.iter());
-                    let others = after.filter(|other| **other != here);
-                    others.filter(unfinished).map(ToString::to_string).collect()
-                }
+            let on: Vec<String> = if self.deletions.contains(address) {
+                let dependents = self.dependents.get(&here).into_iter().flatten();
+                dependents.filter(unfinished).map(ToString::to_string).collect()
+            } else {
+                let after = self.after.get(address).into_iter().flat_map(|after| after.iter());
+                let others = after.filter(|other| **other != here);
+                others.filter(unfinished).map(ToString::to_string).collect()
             };
             (!on.is_empty()).then(|| Waiting { name: address.to_string(), on })
         });

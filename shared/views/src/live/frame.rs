@@ -25,10 +25,11 @@ pub fn frame(work: &Progressing, now: i64, size: Size) -> Vec<String> {
     }
     let room = (size.rows / 2).max(1) - 1;
     let mut lines = Vec::new();
-    let shown = match work.running.len() <= RUNNING.min(room) {
-        true => work.running.len(),
+    let shown = if work.running.len() <= RUNNING.min(room) {
+        work.running.len()
+    } else {
         // One line says how many more there are.
-        false => RUNNING.min(room).saturating_sub(1),
+        RUNNING.min(room).saturating_sub(1)
     };
     for running in work.running.iter().take(shown) {
         let tail = format!(": {} [{}]", running.verb, elapsed(running.since, now));

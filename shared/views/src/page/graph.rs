@@ -126,13 +126,12 @@ fn kind(node: &Node<'_>) -> &'static str {
 }
 
 fn shown(text: &str) -> String {
-    match text.chars().count() > MAX_CHARS {
+    if text.chars().count() > MAX_CHARS {
         // Keep the end of the name, which is its most specific part.
-        true => {
-            let rest = text.chars().count() - MAX_CHARS + 1;
-            ['…'].into_iter().chain(text.chars().skip(rest)).collect()
-        }
-        false => text.to_owned(),
+        let rest = text.chars().count() - MAX_CHARS + 1;
+        ['…'].into_iter().chain(text.chars().skip(rest)).collect()
+    } else {
+        text.to_owned()
     }
 }
 
@@ -143,9 +142,10 @@ fn caption(node: &Node<'_>) -> String {
         1 => String::new(),
         n => format!(" ×{n}"),
     };
-    match node.module.is_empty() {
-        true => format!("{verbs}{count}"),
-        false => format!("{verbs}{count} · {}", node.module),
+    if node.module.is_empty() {
+        format!("{verbs}{count}")
+    } else {
+        format!("{verbs}{count} · {}", node.module)
     }
 }
 
@@ -212,8 +212,9 @@ fn path(points: &[(u32, u32)]) -> String {
 }
 
 fn full(node: &Node<'_>) -> String {
-    match node.module.is_empty() {
-        true => node.name.clone(),
-        false => format!("{}.{}", node.module, node.name),
+    if node.module.is_empty() {
+        node.name.clone()
+    } else {
+        format!("{}.{}", node.module, node.name)
     }
 }

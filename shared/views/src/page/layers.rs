@@ -113,10 +113,8 @@ fn topological(depends_on: &[Vec<usize>]) -> Vec<usize> {
         let open = |node: &usize| !done[*node];
         let ready = |node: &usize| depends_on[*node].iter().all(|on| done[*on] || on == node);
         let next: Vec<usize> = (0..done.len()).filter(open).filter(ready).collect();
-        let next = match next.is_empty() {
-            true => (0..done.len()).find(open).into_iter().collect(),
-            false => next,
-        };
+        let next =
+            if next.is_empty() { (0..done.len()).find(open).into_iter().collect() } else { next };
         for node in next {
             done[node] = true;
             order.push(node);

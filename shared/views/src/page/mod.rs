@@ -173,9 +173,10 @@ impl Site {
 
 fn run_title(report: &RunReport, activity: &RunActivity) -> String {
     let what = activity.headline.as_ref().map(|it| format!("{} · ", it.what)).unwrap_or_default();
-    match report.status.is_empty() {
-        true => format!("{} · Plumbline", report.estate),
-        false => format!("{what}{}: {} · Plumbline", report.estate, report.status),
+    if report.status.is_empty() {
+        format!("{} · Plumbline", report.estate)
+    } else {
+        format!("{what}{}: {} · Plumbline", report.estate, report.status)
     }
 }
 

@@ -47,9 +47,10 @@ fn push_change(view: &PlanView<'_>, change: &ResourceInstanceChange, out: &mut S
     if change.after.is_known() {
         fields.json("after", &known(&change.after));
     }
-    let after_unknown = match change.after.is_wholly_known() {
-        true => Json::object::<&str>([]),
-        false => unknown(&change.after),
+    let after_unknown = if change.after.is_wholly_known() {
+        Json::object::<&str>([])
+    } else {
+        unknown(&change.after)
     };
     fields.json("after_unknown", &after_unknown);
     fields.json("before_sensitive", &sensitive(&change.before, shape));
@@ -84,10 +85,8 @@ pub(super) fn push_output(output: &OutputChange, out: &mut String) {
     if let Some(after) = known_after(&output.after) {
         fields.json("after", &after);
     }
-    let after_unknown = match output.after.is_wholly_known() {
-        true => Json::Bool(false),
-        false => unknown(&output.after),
-    };
+    let after_unknown =
+        if output.after.is_wholly_known() { Json::Bool(false) } else { unknown(&output.after) };
     fields.json("after_unknown", &after_unknown);
     fields.bool("before_sensitive", output.sensitive);
     fields.bool("after_sensitive", output.sensitive);

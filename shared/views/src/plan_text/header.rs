@@ -26,23 +26,19 @@ pub(super) fn comment(
     };
     let previous = change.previous_address.as_ref().map(ToString::to_string).unwrap_or_default();
     let only_moved = change.action == Action::NoOp && is_moved(change);
-    let mut out = match only_moved {
-        true => {
-            let template = "[bold]  # {}[reset] has moved to [bold]{}[reset]";
-            colour.paint_part(template, &[&previous, &address])
+    let mut out = if only_moved {
+        let template = "[bold]  # {}[reset] has moved to [bold]{}[reset]";
+        colour.paint_part(template, &[&previous, &address])
+    } else {
+        let mut template = headline(change, cause).to_owned();
+        if change.action == Action::NoOp && import.is_some_and(|i| i.generated_config.is_some()) {
+            template.push_str("\n  #[reset] (config will be generated)");
         }
-        false => {
-            let mut template = headline(change, cause).to_owned();
-            if change.action == Action::NoOp && import.is_some_and(|i| i.generated_config.is_some())
-            {
-                template.push_str("\n  #[reset] (config will be generated)");
-            }
-            let mut line = colour.paint_part(&template, &[&address, NAME]);
-            if let Some(reason) = reason(change) {
-                line.push_str(&reason);
-            }
-            line
+        let mut line = colour.paint_part(&template, &[&address, NAME]);
+        if let Some(reason) = reason(change) {
+            line.push_str(&reason);
         }
+        line
     };
     out.push('\n');
     if is_moved(change) && !only_moved {

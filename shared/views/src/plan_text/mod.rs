@@ -64,9 +64,10 @@ pub fn write_next_step(
             "Saved the plan to: {path}\n\nTo perform exactly these actions, run the following \
              command to apply:\n    {PLUMB} apply {}",
             // Double quotes, as in Terraform, unless a shell would expand something within them.
-            match path.contains(['$', '`', '!', '\\']) {
-                true => crate::product::shell_word(path),
-                false => crate::diff::quoted(path),
+            if path.contains(['$', '`', '!', '\\']) {
+                crate::product::shell_word(path)
+            } else {
+                crate::diff::quoted(path)
             }
         ),
     };

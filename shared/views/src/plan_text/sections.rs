@@ -68,12 +68,13 @@ impl Sections<'_, '_> {
             }
         }
         if !changes.is_empty() {
-            match self.view.plan.complete {
-                true => writeln!(out, "\n{NAME} will perform the following actions:")?,
-                false => writeln!(
+            if self.view.plan.complete {
+                writeln!(out, "\n{NAME} will perform the following actions:")?;
+            } else {
+                writeln!(
                     out,
                     "\n{NAME} planned the following actions, but then encountered a problem:"
-                )?,
+                )?;
             }
             for change in &changes {
                 writeln!(out)?;
@@ -221,17 +222,18 @@ impl Sections<'_, '_> {
             let body = self.body(change, head, &diff, Style::new(self.options.colour));
             writeln!(out, "\n{body}")?;
         }
-        let text = match refresh_only {
-            true => format!(
+        let text = if refresh_only {
+            format!(
                 "\n\nThis is a refresh-only plan, so {NAME} will not take any actions to undo \
                  these. If you were expecting these changes then you can apply this plan to \
                  record the updated values in the {NAME} state without changing any remote \
                  objects."
-            ),
-            false => "\n\nUnless you have made equivalent changes to your configuration, or \
+            )
+        } else {
+            "\n\nUnless you have made equivalent changes to your configuration, or \
                       ignored the relevant attributes using ignore_changes, the following plan \
                       may include actions to undo or respond to these changes."
-                .to_owned(),
+                .to_owned()
         };
         writeln!(out, "{}", self.wrap(&text))?;
         Ok(true)

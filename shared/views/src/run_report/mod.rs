@@ -371,10 +371,7 @@ impl PlanReport {
 
 /// An address within its module.
 fn local<'a>(address: &'a str, module: &str) -> &'a str {
-    match module.is_empty() {
-        true => address,
-        false => address.get(module.len() + 1..).unwrap_or(address),
-    }
+    if module.is_empty() { address } else { address.get(module.len() + 1..).unwrap_or(address) }
 }
 
 impl ResourceReport {

@@ -196,10 +196,7 @@ fn cannot_update(paths: &[Path]) -> Option<String> {
         shown.push(format!("{rest} more"));
     }
     let last = shown.pop()?;
-    let names = match shown.is_empty() {
-        true => last,
-        false => format!("{} and {last}", shown.join(", ")),
-    };
+    let names = if shown.is_empty() { last } else { format!("{} and {last}", shown.join(", ")) };
     Some(format!("{names} cannot be changed in place"))
 }
 

@@ -41,10 +41,7 @@ pub fn summary_line(plan: &PlanReport) -> String {
             n => format!("{n} outputs change"),
         });
     }
-    match parts.is_empty() {
-        true => "no changes".to_owned(),
-        false => parts.join(", "),
-    }
+    if parts.is_empty() { "no changes".to_owned() } else { parts.join(", ") }
 }
 
 /// Writes a short summary of a plan for a terminal, with its dangerous changes, most dangerous first.

@@ -183,9 +183,10 @@ impl Hook for Stream {
         kind: &str,
         succeeded: bool,
     ) -> HookAction {
-        let (noun, message) = match succeeded {
-            true => ("complete", "provision_complete"),
-            false => ("errored", "provision_errored"),
+        let (noun, message) = if succeeded {
+            ("complete", "provision_complete")
+        } else {
+            ("errored", "provision_errored")
         };
         let text = format!("{address}: ({kind}) Provisioning {noun}");
         self.hook(text, message, address, |fields| fields.string("provisioner", kind));

@@ -317,9 +317,10 @@ pub(crate) fn read_state(state: &Json, schemas: &Json) -> ShownState {
             dependencies: Arc::from([]),
             create_before_destroy: false,
             prevent_destroy: false,
-            status: match r["tainted"] == Json::Bool(true) {
-                true => ObjectStatus::Tainted,
-                false => ObjectStatus::Ready,
+            status: if r["tainted"] == Json::Bool(true) {
+                ObjectStatus::Tainted
+            } else {
+                ObjectStatus::Ready
             },
         };
         let key = r["index"].as_u64().map_or(InstanceKey::None, InstanceKey::Int);

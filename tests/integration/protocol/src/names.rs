@@ -40,9 +40,10 @@ pub(crate) fn create_foreign(state: &mut State, record: u8, value: u8) {
 
 /// Checks that a transaction may update or delete an object.
 pub(crate) fn check_owner(state: &State, object: u8) -> Result<(), Invariant> {
-    match object == foreign_object(home(object)) && state.lookalikes & 1 << object == 0 {
-        true => Err(Invariant::NotOurs),
-        false => Ok(()),
+    if object == foreign_object(home(object)) && state.lookalikes & 1 << object == 0 {
+        Err(Invariant::NotOurs)
+    } else {
+        Ok(())
     }
 }
 
@@ -81,9 +82,10 @@ impl Model {
     pub(crate) fn look_up_name(&self, state: &State, plan: u8, record: u8) -> Lookup {
         let Some(object) = holder_of_name(state, record) else { return Lookup::Absent };
         let is_as_planned = state.world[object as usize] == value_of(plan);
-        match is_as_planned || self.without(Mutation::AdoptByName) {
-            true => Lookup::Adopt(object),
-            false => Lookup::Doubt,
+        if is_as_planned || self.without(Mutation::AdoptByName) {
+            Lookup::Adopt(object)
+        } else {
+            Lookup::Doubt
         }
     }
 }

@@ -66,9 +66,12 @@ fn judge(
         return Ok(is_reached.then_some(Situation::ChangedAfterPersonAdopted));
     }
     if object.maker.is_some() {
-        return Ok(recording.filter(|_| object.is_named).map(|r| match r.writer == object.maker {
-            true => Situation::AdoptedOnResume,
-            false => Situation::AdoptedInTakeover,
+        return Ok(recording.filter(|_| object.is_named).map(|r| {
+            if r.writer == object.maker {
+                Situation::AdoptedOnResume
+            } else {
+                Situation::AdoptedInTakeover
+            }
         }));
     }
     let differences = ownership.differences(object, recording.and_then(|r| r.claimant), first_use);

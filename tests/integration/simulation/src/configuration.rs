@@ -129,9 +129,10 @@ impl Configuration {
         self.labels += 1;
         // Configurations that are derived from the same one may generate the same label.
         let label = format!("{name}{}", self.labels);
-        let value = match dice.happens(500) {
-            true => self.expression(dice, &name),
-            false => Expression::Literal(dice.below(1000)),
+        let value = if dice.happens(500) {
+            self.expression(dice, &name)
+        } else {
+            Expression::Literal(dice.below(1000))
         };
         let linked = if self.focus == Focus::Links { 900 } else { 400 };
         let link = if dice.happens(linked) { self.earlier(dice, &name) } else { None };

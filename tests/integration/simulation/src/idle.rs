@@ -29,12 +29,11 @@ impl Idle {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).is_idle = false;
         poll_fn(|context| {
             let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-            match state.is_idle {
-                true => Poll::Ready(()),
-                false => {
-                    state.waker = Some(context.waker().clone());
-                    Poll::Pending
-                }
+            if state.is_idle {
+                Poll::Ready(())
+            } else {
+                state.waker = Some(context.waker().clone());
+                Poll::Pending
             }
         })
         .await;

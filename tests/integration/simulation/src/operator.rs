@@ -72,27 +72,21 @@ impl Scene {
             };
             let run = Some(&stray.written_by.run);
             let adopts = !open.is_empty() && !occupied;
-            let decided = match adopts {
-                true => handlers::state_edits::adopt::adopt_stray(
+            let decided = if adopts {
+                handlers::state_edits::adopt::adopt_stray(estate, &stray.address, run, &principal)
+                    .await
+                    .map(|_| ())
+            } else {
+                self.delete_by_hand(&open);
+                handlers::state_edits::dismiss::dismiss(
                     estate,
                     &stray.address,
                     run,
                     &principal,
+                    terms,
                 )
                 .await
-                .map(|_| ()),
-                false => {
-                    self.delete_by_hand(&open);
-                    handlers::state_edits::dismiss::dismiss(
-                        estate,
-                        &stray.address,
-                        run,
-                        &principal,
-                        terms,
-                    )
-                    .await
-                    .map(|_| ())
-                }
+                .map(|_| ())
             };
             let verb = if adopts { "adopts" } else { "dismisses" };
             words.push(match decided {

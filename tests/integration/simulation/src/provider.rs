@@ -376,10 +376,7 @@ impl Provider for SimulatedProvider {
             let thing = outcome.id.as_ref().and_then(|id| world.things.all.get(id));
             let unfinished = |until: &(Duration, _)| world.now < until.0;
             let stopped = thing.and_then(|t| t.unfinished.as_ref()).is_some_and(unfinished);
-            let refused = match stopped {
-                true => Some("stopped before its end"),
-                false => outcome.refused,
-            };
+            let refused = if stopped { Some("stopped before its end") } else { outcome.refused };
             let mut now = thing.map(|thing| thing.at(world.now));
             if creates && stopped && !world.returns_id_when_cancelled() {
                 world.things.reached.insert(Situation::CancelledWithoutId);

@@ -320,9 +320,10 @@ impl Scene {
                 None => {
                     let rejects = outcome.verdicts.iter().filter(|v| v.is_reject());
                     let rejects: Vec<&str> = rejects.map(|v| &*v.message).collect();
-                    let again = match is_only_busy(&outcome.verdicts) {
-                        true => Invoked::Again,
-                        false => Invoked::Over,
+                    let again = if is_only_busy(&outcome.verdicts) {
+                        Invoked::Again
+                    } else {
+                        Invoked::Over
                     };
                     (again, format!("rejected {rejects:?}"))
                 }
@@ -359,24 +360,20 @@ impl Scene {
         self.pause(dice, self.focus.pause(seconds(60))).await;
         for attempt in 1..=6 {
             let name = format!("apply {}.{attempt}", made.number);
-            let invoked = match dice.happens(150) {
-                true => {
-                    let mut left = dice.fork();
-                    let mut right = dice.fork();
-                    let one = format!("{name}a");
-                    let other = format!("{name}b");
-                    let twin = async {
-                        let after = right.time(seconds(10));
-                        self.scheduler.sleep(OUTSIDE, after).await;
-                        self.apply(&made, &other, true, &mut right).await
-                    };
-                    let (one, other) = tokio::join!(self.apply(&made, &one, true, &mut left), twin);
-                    match one == Invoked::Over || other == Invoked::Over {
-                        true => Invoked::Over,
-                        false => one,
-                    }
-                }
-                false => self.apply(&made, &name, true, dice).await,
+            let invoked = if dice.happens(150) {
+                let mut left = dice.fork();
+                let mut right = dice.fork();
+                let one = format!("{name}a");
+                let other = format!("{name}b");
+                let twin = async {
+                    let after = right.time(seconds(10));
+                    self.scheduler.sleep(OUTSIDE, after).await;
+                    self.apply(&made, &other, true, &mut right).await
+                };
+                let (one, other) = tokio::join!(self.apply(&made, &one, true, &mut left), twin);
+                if one == Invoked::Over || other == Invoked::Over { Invoked::Over } else { one }
+            } else {
+                self.apply(&made, &name, true, dice).await
             };
             if invoked == Invoked::Killed {
                 self.stay_away(dice).await;
@@ -396,10 +393,7 @@ impl Scene {
         let faults = {
             let mut inner = self.scheduler.lock();
             let none = crate::faults::Faults::none(inner.faults.breakage());
-            match dice.happens(800) {
-                true => Some(std::mem::replace(&mut inner.faults, none)),
-                false => None,
-            }
+            if dice.happens(800) { Some(std::mem::replace(&mut inner.faults, none)) } else { None }
         };
         if let Some(faults) = faults {
             if let Some(made) = self.plan(&base, false).await {
@@ -432,12 +426,11 @@ impl Scene {
 
 pub(crate) fn read_source(context: &handlers::OperationContext) -> Result<Source, String> {
     let (source, diagnostics) = source::from_directory(&*context.environment.files, Modules::All);
-    match diagnostics.has_errors() {
-        true => {
-            let errors: Vec<String> = diagnostics.iter().map(|d| d.summary.clone()).collect();
-            Err(errors.join("; "))
-        }
-        false => Ok(source),
+    if diagnostics.has_errors() {
+        let errors: Vec<String> = diagnostics.iter().map(|d| d.summary.clone()).collect();
+        Err(errors.join("; "))
+    } else {
+        Ok(source)
     }
 }
 
@@ -456,8 +449,5 @@ pub(crate) fn summary(saved: &SavedPlan) -> String {
     if !reads.is_empty() {
         words.push(format!("reading {}", reads.join(", ")));
     }
-    match words.is_empty() {
-        true => "no changes".to_owned(),
-        false => words.join(", "),
-    }
+    if words.is_empty() { "no changes".to_owned() } else { words.join(", ") }
 }

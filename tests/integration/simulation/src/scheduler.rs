@@ -345,9 +345,10 @@ impl Inner {
 
     /// How long the clock of a process has stood still.
     fn stopped_for(&self, process: ProcessId) -> Duration {
-        match clocks_stand(self.faults.breakage()) {
-            true => self.processes.get(&process).map_or(Duration::ZERO, |p| p.frozen_for),
-            false => Duration::ZERO,
+        if clocks_stand(self.faults.breakage()) {
+            self.processes.get(&process).map_or(Duration::ZERO, |p| p.frozen_for)
+        } else {
+            Duration::ZERO
         }
     }
 
@@ -400,13 +401,12 @@ impl Inner {
         }) {
             let lands_by = self.requests[index].lands_by;
             self.world.now = self.world.now.max(lands_by);
-            match self.dice.happens(500) {
-                true => self.perform(index),
-                false => {
-                    self.trace_request(index, "never arrives");
-                    self.requests[index].exchange.lose();
-                    self.requests.swap_remove(index);
-                }
+            if self.dice.happens(500) {
+                self.perform(index);
+            } else {
+                self.trace_request(index, "never arrives");
+                self.requests[index].exchange.lose();
+                self.requests.swap_remove(index);
             }
         }
         let world = &mut self.world;
@@ -499,10 +499,11 @@ impl Inner {
                 let at_once = dice.happens(500);
                 self.trace_request(index, "is sent twice");
                 self.perform(index);
-                match at_once {
+                if at_once {
                     // The sender sees the second response.
-                    true => self.perform(index),
-                    false => self.requests[index].again = true,
+                    self.perform(index);
+                } else {
+                    self.requests[index].again = true;
                 }
             }
             Kind::Write => self.perform(index),

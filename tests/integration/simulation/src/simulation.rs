@@ -81,10 +81,7 @@ impl Simulation {
         if focus == Focus::Names {
             world.vary_named_type(self.breakage);
         }
-        let bulk_read = match dice.happens(500) {
-            true => BulkRead::WithList,
-            false => BulkRead::OneByOne,
-        };
+        let bulk_read = if dice.happens(500) { BulkRead::WithList } else { BulkRead::OneByOne };
         // Vary the estimate of calls: too short, about right, or unset so that the estate has to learn it.
         let setting = [Some(0), Some(6), None][(self.seed % 3) as usize];
         let is_slow = world.things.ownership.named_type.is_slow

@@ -60,11 +60,10 @@ impl Storage {
 
     fn expect(&self, key: &Key, expected: &Version) -> Result<(), StoreError> {
         let actual = self.records.get(key).map_or_else(Version::absent, |r| r.version.clone());
-        match actual == *expected || self.breakage == Some(Breakage::WriteUnconditionally) {
-            true => Ok(()),
-            false => {
-                Err(StoreError::Conflict { key: key.clone(), expected: expected.clone(), actual })
-            }
+        if actual == *expected || self.breakage == Some(Breakage::WriteUnconditionally) {
+            Ok(())
+        } else {
+            Err(StoreError::Conflict { key: key.clone(), expected: expected.clone(), actual })
         }
     }
 

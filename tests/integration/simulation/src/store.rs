@@ -100,10 +100,8 @@ impl RecordStore for SimulatedStore {
         body: Bytes,
         expected: &Version,
     ) -> Result<Version, StoreError> {
-        let words = match self.scheduler.lock().trace.is_kept() {
-            true => words(&body),
-            false => String::new(),
-        };
+        let words =
+            if self.scheduler.lock().trace.is_kept() { words(&body) } else { String::new() };
         let what = format!("put {key} from {expected}: {words}");
         let lost = StoreError::Unanswered { key: key.clone(), source: None };
         let key = key.clone();

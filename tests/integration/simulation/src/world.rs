@@ -113,10 +113,13 @@ impl World {
             () if change.has_key && self.dice.happens(self.call_fails_without_id) => {
                 Extent::WithoutId
             }
-            () if self.dice.happens(self.call_fails) => match self.dice.happens(500) {
-                true => Extent::Half,
-                false => Extent::Nowhere,
-            },
+            () if self.dice.happens(self.call_fails) => {
+                if self.dice.happens(500) {
+                    Extent::Half
+                } else {
+                    Extent::Nowhere
+                }
+            }
             () if self.dice.happens(self.call_slow) => {
                 // A slow change still finishes within the time limit of its call.
                 let left = (sent + self.longest_call).saturating_sub(self.now);

@@ -40,12 +40,13 @@ pub(crate) fn generates() -> bool {
 }
 
 pub(crate) fn validate(config: &Value) -> Vec<wire::Diagnostic> {
-    match fails(config, "validate") {
-        true => vec![wire::Diagnostic {
+    if fails(config, "validate") {
+        vec![wire::Diagnostic {
             attribute: Some(path_to_wire(&Path::attribute("fail_on"))),
             ..error("The world refuses to be searched so")
-        }],
-        false => Vec::new(),
+        }]
+    } else {
+        Vec::new()
     }
 }
 

@@ -5,12 +5,11 @@ use std::process::ExitCode;
 
 fn main() -> ExitCode {
     let mut args = std::env::args_os().skip(1).peekable();
-    let result = match args.peek().is_some_and(|a| a == "__watchdog") {
-        true => providers::plugin::watchdog::run(args.skip(1), std::io::stdin()),
-        false => {
-            let args: Vec<String> = args.map(|a| a.to_string_lossy().into_owned()).collect();
-            test_provider::serve(&args)
-        }
+    let result = if args.peek().is_some_and(|a| a == "__watchdog") {
+        providers::plugin::watchdog::run(args.skip(1), std::io::stdin())
+    } else {
+        let args: Vec<String> = args.map(|a| a.to_string_lossy().into_owned()).collect();
+        test_provider::serve(&args)
     };
     match result {
         Ok(()) => ExitCode::SUCCESS,

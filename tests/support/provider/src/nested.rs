@@ -69,18 +69,16 @@ fn with_id(object: &Value, id: Value) -> Value {
 fn open(value: &Value) -> Value {
     value.map_children(&mut |step, child| {
         let computed = matches!(&step, values::PathStep::Attribute(n) if &**n == "computed");
-        match computed && child.is_null() {
-            true => Value::unknown(Type::String),
-            false => open(child),
-        }
+        if computed && child.is_null() { Value::unknown(Type::String) } else { open(child) }
     })
 }
 
 /// Replaces unknown attributes with their final values.
 fn fill(value: &Value) -> Value {
-    match value.is_known() {
-        true => value.map_children(&mut |_, child| fill(child)),
-        false => Value::string(COMPUTED),
+    if value.is_known() {
+        value.map_children(&mut |_, child| fill(child))
+    } else {
+        Value::string(COMPUTED)
     }
 }
 

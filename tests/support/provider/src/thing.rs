@@ -96,12 +96,11 @@ pub(crate) fn is_set(object: &Value, name: &str) -> bool {
 /// Sleeps for the object's `slow_ms`. Fails if a stop request interrupts that.
 async fn simulate_delay(object: &Value, stop: &Stop) -> Result<(), Stopped> {
     let Some(slow) = duration(object, "slow_ms") else { return Ok(()) };
-    match is_set(object, "stubborn") {
-        true => {
-            tokio::time::sleep(slow).await;
-            Ok(())
-        }
-        false => stop.sleep(slow).await,
+    if is_set(object, "stubborn") {
+        tokio::time::sleep(slow).await;
+        Ok(())
+    } else {
+        stop.sleep(slow).await
     }
 }
 
@@ -138,12 +137,13 @@ pub(crate) fn plan(
     let proposed = with(proposed, [("password", Value::null(Type::String))]);
     let as_new = |object: &Value| {
         let planned = with(object, [("id", unknown_id()), ("revision", unknown_revision())]);
-        match zone_is_open {
-            true => with(
+        if zone_is_open {
+            with(
                 &planned,
                 [("zone", default_zone.map_or(Value::unknown(Type::String), Value::string))],
-            ),
-            false => planned,
+            )
+        } else {
+            planned
         }
     };
     if prior.is_null() {
@@ -152,9 +152,10 @@ pub(crate) fn plan(
     if proposed.attribute("kind") != prior.attribute("kind") {
         return (as_new(&proposed), vec![Path::attribute("kind")]);
     }
-    match proposed == *prior {
-        true => (proposed, Vec::new()),
-        false => (with(&proposed, [("revision", unknown_revision())]), Vec::new()),
+    if proposed == *prior {
+        (proposed, Vec::new())
+    } else {
+        (with(&proposed, [("revision", unknown_revision())]), Vec::new())
     }
 }
 
@@ -266,9 +267,10 @@ async fn settle(world: &World, object: &Value, call: &str, stop: &Stop) -> Resul
         let words = format!("The {call} was stopped before the object was ready");
         return Err(Failure::with(&words, object.clone()));
     }
-    match fails(object, call) {
-        true => Err(Failure::with("The object is there, but not as it should be", object.clone())),
-        false => Ok(object.clone()),
+    if fails(object, call) {
+        Err(Failure::with("The object is there, but not as it should be", object.clone()))
+    } else {
+        Ok(object.clone())
     }
 }
 
@@ -289,10 +291,7 @@ pub(crate) fn read(world: &World, current: &Value, ty: &Type) -> Result<Value, F
     let id = text(current, "id").unwrap_or_default();
     let Some(object) = world.read(TYPE, &id, ty)? else { return Ok(Value::null(ty.clone())) };
     let object = as_readable(&object, Some(current));
-    match world.until_ripe(&id)?.is_zero() {
-        true => Ok(object),
-        false => Ok(not_ready(&object)),
-    }
+    if world.until_ripe(&id)?.is_zero() { Ok(object) } else { Ok(not_ready(&object)) }
 }
 
 /// A stored object of version 0 has `label` in place of `name`.

@@ -192,9 +192,10 @@ impl ProviderRegistry {
 
     fn list(&self, release: &Release<'_>) {
         let path = release.versions_path();
-        let mut list: Value = match self.site.has(&path) {
-            true => serde_json::from_slice(&self.site.page(&path).body).unwrap(),
-            false => json!({ "versions": [] }),
+        let mut list: Value = if self.site.has(&path) {
+            serde_json::from_slice(&self.site.page(&path).body).unwrap()
+        } else {
+            json!({ "versions": [] })
         };
         let entry = json!({ "version": release.version, "protocols": release.protocols });
         list["versions"].as_array_mut().unwrap().push(entry);

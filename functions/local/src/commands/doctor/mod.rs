@@ -31,9 +31,10 @@ async fn check(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let mut findings = Findings::default();
     progress::say("Checking the settings...");
     let target = Target::open(session, flags, &mut findings).await?;
-    let trial_api = match flags.switch("trial", false) {
-        true => Some(api_for_trial(session, flags, target.as_ref()).await?),
-        false => None,
+    let trial_api = if flags.switch("trial", false) {
+        Some(api_for_trial(session, flags, target.as_ref()).await?)
+    } else {
+        None
     };
     if let Some(target) = &target {
         settings::check(target, &mut findings);
@@ -62,9 +63,10 @@ async fn check(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         ),
         (None, _) => {}
     }
-    session.reporter.print(&match flags.switch("json", false) {
-        true => format!("{}\n", findings.json()),
-        false => findings.text(),
+    session.reporter.print(&if flags.switch("json", false) {
+        format!("{}\n", findings.json())
+    } else {
+        findings.text()
     });
     Ok(u8::from(findings.count(Outcome::Failed) > 0))
 }

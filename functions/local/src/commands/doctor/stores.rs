@@ -48,9 +48,10 @@ pub(super) async fn check_states(
         }
         let migration = unmigrated_state::migration(session, project, name, estate);
         let Some(command) = migration.await else { continue };
-        let (outcome, effect) = match deployed.read_only {
-            true => (Outcome::Warned, "their plans are wrong"),
-            false => (Outcome::Failed, "a run would create everything again"),
+        let (outcome, effect) = if deployed.read_only {
+            (Outcome::Warned, "their plans are wrong")
+        } else {
+            (Outcome::Failed, "a run would create everything again")
         };
         let message = format!(
             "These estates have a state on this machine and no records in the store, so {effect}."

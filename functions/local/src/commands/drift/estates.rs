@@ -19,9 +19,10 @@ pub(super) async fn check(session: &Session) -> Result<Vec<Checked>, Failure> {
     let is_only_one = project.estates.is_empty() || session.directory.terragrunt.is_some();
     if is_only_one && session.directory.has_configuration() {
         let is_defined = session.names_estate();
-        let name = match is_defined {
-            true => session.default_project()?.estate.name.to_string(),
-            false => session.deployed_estate()?.to_string(),
+        let name = if is_defined {
+            session.default_project()?.estate.name.to_string()
+        } else {
+            session.deployed_estate()?.to_string()
         };
         let target = Target { name, directory: session.directory.path.clone(), is_defined };
         return Ok(vec![check_one(session, &target).await]);

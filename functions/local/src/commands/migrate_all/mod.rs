@@ -93,9 +93,10 @@ async fn migrate_all(
 
 /// This clone's `deployment.toml`, if it has one and there are Terragrunt units.
 fn deployment_of_units(root: &Path, project: &Project) -> Result<Option<Deployment>, Failure> {
-    let path = match local_server::is_chosen(root, project) {
-        true => local_server::folder(root).join(OBJECT),
-        false => root.join(STORE).join(OBJECT),
+    let path = if local_server::is_chosen(root, project) {
+        local_server::folder(root).join(OBJECT)
+    } else {
+        root.join(STORE).join(OBJECT)
     };
     if !path.exists() || !project.estates.values().any(|table| table.terragrunt) {
         return Ok(None);

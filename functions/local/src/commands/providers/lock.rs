@@ -81,9 +81,10 @@ fn kind(session: &Session, flags: &Flags) -> Result<InstallationKind, Failure> {
 /// The providers to lock: all that the configuration requires, or only those given as arguments.
 fn requirements(session: &Session, flags: &Flags) -> Result<Requirements, Failure> {
     // As in Terraform, an empty directory requires no providers.
-    let mut requirements = match session.directory.has_configuration() {
-        true => provider_installation::requirements(&configuration(session)?.configuration)?,
-        false => Requirements::new(),
+    let mut requirements = if session.directory.has_configuration() {
+        provider_installation::requirements(&configuration(session)?.configuration)?
+    } else {
+        Requirements::new()
     };
     let mut errors = Diagnostics::new();
     let mut named = Vec::new();
@@ -201,8 +202,5 @@ fn merge(
     known.constraints = lock.constraints.clone();
     let before = known.hashes.len();
     known.hashes.extend(lock.hashes.iter().cloned());
-    Ok(match known.hashes.len() == before {
-        true => Change::Nothing,
-        false => Change::Checksums,
-    })
+    Ok(if known.hashes.len() == before { Change::Nothing } else { Change::Checksums })
 }

@@ -42,14 +42,13 @@ async fn fill(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         None => session.directory.path.join(directory),
     };
     let platforms = platforms(flags)?;
-    let requirements = match session.directory.has_configuration() {
-        true => provider_installation::requirements(&configuration(session)?.configuration)?,
-        false => Requirements::new(),
+    let requirements = if session.directory.has_configuration() {
+        provider_installation::requirements(&configuration(session)?.configuration)?
+    } else {
+        Requirements::new()
     };
-    let locks = match flags.switch("lock-file", true) {
-        true => session.directory.locks()?,
-        false => Locks::default(),
-    };
+    let locks =
+        if flags.switch("lock-file", true) { session.directory.locks()? } else { Locks::default() };
     let config = provider_installation::only(session.cli_config()?, InstallationKind::Direct);
     let network = session.network()?;
     let installers: Vec<(Platform, Installer)> = platforms
@@ -102,10 +101,7 @@ async fn fill(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             ),
         ));
     }
-    match errors.has_errors() {
-        true => Err(Failure::Diagnostics(errors, Arc::default())),
-        false => Ok(0),
-    }
+    if errors.has_errors() { Err(Failure::Diagnostics(errors, Arc::default())) } else { Ok(0) }
 }
 
 async fn mirror_one(

@@ -71,16 +71,18 @@ async fn schemas(
             }
         }
     }
-    match diagnostics.has_errors() {
-        true => Err(Failure::Diagnostics(diagnostics, Arc::default())),
-        false => Ok(schemas),
+    if diagnostics.has_errors() {
+        Err(Failure::Diagnostics(diagnostics, Arc::default()))
+    } else {
+        Ok(schemas)
     }
 }
 
 fn to_diagnostic(provider: &ProviderAddress, reported: &ProviderDiagnostic) -> Diagnostic {
     let detail = format!("{}\n\nReported by provider {provider}.", reported.detail);
-    match reported.is_error() {
-        true => Diagnostic::error(reported.summary.clone(), detail),
-        false => Diagnostic::warning(reported.summary.clone(), detail),
+    if reported.is_error() {
+        Diagnostic::error(reported.summary.clone(), detail)
+    } else {
+        Diagnostic::warning(reported.summary.clone(), detail)
     }
 }

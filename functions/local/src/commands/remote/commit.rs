@@ -27,9 +27,10 @@ pub(super) fn hash_or_prefix(session: &Session, name: &str) -> Option<String> {
 
 /// The query that limits a request to the estate that `-estate` names, if any.
 pub(super) fn estate_query(session: &Session) -> Result<String, Failure> {
-    match session.names_estate() {
-        true => Ok(format!("?estate={}", in_query(super::estate(session)?.as_str()))),
-        false => Ok(String::new()),
+    if session.names_estate() {
+        Ok(format!("?estate={}", in_query(super::estate(session)?.as_str())))
+    } else {
+        Ok(String::new())
     }
 }
 

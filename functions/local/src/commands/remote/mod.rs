@@ -268,13 +268,14 @@ pub(super) async fn api(session: &Session, flags: &Flags) -> Result<RemoteApi, F
     let Some(address) = address.or(local.as_ref().map(|server| server.url.as_str())) else {
         // An invalid plumb.toml hides the server.
         project::locate(&session.directory.path, environment)?;
-        let detail = match local_server::is_set_up(session) {
-            true => format!(
+        let detail = if local_server::is_set_up(session) {
+            format!(
                 "The server of this repository is not running. Start \"plumb serve\" in another terminal, or set -remote=URL or {REMOTE_VARIABLE} to use another deployment."
-            ),
-            false => format!(
+            )
+        } else {
+            format!(
                 "Set -remote=URL or {REMOTE_VARIABLE} to the Api output of the stack, or to the address of \"plumb serve\"."
-            ),
+            )
         };
         return Err(UsageError::other("No deployment specified", detail).into());
     };

@@ -28,9 +28,10 @@ pub(super) fn show<T: DeserializeOwned>(
     response: &Value,
     text: impl FnOnce(&T) -> String,
 ) -> Result<(), Failure> {
-    match flags.switch("json", false) {
-        true => session.reporter.print(&format!("{response}\n")),
-        false => session.reporter.print(&text(&parse(response)?)),
+    if flags.switch("json", false) {
+        session.reporter.print(&format!("{response}\n"));
+    } else {
+        session.reporter.print(&text(&parse(response)?));
     }
     Ok(())
 }

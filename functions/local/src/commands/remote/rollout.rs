@@ -82,9 +82,12 @@ fn table(rollout: &RolloutView) -> String {
     let header = ["ESTATE", "STAGE", "STATUS", "CHANGES", "NOTE", "RUN"].map(str::to_owned);
     let rows: Vec<[String; 6]> =
         [header].into_iter().chain(rollout.estates.iter().map(row)).collect();
-    let width = |column: usize| match rows[1..].iter().all(|row| row[column].is_empty()) {
-        true => 0,
-        false => rows.iter().map(|row| row[column].chars().count()).max().unwrap_or_default(),
+    let width = |column: usize| {
+        if rows[1..].iter().all(|row| row[column].is_empty()) {
+            0
+        } else {
+            rows.iter().map(|row| row[column].chars().count()).max().unwrap_or_default()
+        }
     };
     let widths: Vec<usize> = (0..6).map(width).collect();
     let mut text = line(&title) + "\n";
@@ -124,9 +127,10 @@ fn row(estate: &RolloutEstate) -> [String; 6] {
 
 fn next_step(rollout: &RolloutView) -> String {
     let hash = &rollout.commit;
-    match rollout.estates.iter().any(|estate| estate.approvable.is_some()) {
-        true => format!("\nTo review and approve the plans: {PLUMB} rollout -approve {hash}\n"),
-        false => String::new(),
+    if rollout.estates.iter().any(|estate| estate.approvable.is_some()) {
+        format!("\nTo review and approve the plans: {PLUMB} rollout -approve {hash}\n")
+    } else {
+        String::new()
     }
 }
 

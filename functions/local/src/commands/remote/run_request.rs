@@ -30,9 +30,10 @@ impl RunRequest {
         estate: &str,
         revision: Option<&str>,
     ) -> Result<RunRequest, Failure> {
-        let (path, mut body) = match flags.switch("drift", false) {
-            true => (drift_path(flags, estate)?, json!({})),
-            false => ("/runs".to_owned(), run_body(flags, estate, revision)?),
+        let (path, mut body) = if flags.switch("drift", false) {
+            (drift_path(flags, estate)?, json!({}))
+        } else {
+            ("/runs".to_owned(), run_body(flags, estate, revision)?)
         };
         // Deployments of earlier releases know only this idempotency key, and not the header's.
         body["request"] = json!(RunId::new(&*session.random).as_str());

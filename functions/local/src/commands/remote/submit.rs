@@ -36,8 +36,9 @@ async fn begin_run(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             api.address()
         )
     })?;
-    match flags.switch("follow", false) {
-        true => follow(session, flags, &api, &RemoteRun { id: run, estate }, "").await,
-        false => Ok(0),
+    if flags.switch("follow", false) {
+        follow(session, flags, &api, &RemoteRun { id: run, estate }, "").await
+    } else {
+        Ok(0)
     }
 }

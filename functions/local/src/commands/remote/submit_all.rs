@@ -52,9 +52,10 @@ pub(super) async fn submit(session: &Session, flags: &Flags) -> Result<u8, Failu
         parse(&api.get("/estates?pacing=true").await.map_err(refused)?)?;
     let mut estates = of_project(estates, &project)?;
     warn_of_missing(&project, &estates);
-    let upstream = match flags.switch("apply", false) {
-        true => upstream(&api, &project, &estates).await?,
-        false => Upstream::new(),
+    let upstream = if flags.switch("apply", false) {
+        upstream(&api, &project, &estates).await?
+    } else {
+        Upstream::new()
     };
     let mut depths = BTreeMap::new();
     estates.sort_by_cached_key(|estate| depth(&estate.name, &upstream, &mut depths));

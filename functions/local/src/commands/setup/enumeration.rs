@@ -17,8 +17,9 @@ pub(super) fn enumeration(words: &[impl Borrow<str>]) -> String {
 
 /// Like [`enumeration`], but only counts the rest of a long list: "a, b, c and 97 more".
 pub(super) fn first_few(words: &[impl Borrow<str>]) -> String {
-    match words.len() > FEW {
-        true => format!("{} and {} more", words[..FEW - 1].join(", "), words.len() - FEW + 1),
-        false => enumeration(words),
+    if words.len() > FEW {
+        format!("{} and {} more", words[..FEW - 1].join(", "), words.len() - FEW + 1)
+    } else {
+        enumeration(words)
     }
 }

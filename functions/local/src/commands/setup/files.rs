@@ -117,13 +117,14 @@ impl DeployedEstates<'_> {
             }
             let unmigrated: Vec<_> =
                 estates.iter().filter(|it| self.unmigrated.contains(&it.name)).collect();
-            match unmigrated.len() == estates.len() {
-                true => text += READ_ONLY,
-                false => text.extend(
+            if unmigrated.len() == estates.len() {
+                text += READ_ONLY;
+            } else {
+                text.extend(
                     unmigrated
                         .iter()
                         .map(|it| format!("\n[estates.{}]\n{READ_ONLY}", key(&it.name))),
-                ),
+                );
             }
         }
         text

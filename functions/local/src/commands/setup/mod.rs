@@ -69,12 +69,11 @@ async fn set_up(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         let detail = "-workspaces changes which estates a new plumb.toml has. To replace the existing one, add -overwrite=plumb.toml. To extend it, add -add.";
         return Err(UsageError::other("Incompatible options", detail).into());
     }
-    let layout = match is_kept(&project_file, project_settings::FILE) {
-        true => layout::existing(&root, flags.value("bucket"))?,
-        false => {
-            let backends = flags.switch("workspaces", false).then(|| session.backends());
-            Box::pin(layout::new(&root, flags.value("bucket"), backends)).await?
-        }
+    let layout = if is_kept(&project_file, project_settings::FILE) {
+        layout::existing(&root, flags.value("bucket"))?
+    } else {
+        let backends = flags.switch("workspaces", false).then(|| session.backends());
+        Box::pin(layout::new(&root, flags.value("bucket"), backends)).await?
     };
     let is_served = flags.switch("serve", false) || local_server::is_chosen(&root, &layout.project);
     let bucket = match &layout.project.store {
@@ -101,30 +100,29 @@ async fn set_up(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     }
     let unmigrated = unmigrated(session, &root, &layout).await;
     let branch = branch(&root, bucket.is_none());
-    let settings = match is_kept(&settings_file, run_model::deployment::OBJECT) {
-        true => None,
-        false => {
-            let is_local = bucket.is_none();
-            let surveys = layout.estates.values();
-            let config = session.cli_config()?;
-            let estates = DeployedEstates {
-                tables: layout.project.estates.values().collect(),
-                surveys: &layout.estates,
-                repository: if is_local { repository(&root) } else { hosted_repository(&root)? },
-                branch: &branch,
-                unmigrated: &unmigrated,
-            };
-            let settings = DeploymentSettings {
-                estates,
-                clone: is_local.then_some(root.as_path()),
-                principals: principals(session, flags, is_local)?,
-                sources: provider_sources::choose(surveys, config, is_local),
-                by_review: flags.switch("by-review", false),
-            };
-            let text = settings.text();
-            Deployment::parse(&text).map_err(|error| Failure::of(NOT_GENERATED, &error))?;
-            Some(text)
-        }
+    let settings = if is_kept(&settings_file, run_model::deployment::OBJECT) {
+        None
+    } else {
+        let is_local = bucket.is_none();
+        let surveys = layout.estates.values();
+        let config = session.cli_config()?;
+        let estates = DeployedEstates {
+            tables: layout.project.estates.values().collect(),
+            surveys: &layout.estates,
+            repository: if is_local { repository(&root) } else { hosted_repository(&root)? },
+            branch: &branch,
+            unmigrated: &unmigrated,
+        };
+        let settings = DeploymentSettings {
+            estates,
+            clone: is_local.then_some(root.as_path()),
+            principals: principals(session, flags, is_local)?,
+            sources: provider_sources::choose(surveys, config, is_local),
+            by_review: flags.switch("by-review", false),
+        };
+        let text = settings.text();
+        Deployment::parse(&text).map_err(|error| Failure::of(NOT_GENERATED, &error))?;
+        Some(text)
     };
 
     session.reporter.print(&summary::text(&layout));

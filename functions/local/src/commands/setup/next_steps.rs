@@ -170,9 +170,10 @@ impl NextSteps<'_> {
             let title = "Start the server, and submit a run in another terminal. If that fails, \"plumb doctor\" finds the cause:";
             return Step::new(title, ["plumb serve".to_owned()].into_iter().chain(submit));
         };
-        let tools = match self.layout.estates.values().any(EstateSurvey::is_unit) {
-            true => "[tools.terragrunt] and ",
-            false => "",
+        let tools = if self.layout.estates.values().any(EstateSurvey::is_unit) {
+            "[tools.terragrunt] and "
+        } else {
+            ""
         };
         let offer = if self.wrote_settings && !self.flags.switch("by-review", false) {
             " To let a pull request's review approve its plans, uncomment [approvals] and by_review in that file."

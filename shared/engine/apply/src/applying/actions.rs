@@ -72,10 +72,7 @@ impl Invoked {
 /// Invokes the actions that follow the change of an instance.
 pub(super) async fn visit_after(walk: Arc<ApplyWalk>, resource: ResourceInstance) -> Walked {
     let Some(_permit) = walk.context.permit().await else { return Walked::Failed };
-    match walk.invoke_all(&resource, false).await {
-        true => Walked::Done,
-        false => Walked::Failed,
-    }
+    if walk.invoke_all(&resource, false).await { Walked::Done } else { Walked::Failed }
 }
 
 /// Invokes an action that `-invoke` named.
@@ -85,10 +82,7 @@ pub(super) async fn visit(walk: Arc<ApplyWalk>, address: ActionInstance) -> Walk
     let own =
         |i: &&ActionInvocation| i.address == address && i.trigger == InvocationTrigger::Command;
     let Some(invocation) = all.find(own) else { return Walked::Done };
-    match invoke(&walk, invocation).await {
-        true => Walked::Done,
-        false => Walked::Failed,
-    }
+    if invoke(&walk, invocation).await { Walked::Done } else { Walked::Failed }
 }
 
 impl ApplyWalk {
@@ -219,15 +213,14 @@ async fn invoke(walk: &Arc<ApplyWalk>, invocation: &ActionInvocation) -> bool {
         Some(Err(error)) => {
             declared.report_failure(&walk.context, &invocation.address, &error);
             let text = error.to_string();
-            match error.leaves_doubt() {
-                true => {
-                    walk.invocation_failed(
-                        invocation,
-                        in_doubt(invocation, "was started, but its provider did not respond"),
-                    );
-                    (InvocationStanding::InDoubt, Some(text))
-                }
-                false => (InvocationStanding::Failed, Some(text)),
+            if error.leaves_doubt() {
+                walk.invocation_failed(
+                    invocation,
+                    in_doubt(invocation, "was started, but its provider did not respond"),
+                );
+                (InvocationStanding::InDoubt, Some(text))
+            } else {
+                (InvocationStanding::Failed, Some(text))
             }
         }
         Some(Ok(response)) => match refused(walk, invocation, &secrets, response.diagnostics) {
@@ -265,10 +258,8 @@ fn refused(
             walk.invocation_failed(invocation, Diagnostic::warning(summary, detail));
             continue;
         }
-        let text = match detail.is_empty() {
-            true => summary.clone(),
-            false => format!("{summary}\n\n{detail}"),
-        };
+        let text =
+            if detail.is_empty() { summary.clone() } else { format!("{summary}\n\n{detail}") };
         walk.invocation_failed(invocation, Diagnostic::error("Error when invoking action", text));
         first.get_or_insert(summary);
     }

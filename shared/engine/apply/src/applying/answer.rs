@@ -198,9 +198,10 @@ impl Target {
             self.settle_without_result(change, plan, search).await;
             return Taken { ok: false, value: state, error };
         }
-        let status = match !ok && change.action != Action::Update {
-            true => ObjectStatus::Tainted,
-            false => ObjectStatus::Ready,
+        let status = if !ok && change.action != Action::Update {
+            ObjectStatus::Tainted
+        } else {
+            ObjectStatus::Ready
         };
         let object = self.object(change, self.answered(state.clone(), private, identity), status);
         if !ok {

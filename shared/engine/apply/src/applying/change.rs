@@ -275,15 +275,16 @@ impl Target {
         }
         // No call is made, so the private data that the provider planned does not apply.
         let plan = FinalPlan { private: self.refreshed()?.private.clone(), ..plan };
-        Some(match plan.is_no_change() {
-            true => Work::Nothing(plan),
+        Some(if plan.is_no_change() {
+            Work::Nothing(plan)
+        } else {
             // Only the sensitive marks differ. They are stored in the record, and the provider
             // never sees them.
-            false => Work::Accept(Box::new(self.answered(
+            Work::Accept(Box::new(self.answered(
                 plan.planned,
                 plan.private,
                 plan.identity.as_ref(),
-            ))),
+            )))
         })
     }
 
@@ -443,9 +444,10 @@ impl Target {
         let config = &plan.config;
         let facts = &self.walk.facts;
         let new = NewObject { config, planned: &plan.planned, replaced, facts };
-        let search = match token.is_none() && update.reaches_outside {
-            true => Some(settling.search_for(&new).await?),
-            false => None,
+        let search = if token.is_none() && update.reaches_outside {
+            Some(settling.search_for(&new).await?)
+        } else {
+            None
         };
         let intent = |key| {
             let estimate = self.walk.schedule.estimator().estimate_for_adoption(planned);

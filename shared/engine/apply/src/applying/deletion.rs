@@ -51,10 +51,7 @@ pub(crate) async fn visit(
     let deleted = delete(&walk, &address, deposed.as_ref(), &permit).await;
     walk.release_turns(&address).await;
     walk.members.end_part(&address);
-    match deleted {
-        true => Walked::Done,
-        false => Walked::Failed,
-    }
+    if deleted { Walked::Done } else { Walked::Failed }
 }
 
 async fn delete(
@@ -119,13 +116,11 @@ async fn delete(
         Subject::Gone => return deletion.accept(schema).await,
         Subject::Object(object) => object,
     };
-    let may_start = match is_new {
+    let may_start = if is_new {
         // A replacement does not start if an action that precedes it fails.
-        true => {
-            change.action != Action::DeleteThenCreate
-                || walk.invoke_before(address).await && admit()
-        }
-        false => walk.pass != Pass::Recovery && admit(),
+        change.action != Action::DeleteThenCreate || walk.invoke_before(address).await && admit()
+    } else {
+        walk.pass != Pass::Recovery && admit()
     };
     if !may_start {
         return false;
@@ -446,9 +441,10 @@ impl Deletion<'_> {
             Some(Err(e)) => {
                 context.report([failed_call(&e, self.source(), &shown)]);
                 let error = e.to_string();
-                return match e.leaves_doubt() {
-                    true => Left::Unanswered(error),
-                    false => Left::Known(Some(object.clone()), Some(error)),
+                return if e.leaves_doubt() {
+                    Left::Unanswered(error)
+                } else {
+                    Left::Known(Some(object.clone()), Some(error))
                 };
             }
             Some(Ok(response)) => response,

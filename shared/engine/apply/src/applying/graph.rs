@@ -128,10 +128,7 @@ fn assemble(
                 let planned = plan.changes.outputs.contains_key(name);
                 let output = configuration.get(module).and_then(|n| n.module.outputs.get(name));
                 let checked = output.is_some_and(|output| !output.preconditions.is_empty());
-                match module.is_root() {
-                    true => planned && !destroying,
-                    false => checked && checks_all,
-                }
+                if module.is_root() { planned && !destroying } else { checked && checks_all }
             }
             Vertex::Check(..) | Vertex::Validation(..) => checks_all,
             // As in Terraform, unused ephemeral resources are opened too, because their conditions

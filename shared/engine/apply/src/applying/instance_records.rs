@@ -79,9 +79,10 @@ impl InstanceRecords {
 
     /// The current object after moves and imports, and before any other change.
     pub(crate) fn at_first(&self, address: &ResourceInstance) -> Option<StoredObject> {
-        match self.plan.is_taken_over(address) {
-            true => self.as_planned(address).ok()?.current,
-            false => self.plan.prior.instances.get(address)?.current.clone(),
+        if self.plan.is_taken_over(address) {
+            self.as_planned(address).ok()?.current
+        } else {
+            self.plan.prior.instances.get(address)?.current.clone()
         }
     }
 

@@ -137,10 +137,7 @@ impl Members {
 
     /// The progress to record with a move or import, which comes before any other step of the instance's change.
     pub(crate) fn step_before_parts(&self, address: &ResourceInstance) -> Step {
-        match self.remaining().contains_key(address) {
-            true => Step::Between,
-            false => Step::Done,
-        }
+        if self.remaining().contains_key(address) { Step::Between } else { Step::Done }
     }
 
     /// Notes that one step of an instance's change has ended, whatever its result.
@@ -199,11 +196,12 @@ impl Members {
             }
             ClaimStatus::Unfinished(claim) if concerns(claim, part) => Place::Unfinished,
             ClaimStatus::ToDo(_) | ClaimStatus::InFlight(_) | ClaimStatus::Unfinished(_) => {
-                match self.is_done(change, part, member, at_first().as_ref()) {
-                    true => Place::Done,
+                if self.is_done(change, part, member, at_first().as_ref()) {
+                    Place::Done
+                } else {
                     // This apply has already changed the record, so it cannot be compared with the
                     // plan.
-                    false => Place::ToDo { again: false },
+                    Place::ToDo { again: false }
                 }
             }
         }

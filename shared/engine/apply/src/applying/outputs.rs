@@ -76,9 +76,10 @@ async fn update_from_results(
     for name in walk.plan.changes.outputs.keys() {
         let value = again.named(&ModuleInstance::root(), Named::Output(name.clone()));
         let Some(value) = value.filter(Value::is_wholly_known) else { continue };
-        match value.is_null() {
-            true => outputs.remove(name),
-            false => outputs.insert(name.clone(), value),
+        if value.is_null() {
+            outputs.remove(name)
+        } else {
+            outputs.insert(name.clone(), value)
         };
     }
 }
@@ -96,9 +97,10 @@ async fn derive_and_write(
             continue;
         }
         let moved = moved(walk, &now.state);
-        let derived = match moved.is_empty() || walk.plan.mode == PlanMode::Destroy {
-            true => None,
-            false => Some(evaluate(walk, moved).await),
+        let derived = if moved.is_empty() || walk.plan.mode == PlanMode::Destroy {
+            None
+        } else {
+            Some(evaluate(walk, moved).await)
         };
         let Merged { outputs, unwritten, outdated } =
             merge(walk, own, derived.as_ref(), &now.state, ending, parents);

@@ -61,9 +61,10 @@ impl Relocation<'_> {
                 // The move is an instance's first step, so it is already recorded.
                 continue;
             }
-            let moved = match self.context.stop.is_stopping() {
-                true => Ok(false),
-                false => self.record_move(now, origin).await.map(|()| true),
+            let moved = if self.context.stop.is_stopping() {
+                Ok(false)
+            } else {
+                self.record_move(now, origin).await.map(|()| true)
             };
             if matches!(moved, Ok(true)) {
                 continue;
@@ -83,19 +84,19 @@ impl Relocation<'_> {
         now: &ResourceInstance,
         origin: &ResourceInstance,
     ) -> Result<(), RecordError> {
-        let state = match now.resource.ty == origin.resource.ty {
-            true => self.records.get(now),
-            false => self.records.as_planned(now)?,
+        let state = if now.resource.ty == origin.resource.ty {
+            self.records.get(now)
+        } else {
+            self.records.as_planned(now)?
         };
-        match state.current.is_none() && state.deposed.is_empty() {
+        if state.current.is_none() && state.deposed.is_empty() {
             // The remote object no longer exists, so only the old record is removed.
-            true => self.recorder.write(origin, &InstanceState::default(), Step::Done).await,
-            false => {
-                let step = self.members.step_before_parts(now);
-                self.recorder.write_moved(origin, now, &state, step).await?;
-                self.records.begin_with(now, state);
-                Ok(())
-            }
+            self.recorder.write(origin, &InstanceState::default(), Step::Done).await
+        } else {
+            let step = self.members.step_before_parts(now);
+            self.recorder.write_moved(origin, now, &state, step).await?;
+            self.records.begin_with(now, state);
+            Ok(())
         }
     }
 

@@ -24,24 +24,23 @@ pub(crate) async fn expand(walk: Arc<ApplyWalk>, resource: ConfigResource) -> Wa
     let modules = walk.context.working.module_instances(&resource.module);
     let mut ok = true;
     for module in modules.iter() {
-        let expansion = match walk.is_changed(&resource) {
-            false => Some(planned_expansion(&walk, &resource, module)),
-            true => {
-                let walk = walk.clone();
-                let resource = resource.clone();
-                let module = module.clone();
-                evaluating(move || {
-                    let block = walk.context.configuration.resource(&resource)?;
-                    let data = RepetitionData::default();
-                    let vertex = Vertex::Expansion(resource.clone());
-                    walk.context
-                        .evaluate_at(Site::Expansion(&module, &vertex), &module, &data, |e| {
-                            evaluate_expansion(e, &block.repetition, false)
-                        })
-                        .flatten()
-                })
-                .await
-            }
+        let expansion = if walk.is_changed(&resource) {
+            let walk = walk.clone();
+            let resource = resource.clone();
+            let module = module.clone();
+            evaluating(move || {
+                let block = walk.context.configuration.resource(&resource)?;
+                let data = RepetitionData::default();
+                let vertex = Vertex::Expansion(resource.clone());
+                walk.context
+                    .evaluate_at(Site::Expansion(&module, &vertex), &module, &data, |e| {
+                        evaluate_expansion(e, &block.repetition, false)
+                    })
+                    .flatten()
+            })
+            .await
+        } else {
+            Some(planned_expansion(&walk, &resource, module))
         };
         match expansion {
             Some(expansion) => {
@@ -100,9 +99,10 @@ pub(super) fn value_of(walk: &ApplyWalk, address: &ResourceInstance) -> Option<V
 /// Combines the values of all instances, and checks the conditions that were unknown in the plan.
 pub(crate) async fn finish(walk: Arc<ApplyWalk>, resource: ConfigResource) -> Walked {
     put_together(&walk, &resource);
-    match walk.unchecked(&resource).is_empty() {
-        true => Walked::Done,
-        false => evaluating(move || check_unchanged(&walk, &resource)).await,
+    if walk.unchecked(&resource).is_empty() {
+        Walked::Done
+    } else {
+        evaluating(move || check_unchanged(&walk, &resource)).await
     }
 }
 

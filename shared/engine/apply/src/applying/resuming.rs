@@ -86,13 +86,14 @@ impl ApplyWalk {
     ) {
         let address = &change.address;
         let ty = &change.address.resource.ty;
-        let detail = match self.context.stop.is_handing_over() {
-            true => format!(
+        let detail = if self.context.stop.is_handing_over() {
+            format!(
                 "The {verb} of {address} was stopped because the server was shutting down. {consequence}"
-            ),
-            false => format!(
+            )
+        } else {
+            format!(
                 "The {verb} of {address} took longer than expected and was stopped at the deadline. {consequence}\n\nFrom now on this call counts as slow and starts only if there is time for it. If [durations] sets {ty}, raise that value."
-            ),
+            )
         };
         self.context
             .report([Diagnostic::error(INTERRUPTED, detail).for_address(address.to_string())]);
@@ -186,9 +187,10 @@ impl Target {
         if let Some(claimed) = intent.estimate.filter(|own| *own > estimate.duration.as_secs()) {
             estimate = estimator.estimate_as_claimed(&self.address.resource.ty, claimed);
         }
-        let from = match claim.token.is_some() || intent.key.is_some() {
-            true => estimate.lookup_from(claim.started, walk.quiet_from(claim)),
-            false => walk.quiet_from(claim),
+        let from = if claim.token.is_some() || intent.key.is_some() {
+            estimate.lookup_from(claim.started, walk.quiet_from(claim))
+        } else {
+            walk.quiet_from(claim)
         };
         walk.outlast(&self.address, from).await.then_some(())?;
         // The stored plan is the one that was sent. Only the current configuration has the

@@ -42,9 +42,10 @@ impl Takeover<'_> {
     pub(crate) fn not_before(&self) -> i64 {
         let InFlight { claim, quiet, .. } = self.in_flight;
         let has_key = claim.token.is_some() || claim.intent().key.is_some();
-        match claim.action == ClaimedAction::Create && has_key {
-            true => self.estimate.lookup_from(claim.started, *quiet),
-            false => *quiet,
+        if claim.action == ClaimedAction::Create && has_key {
+            self.estimate.lookup_from(claim.started, *quiet)
+        } else {
+            *quiet
         }
     }
 
@@ -230,9 +231,10 @@ pub(crate) async fn settle(
         .and_then(|schemas| resource_schema(schemas, address.resource.mode, &address.resource.ty));
     let (Some(provider), Some(schema)) = (provider, schema) else {
         // With no error, the current configuration lacks this provider, so a retry would not help.
-        return match errors.has_errors() || context.stop.is_stopping() {
-            true => not_now(errors).into(),
-            false => Settled::InDoubt.into(),
+        return if errors.has_errors() || context.stop.is_stopping() {
+            not_now(errors).into()
+        } else {
+            Settled::InDoubt.into()
         };
     };
     let provider = &*provider;

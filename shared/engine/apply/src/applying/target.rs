@@ -155,11 +155,10 @@ impl Target {
             let schema = &this.schema.block;
             let body = |e: &mut Evaluation<'_>| e.body(&block.config, schema);
             // A write-only value must not be derivable from the stored seed.
-            let config = match has_write_only(schema) {
-                true => context.evaluate(module, &this.data, None, body),
-                false => {
-                    context.evaluate_at(Site::Arguments(&this.address), module, &this.data, body)
-                }
+            let config = if has_write_only(schema) {
+                context.evaluate(module, &this.data, None, body)
+            } else {
+                context.evaluate_at(Site::Arguments(&this.address), module, &this.data, body)
             }?;
             if !config.is_wholly_known() {
                 this.fail("Configuration contains unknown value", NOT_MADE.into());

@@ -98,9 +98,10 @@ impl Context {
             }
             walks += 1;
             let skippable = Arc::make_mut(&mut skippable);
-            match walks < MOST_PARTIAL_WALKS {
-                true => needed.iter().for_each(|address| skippable.forget(address)),
-                false => skippable.0.clear(),
+            if walks < MOST_PARTIAL_WALKS {
+                needed.iter().for_each(|address| skippable.forget(address));
+            } else {
+                skippable.0.clear();
             }
         }
     }

@@ -201,10 +201,7 @@ impl Execution<'_> {
                 Err(error) => diagnostics.push(*error),
             }
         }
-        match diagnostics.has_errors() {
-            true => Err(diagnostics),
-            false => Ok(options),
-        }
+        if diagnostics.has_errors() { Err(diagnostics) } else { Ok(options) }
     }
 
     /// The values of all declared outputs. `known` omits null ones, so a missing output is null

@@ -36,10 +36,7 @@ impl Expectations {
                 Err(error) => diagnostics.push(*error),
             }
         }
-        match diagnostics.has_errors() {
-            true => Err(diagnostics),
-            false => Ok(Expectations(all)),
-        }
+        if diagnostics.has_errors() { Err(diagnostics) } else { Ok(Expectations(all)) }
     }
 
     /// Compares the diagnostics of a run's last operation with the expected failures.

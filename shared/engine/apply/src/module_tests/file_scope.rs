@@ -71,15 +71,16 @@ impl TestFileScope<'_> {
     fn check_run(&self, reference: &Reference, name: &Arc<str>) -> Option<(&'static str, String)> {
         let Some(outputs) = self.outputs.get(name) else {
             const RULE: &str = "You can only reference run blocks that are in the same test file and will execute before the current run block.";
-            return Some(match self.runs.iter().any(|run| run.name == *name) {
-                true => (
+            return Some(if self.runs.iter().any(|run| run.name == *name) {
+                (
                     "Reference to unavailable run block",
                     format!("The run block {name:?} has not executed yet. {RULE}"),
-                ),
-                false => (
+                )
+            } else {
+                (
                     "Reference to unknown run block",
                     format!("The run block {name:?} does not exist within this test file. {RULE}"),
-                ),
+                )
             });
         };
         let named = match reference.remaining().first() {

@@ -129,10 +129,8 @@ impl Tester {
         observer: &dyn TestObserver,
     ) -> TestStatus {
         // A file without runs passes.
-        let mut status = match file.file.runs.is_empty() {
-            true => TestStatus::Pass,
-            false => TestStatus::Pending,
-        };
+        let mut status =
+            if file.file.runs.is_empty() { TestStatus::Pass } else { TestStatus::Pending };
         let mut states = States::default();
         let mut file = file.clone();
         let mock_errors =

@@ -56,9 +56,10 @@ struct Builtin(Arc<dyn Random>);
 #[async_trait]
 impl Providers for Builtin {
     async fn start(&self, address: &ProviderAddress) -> Result<Arc<dyn Provider>, ProviderError> {
-        match address.is_builtin() {
-            true => Ok(Arc::new(BuiltinProvider::new(self.0.clone(), None))),
-            false => Err(ProviderError::NotInstalled { provider: address.clone() }),
+        if address.is_builtin() {
+            Ok(Arc::new(BuiltinProvider::new(self.0.clone(), None)))
+        } else {
+            Err(ProviderError::NotInstalled { provider: address.clone() })
         }
     }
 }

@@ -205,15 +205,15 @@ impl Provider for Running {
         request: PlanResourceRequest,
     ) -> Result<Response<PlanResourceResponse>, ProviderError> {
         let proposed = &request.proposed_new_state;
-        let planned_state = match proposed.is_null() {
-            true => proposed.clone(),
-            false => {
-                let id = match request.prior_state.is_null() {
-                    true => Value::unknown(Type::String),
-                    false => proposed.attribute("id").unwrap(),
-                };
-                with(proposed, [("id", id), ("password", Value::null(Type::String))])
-            }
+        let planned_state = if proposed.is_null() {
+            proposed.clone()
+        } else {
+            let id = if request.prior_state.is_null() {
+                Value::unknown(Type::String)
+            } else {
+                proposed.attribute("id").unwrap()
+            };
+            with(proposed, [("id", id), ("password", Value::null(Type::String))])
         };
         Ok(Response::ok(PlanResourceResponse {
             planned_state,
@@ -249,13 +249,12 @@ impl Provider for Running {
         if name.starts_with("fails") {
             return Ok(refused("Apply"));
         }
-        let new_state = match planned.is_null() {
-            true => planned,
-            false => {
-                let id = planned.attribute("id").filter(Value::is_known);
-                let id = id.unwrap_or_else(|| Value::string(format!("id-{name}")));
-                with(&planned, [("id", id)])
-            }
+        let new_state = if planned.is_null() {
+            planned
+        } else {
+            let id = planned.attribute("id").filter(Value::is_known);
+            let id = id.unwrap_or_else(|| Value::string(format!("id-{name}")));
+            with(&planned, [("id", id)])
         };
         Ok(Response::ok(ApplyResourceResponse {
             new_state: Some(new_state),
@@ -323,10 +322,7 @@ impl Provider for Running {
     ) -> Result<Response<()>, ProviderError> {
         let known = Handle::of(&handle);
         self.world.log(format!("close {}", known.0[0]));
-        match known.0[2] == "close" {
-            true => Ok(refused("Close")),
-            false => Ok(Response::ok(())),
-        }
+        if known.0[2] == "close" { Ok(refused("Close")) } else { Ok(Response::ok(())) }
     }
 
     async fn call_function(

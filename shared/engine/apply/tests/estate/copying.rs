@@ -64,12 +64,13 @@ async fn killed_after_any_write_the_same_call_goes_on() {
         let killed = Arc::new(Notify::new());
         let dying = |store: Arc<MemoryStore>, at: u64| {
             let killed = killed.clone();
-            Arc::new(ObservedStore::new(store, move |write| match write.number == at {
-                true => {
+            Arc::new(ObservedStore::new(store, move |write| {
+                if write.number == at {
                     killed.notify_one();
                     Answer::Withhold
+                } else {
+                    Answer::Deliver
                 }
-                false => Answer::Deliver,
             }))
         };
         // The first write is the source's, all others are the target's.
@@ -127,9 +128,8 @@ async fn a_target_that_was_only_initialized_is_replaced_even_if_the_copy_is_inte
         from.ensure_plan_key().await.unwrap();
         to.create_if_absent().await.unwrap();
         to.ensure_plan_key().await.unwrap();
-        let lossy = ObservedStore::new(new.clone(), move |write| match write.number <= delivered {
-            true => Answer::Deliver,
-            false => Answer::Withhold,
+        let lossy = ObservedStore::new(new.clone(), move |write| {
+            if write.number <= delivered { Answer::Deliver } else { Answer::Withhold }
         });
         let dying = estate_with(Arc::new(lossy), clock(), 4);
         assert!(from.copy_to(&dying).now_or_never().is_none());

@@ -84,14 +84,13 @@ async fn dies_after(last: u64, lose_answers: bool) -> bool {
     }
     let doubted = verdicts.iter().any(|v| v.code == Some(RejectCode::InDoubt));
     assert_eq!(doubted, was_in_flight, "after {last}: {verdicts:?}");
-    match doubted {
-        true => next.reject().await.unwrap(),
-        false => {
-            assert_eq!(verdicts, [], "after {last}");
-            let reading = estate.read().await.unwrap();
-            let run = next.execute(reading, None).await.unwrap();
-            run.commit().await.unwrap();
-        }
+    if doubted {
+        next.reject().await.unwrap();
+    } else {
+        assert_eq!(verdicts, [], "after {last}");
+        let reading = estate.read().await.unwrap();
+        let run = next.execute(reading, None).await.unwrap();
+        run.commit().await.unwrap();
     }
     let reading = estate.read().await.unwrap();
     assert!(reading.strays.is_empty(), "after {last}");

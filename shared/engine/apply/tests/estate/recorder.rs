@@ -277,9 +277,10 @@ impl RecordStore for Away {
 
 impl Away {
     fn check(&self, key: &Key) -> Result<(), records::StoreError> {
-        match self.away.load(Ordering::Relaxed) {
-            true => Err(records::StoreError::Unanswered { key: key.clone(), source: None }),
-            false => Ok(()),
+        if self.away.load(Ordering::Relaxed) {
+            Err(records::StoreError::Unanswered { key: key.clone(), source: None })
+        } else {
+            Ok(())
         }
     }
 }

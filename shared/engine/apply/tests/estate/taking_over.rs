@@ -88,12 +88,13 @@ async fn killed_after_any_write_the_estate_stays_closed_and_the_same_call_begins
         let store = Arc::new(MemoryStore::new());
         let killed = Arc::new(Notify::new());
         let notify = killed.clone();
-        let dying = ObservedStore::new(store.clone(), move |write| match write.number == last {
-            true => {
+        let dying = ObservedStore::new(store.clone(), move |write| {
+            if write.number == last {
                 notify.notify_one();
                 Answer::Withhold
+            } else {
+                Answer::Deliver
             }
-            false => Answer::Deliver,
         });
         let estate = estate_with(Arc::new(dying), clock(), 1);
         let state = state();

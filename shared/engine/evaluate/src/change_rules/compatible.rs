@@ -49,9 +49,10 @@ fn attribute_value(
     let sensitive = schema.sensitive || (planned.deep_marks() | actual.deep_marks()).is_secret();
     let mut found = Vec::new();
     value(&planned.unmark_deep(), &actual.unmark_deep(), path, &mut found);
-    match sensitive && !found.is_empty() {
-        true => out.push(Violation::new(path, "inconsistent values for sensitive attribute")),
-        false => out.extend(found),
+    if sensitive && !found.is_empty() {
+        out.push(Violation::new(path, "inconsistent values for sensitive attribute"));
+    } else {
+        out.extend(found);
     }
 }
 
@@ -295,12 +296,11 @@ fn within_refinement(unknown: &Value, actual: &Value) -> bool {
         }
         None => true,
     };
-    let len = match actual.ty().is_collection() && actual.is_wholly_known() {
-        true => {
-            let n = length(actual) as u64;
-            r.length_min.is_none_or(|min| n >= min) && r.length_max.is_none_or(|max| n <= max)
-        }
-        false => true,
+    let len = if actual.ty().is_collection() && actual.is_wholly_known() {
+        let n = length(actual) as u64;
+        r.length_min.is_none_or(|min| n >= min) && r.length_max.is_none_or(|max| n <= max)
+    } else {
+        true
     };
     prefix && number && len
 }

@@ -50,9 +50,10 @@ impl Violation {
 /// Terraform's format: `.attribute: problem`.
 impl std::fmt::Display for Violation {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self.path.is_root() {
-            true => f.write_str(&self.message),
-            false => write!(f, "{}: {}", self.path, self.message),
+        if self.path.is_root() {
+            f.write_str(&self.message)
+        } else {
+            write!(f, "{}: {}", self.path, self.message)
         }
     }
 }
@@ -62,9 +63,10 @@ fn unrefined(value: &Value) -> Value {
     if value.is_wholly_known() {
         return value.clone();
     }
-    match value.is_known() {
-        false => Value::unknown(value.ty()).with_marks(value.marks()),
-        true => value.map_children(&mut |_, v| unrefined(v)),
+    if value.is_known() {
+        value.map_children(&mut |_, v| unrefined(v))
+    } else {
+        Value::unknown(value.ty()).with_marks(value.marks())
     }
 }
 
@@ -73,9 +75,10 @@ pub fn without_unknowns(value: &Value) -> Value {
     if value.is_wholly_known() {
         return value.clone();
     }
-    match value.is_known() {
-        false => Value::null(value.ty()).with_marks(value.marks()),
-        true => value.map_children(&mut |_, v| without_unknowns(v)),
+    if value.is_known() {
+        value.map_children(&mut |_, v| without_unknowns(v))
+    } else {
+        Value::null(value.ty()).with_marks(value.marks())
     }
 }
 

@@ -105,11 +105,10 @@ fn nested_block(
         }),
         Nesting::Map => {
             keyed(planned, config, path, "block", out, |key, planned, config, path, out| {
-                match planned.is_known() {
-                    false => unknown_element(path, out),
-                    true => {
-                        block(&schema.block, &element_of(prior, key), config, planned, path, out)
-                    }
+                if planned.is_known() {
+                    block(&schema.block, &element_of(prior, key), config, planned, path, out)
+                } else {
+                    unknown_element(path, out)
                 }
             })
         }
@@ -189,9 +188,10 @@ fn attributes(
     out: &mut Vec<Violation>,
 ) {
     for (name, schema) in schemas {
-        let prior = match prior.is_null() {
-            true => Value::null(schema.implied_type()),
-            false => attribute(prior, name),
+        let prior = if prior.is_null() {
+            Value::null(schema.implied_type())
+        } else {
+            attribute(prior, name)
         };
         let path = path.child(PathStep::Attribute(name.clone()));
         value(schema, &prior, &attribute(config, name), &attribute(planned, name), &path, out);
@@ -219,11 +219,10 @@ fn value(
     if config.is_null() && !planned.is_null() {
         out.push(Violation::new(
             path,
-            match schema.sensitive {
-                true => "sensitive planned value for a non-computed attribute".into(),
-                false => {
-                    format!("planned value {} for a non-computed attribute", shown(planned))
-                }
+            if schema.sensitive {
+                "sensitive planned value for a non-computed attribute".into()
+            } else {
+                format!("planned value {} for a non-computed attribute", shown(planned))
             },
         ));
         return;

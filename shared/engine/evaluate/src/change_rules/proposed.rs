@@ -79,16 +79,14 @@ fn merge_attributes(
     let merge = |(name, schema): (&Arc<str>, &Attribute)| {
         let before = attribute(prior, name);
         let configured = attribute(config, name);
-        let new = match &schema.ty {
-            _ if schema.computed && configured.is_null() => {
-                match holds_configured(schema, &before) {
-                    true => configured,
-                    false => before,
+        let new =
+            match &schema.ty {
+                _ if schema.computed && configured.is_null() => {
+                    if holds_configured(schema, &before) { configured } else { before }
                 }
-            }
-            AttributeType::Nested(nested) => nested_attribute(nested, &before, &configured),
-            AttributeType::Plain(_) => configured,
-        };
+                AttributeType::Nested(nested) => nested_attribute(nested, &before, &configured),
+                AttributeType::Plain(_) => configured,
+            };
         (name.clone(), new)
     };
     attributes.iter().map(merge).collect()

@@ -123,9 +123,10 @@ fn check_rule(
             .at(rule.condition.span)
             .with_values(values)
             .of_condition(module, object.checkable());
-        evaluation.diagnostics.push(match context.conditions_warn {
-            true => failed.as_warning(),
-            false => failed,
+        evaluation.diagnostics.push(if context.conditions_warn {
+            failed.as_warning()
+        } else {
+            failed
         });
     }
 }

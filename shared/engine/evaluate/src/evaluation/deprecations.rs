@@ -125,9 +125,10 @@ fn deprecated_in_block<'s>(block: &Block, steps: &'s [ReadStep]) -> Option<&'s s
         return deprecated_in_attribute(name, attribute, rest);
     }
     let nested = block.blocks.get(name)?;
-    match nested.block.deprecated {
-        true => Some(&**name),
-        false => deprecated_in_block(&nested.block, within_element(nested.nesting, rest)?),
+    if nested.block.deprecated {
+        Some(&**name)
+    } else {
+        deprecated_in_block(&nested.block, within_element(nested.nesting, rest)?)
     }
 }
 

@@ -356,13 +356,10 @@ fn count(
         }
         Some(n) => Some(Expansion::Count(n)),
         None => {
-            let reason = match n.is_integer() {
-                false => {
-                    "value must be a whole number, between -9223372036854775808 and 9223372036854775807 inclusive"
-                }
-                true => {
-                    "value must be a whole number, between -9223372036854775808 and 9223372036854775807"
-                }
+            let reason = if n.is_integer() {
+                "value must be a whole number, between -9223372036854775808 and 9223372036854775807"
+            } else {
+                "value must be a whole number, between -9223372036854775808 and 9223372036854775807 inclusive"
             };
             refuse(
                 evaluation,

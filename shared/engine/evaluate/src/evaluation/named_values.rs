@@ -28,9 +28,10 @@ pub(crate) fn variable(context: &EvalContext, path: &ModulePath, name: &Arc<str>
     };
     let mut ok = true;
     for module in context.working.module_instances(path).iter() {
-        let value = match module.is_root() {
-            true => root_variable(context, variable),
-            false => argument(context, module, variable),
+        let value = if module.is_root() {
+            root_variable(context, variable)
+        } else {
+            argument(context, module, variable)
         };
         let Some(value) = value else {
             ok = false;
@@ -127,10 +128,7 @@ fn argument(context: &EvalContext, module: &ModuleInstance, variable: &Variable)
         evaluation.expression_in_parts(&argument.expression)
     })?;
     deprecations::check_given(context, variable, &given, Some(argument.expression.span));
-    let reads = match keeps_parts(&variable.constraint.ty) {
-        true => reads,
-        false => reads.merged(),
-    };
+    let reads = if keeps_parts(&variable.constraint.ty) { reads } else { reads.merged() };
     let reader = Reader::Named(module.clone(), Named::Variable(variable.name.clone()));
     context.keep_reads(reader, reads);
     // Attributes that the type does not have are dropped with their marks.

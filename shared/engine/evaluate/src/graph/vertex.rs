@@ -94,10 +94,8 @@ impl Vertex {
 /// Uses the names that Terraform gives vertices in cycle errors.
 impl fmt::Display for Vertex {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut within = |module: &ModulePath| match module.is_root() {
-            true => Ok(()),
-            false => write!(f, "{module}."),
-        };
+        let mut within =
+            |module: &ModulePath| if module.is_root() { Ok(()) } else { write!(f, "{module}.") };
         match self {
             Vertex::Variable(module, name) => {
                 within(module)?;
@@ -496,9 +494,10 @@ pub fn direct_resources(graph: &Graph<Vertex>, of: VertexId) -> Vec<ConfigResour
 
 /// The vertex that a reference to the variable must wait for.
 fn valid_variable(node: &ModuleNode, name: &Arc<str>) -> Vertex {
-    match node.module.variables.get(name).is_none_or(|variable| variable.validations.is_empty()) {
-        true => Vertex::Variable(node.path.clone(), name.clone()),
-        false => Vertex::Validation(node.path.clone(), name.clone()),
+    if node.module.variables.get(name).is_none_or(|variable| variable.validations.is_empty()) {
+        Vertex::Variable(node.path.clone(), name.clone())
+    } else {
+        Vertex::Validation(node.path.clone(), name.clone())
     }
 }
 

@@ -18,9 +18,10 @@ pub fn in_body(
     diagnostics
         .into_iter()
         .map(|d| {
-            let mut diagnostic = match d.is_error() {
-                true => Diagnostic::error(d.summary, d.detail),
-                false => Diagnostic::warning(d.summary, d.detail),
+            let mut diagnostic = if d.is_error() {
+                Diagnostic::error(d.summary, d.detail)
+            } else {
+                Diagnostic::warning(d.summary, d.detail)
             };
             let place = body
                 .and_then(|body| locate(body, d.attribute.as_ref()?))

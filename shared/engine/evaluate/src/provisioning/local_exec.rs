@@ -81,12 +81,11 @@ impl LocalExec {
             };
         }
         let words = self.words();
-        match self.quiet {
-            true => self.show("local-exec: Executing: Suppressed by quiet=true", show),
-            false => {
-                let words: Vec<String> = words.iter().map(|word| quoted(word)).collect();
-                self.show(&format!("Executing: [{}]", words.join(" ")), show);
-            }
+        if self.quiet {
+            self.show("local-exec: Executing: Suppressed by quiet=true", show);
+        } else {
+            let words: Vec<String> = words.iter().map(|word| quoted(word)).collect();
+            self.show(&format!("Executing: [{}]", words.join(" ")), show);
         }
         let mut words = words.into_iter();
         let request = CommandRequest {
@@ -123,9 +122,10 @@ impl LocalExec {
 
     /// The program and its arguments.
     fn words(&self) -> Vec<String> {
-        let interpreter: Vec<String> = match self.interpreter.is_empty() {
-            true => SHELL.map(str::to_owned).to_vec(),
-            false => self.interpreter.clone(),
+        let interpreter: Vec<String> = if self.interpreter.is_empty() {
+            SHELL.map(str::to_owned).to_vec()
+        } else {
+            self.interpreter.clone()
         };
         interpreter.into_iter().chain([self.command.clone()]).collect()
     }

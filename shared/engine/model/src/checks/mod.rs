@@ -117,9 +117,10 @@ impl CheckedBlock {
     /// The address of one of its objects.
     pub fn address(&self, instance: &CheckedInstance) -> String {
         let CheckedInstance { module, key } = instance;
-        match module.is_root() {
-            true => format!("{}{key}", self.name),
-            false => format!("{module}.{}{key}", self.name),
+        if module.is_root() {
+            format!("{}{key}", self.name)
+        } else {
+            format!("{module}.{}{key}", self.name)
         }
     }
 
@@ -149,9 +150,10 @@ impl fmt::Display for CheckedName {
 
 impl fmt::Display for CheckedBlock {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.module.is_root() {
-            true => write!(f, "{}", self.name),
-            false => write!(f, "{}.{}", self.module, self.name),
+        if self.module.is_root() {
+            write!(f, "{}", self.name)
+        } else {
+            write!(f, "{}.{}", self.module, self.name)
         }
     }
 }

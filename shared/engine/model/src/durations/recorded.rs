@@ -28,9 +28,10 @@ enum Sample {
 
 impl Sample {
     fn new(seconds: u64, interrupted: bool) -> Sample {
-        match interrupted {
-            true => Sample::Interrupted { interrupted_after: seconds },
-            false => Sample::Finished(seconds),
+        if interrupted {
+            Sample::Interrupted { interrupted_after: seconds }
+        } else {
+            Sample::Finished(seconds)
         }
     }
 
@@ -48,9 +49,10 @@ impl Sample {
 
     fn estimate(self) -> Estimate {
         let duration = Duration::from_secs(self.seconds().saturating_mul(HEADROOM));
-        match self.is_interrupted() {
-            true => Estimate::new(duration.max(SLOW), Source::Interrupted),
-            false => Estimate::new(duration, Source::Recorded),
+        if self.is_interrupted() {
+            Estimate::new(duration.max(SLOW), Source::Interrupted)
+        } else {
+            Estimate::new(duration, Source::Recorded)
         }
     }
 }

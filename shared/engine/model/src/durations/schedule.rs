@@ -86,9 +86,10 @@ impl CallSchedule {
     /// The calls that need a longer invocation, if nothing else is left to do.
     pub fn long_calls(&self) -> Vec<LongCall> {
         let state = self.state();
-        match state.postponed {
-            true => Vec::new(),
-            false => sorted(state.declined.iter().filter(|(_, a)| *a == Admission::TooLong)),
+        if state.postponed {
+            Vec::new()
+        } else {
+            sorted(state.declined.iter().filter(|(_, a)| *a == Admission::TooLong))
         }
     }
 
@@ -99,9 +100,10 @@ impl CallSchedule {
         if !state.declined.is_empty() || !state.is_out_of_time {
             return sorted(state.declined.iter());
         }
-        match state.unrecorded_reads.is_empty() {
-            true => vec![LongCall::of_preparation()],
-            false => state.unrecorded_reads.iter().map(LongCall::of_read).collect(),
+        if state.unrecorded_reads.is_empty() {
+            vec![LongCall::of_preparation()]
+        } else {
+            state.unrecorded_reads.iter().map(LongCall::of_read).collect()
         }
     }
 
@@ -205,9 +207,10 @@ impl CallSchedule {
     /// Decides whether a call may start, given that its group has started. It only has to fit into the remaining time.
     pub fn admit_promised(&self, call: &PlannedCall, now: Timestamp) -> Admission {
         let estimate = self.estimate(call);
-        match self.time(now).is_none_or(|time| estimate.duration <= time.call.left) {
-            true => Admission::Now,
-            false => self.decline(Some(LongCall::new(call, estimate)), Admission::Later),
+        if self.time(now).is_none_or(|time| estimate.duration <= time.call.left) {
+            Admission::Now
+        } else {
+            self.decline(Some(LongCall::new(call, estimate)), Admission::Later)
         }
     }
 

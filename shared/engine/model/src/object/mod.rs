@@ -136,9 +136,10 @@ pub fn mark_for_display(ty: &str, value: &Value) -> Value {
     let output = Path::attribute("output");
     let has_output =
         || output.get(value).is_some_and(|output| output.is_known() && !output.is_null());
-    match has_sensitive_input(ty, value) && has_output() {
-        true => value.mark_paths([(&output, Marks::SENSITIVE)]),
-        false => value.clone(),
+    if has_sensitive_input(ty, value) && has_output() {
+        value.mark_paths([(&output, Marks::SENSITIVE)])
+    } else {
+        value.clone()
     }
 }
 
@@ -155,12 +156,11 @@ pub fn mark_change_for_display(ty: &str, before: &Value, after: &Value) -> (Valu
     let after = &hidden_after;
     let output = Path::attribute("output");
     let had_output = || output.get(before).is_some_and(|output| !output.is_null());
-    match (has_sensitive_input(ty, before) || has_sensitive_input(ty, after)) && had_output() {
-        true => {
-            let mark = |value: &Value| value.mark_paths([(&output, Marks::SENSITIVE)]);
-            (mark(before), mark(after))
-        }
-        false => (before.clone(), mark_for_display(ty, after)),
+    if (has_sensitive_input(ty, before) || has_sensitive_input(ty, after)) && had_output() {
+        let mark = |value: &Value| value.mark_paths([(&output, Marks::SENSITIVE)]);
+        (mark(before), mark(after))
+    } else {
+        (before.clone(), mark_for_display(ty, after))
     }
 }
 

@@ -25,9 +25,10 @@ impl fmt::Display for BackendLocation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let settings: Vec<String> =
             self.0.iter().map(|(name, value)| format!("{name} = {value:?}")).collect();
-        match settings.is_empty() {
-            true => f.write_str("the default backend"),
-            false => write!(f, "the backend with {}", settings.join(", ")),
+        if settings.is_empty() {
+            f.write_str("the default backend")
+        } else {
+            write!(f, "the backend with {}", settings.join(", "))
         }
     }
 }

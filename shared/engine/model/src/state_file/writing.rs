@@ -82,9 +82,10 @@ fn resources(state: &State) -> Result<Vec<ResourceForm>, JsonError> {
     }
     // OpenTofu names the provider either for the resource or for each instance, never for both.
     for (order, form) in &mut resources {
-        match with_provider_instances.contains(order) {
-            true => form.provider.clear(),
-            false => form.instances.iter_mut().for_each(|instance| instance.provider = None),
+        if with_provider_instances.contains(order) {
+            form.provider.clear();
+        } else {
+            form.instances.iter_mut().for_each(|instance| instance.provider = None);
         }
     }
     Ok(resources.into_values().collect())

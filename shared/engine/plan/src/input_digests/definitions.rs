@@ -291,9 +291,10 @@ impl DefinitionScope<'_, '_> {
             }
             Subject::EachValue => self.each.clone().and_then(|each| {
                 let all = of(each);
-                match all.value.is_wholly_known() {
-                    true => evaluated(),
-                    false => Some(all.member(self.data.each_key.as_ref()?.as_str()?)),
+                if all.value.is_wholly_known() {
+                    evaluated()
+                } else {
+                    Some(all.member(self.data.each_key.as_ref()?.as_str()?))
                 }
             }),
             _ => evaluated(),

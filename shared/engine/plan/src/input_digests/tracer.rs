@@ -120,9 +120,10 @@ impl<'a> Tracer<'a> {
     /// The residual of a variable, a local or an output: its expression with the known parts evaluated.
     pub(super) fn named(&self, module: &ModuleInstance, name: Named) -> Residual {
         let value = self.named_value(module, &name);
-        match value.is_wholly_known() {
-            true => Residual::known(value),
-            false => Residual { value, pending: self.definition(module, Definition::Named(name)) },
+        if value.is_wholly_known() {
+            Residual::known(value)
+        } else {
+            Residual { value, pending: self.definition(module, Definition::Named(name)) }
         }
     }
 

@@ -355,9 +355,10 @@ async fn plan(
         reported.into_iter().partition(ProviderDiagnostic::is_error);
     declared.report(context, &address, warnings);
     let errors = errors.into_iter().map(|reported| {
-        let text = match reported.detail.is_empty() {
-            true => reported.summary,
-            false => format!("{}\n\n{}", reported.summary, reported.detail),
+        let text = if reported.detail.is_empty() {
+            reported.summary
+        } else {
+            format!("{}\n\n{}", reported.summary, reported.detail)
         };
         placed(Diagnostic::error("Failed to plan action", text), place, &address)
     });

@@ -40,9 +40,10 @@ pub(crate) async fn plan(
     if known && !pending {
         return read_now(walk, declared, address, data, &config).await;
     }
-    let reason = match known {
-        false => ActionReason::ReadBecauseConfigUnknown,
-        true => ActionReason::ReadBecauseDependencyPending,
+    let reason = if known {
+        ActionReason::ReadBecauseDependencyPending
+    } else {
+        ActionReason::ReadBecauseConfigUnknown
     };
     let planned = planned_unknown(&declared.schema.block, &config.unmark_deep());
     let after = mark_by_configuration(&declared.schema, &config, &planned);

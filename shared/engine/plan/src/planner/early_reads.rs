@@ -131,9 +131,10 @@ impl EarlyReads {
             Vertex::Provider(address) => {
                 let mut state = self.shared.state();
                 for (refresh, follows) in state.unconfigured.remove(address).unwrap_or_default() {
-                    match follows && state.effects_left > 0 {
-                        true => state.held.push(refresh),
-                        false => ready.push(refresh),
+                    if follows && state.effects_left > 0 {
+                        state.held.push(refresh);
+                    } else {
+                        ready.push(refresh);
                     }
                 }
             }
@@ -187,9 +188,10 @@ impl EarlyReads {
             done = usize::from(self.await_responses(address).await);
         }
         let context = &self.shared.context;
-        let permit = match reads > done {
-            true => context.permit_to_call(&provider.provider, &address.resource.ty).await,
-            false => context.permit().await,
+        let permit = if reads > done {
+            context.permit_to_call(&provider.provider, &address.resource.ty).await
+        } else {
+            context.permit().await
         };
         permit.filter(|_| !context.stop.is_stopping() && !context.has_too_many_instances())
     }

@@ -164,10 +164,8 @@ impl Writer<'_> {
             Nesting::Map => {
                 self.line(&format!("{name} = {{"));
                 for (key, element) in value.as_map().into_iter().flat_map(|map| map.iter()) {
-                    let key = match is_identifier(key) {
-                        true => key.to_string(),
-                        false => string_literal(key),
-                    };
+                    let key =
+                        if is_identifier(key) { key.to_string() } else { string_literal(key) };
                     self.line(&format!("{key} = {{"));
                     self.attributes(&nested.attributes, element);
                     self.line("}");

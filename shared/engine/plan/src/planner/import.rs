@@ -260,13 +260,14 @@ pub(super) fn without_configuration(
         .filter(is_planned)
         .map(|import| {
             let target = &import.target;
-            let detail = match import.for_each.is_none() {
-                true => format!(
+            let detail = if import.for_each.is_none() {
+                format!(
                     "The configuration for the given import target {target} does not exist. If you wish to automatically generate config for this resource, use the -generate-config-out option within {PLUMB} plan. Otherwise, make sure the target resource exists within your configuration. For example:\n\n  {PLUMB} plan -generate-config-out=generated.tf"
-                ),
-                false => format!(
+                )
+            } else {
+                format!(
                     "The configuration for the given import target {target} does not exist. All target instances must have an associated configuration to be imported."
-                ),
+                )
             };
             Diagnostic::error("Configuration for import target does not exist", detail)
                 .at(import.to.span)

@@ -300,10 +300,7 @@ impl Instance {
                     return ControlFlow::Break(());
                 }
             }
-            match found.len() < enough {
-                true => ControlFlow::Continue(()),
-                false => ControlFlow::Break(()),
-            }
+            if found.len() < enough { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         };
         let answered = self.list.declared.provider.list(request, &mut take).await;
         let mut ok = self.report(reported);

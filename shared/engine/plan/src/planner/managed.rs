@@ -303,10 +303,8 @@ async fn plan_change(
     let requires_replace = request.requires_replace(&prior, &planned, &answer)?;
     let triggered = is_triggered(walk, declared, address, data).await?;
     let create_before_destroy = walk.plan_graph.create_before_destroy.contains(&declared.resource);
-    let replace = match create_before_destroy {
-        true => Action::CreateThenDelete,
-        false => Action::DeleteThenCreate,
-    };
+    let replace =
+        if create_before_destroy { Action::CreateThenDelete } else { Action::DeleteThenCreate };
     let requested = walk.options.replace.contains(address);
     let unchanged = planned.unmark_deep() == prior.unmark_deep();
     let (mut action, mut reason) = if prior.is_null() {
@@ -331,9 +329,10 @@ async fn plan_change(
     }
     if let (Action::Create, Some(object)) = (action, tainted) {
         action = replace;
-        reason = Some(match triggered {
-            true => ActionReason::ReplaceByTriggers,
-            false => ActionReason::ReplaceBecauseTainted,
+        reason = Some(if triggered {
+            ActionReason::ReplaceByTriggers
+        } else {
+            ActionReason::ReplaceBecauseTainted
         });
         before = object.value.clone();
     }

@@ -253,10 +253,7 @@ pub async fn plan(
     let targeted = walk_state.options.is_targeted();
     let prior = walk_state.prior.clone();
     let context = &walk_state.context;
-    let outputs = match errored {
-        true => BTreeMap::new(),
-        false => output_changes(&walk_state),
-    };
+    let outputs = if errored { BTreeMap::new() } else { output_changes(&walk_state) };
     context.environment.hook(|hook| hook.outputs(&outputs));
     let mut diagnostics = walk_state.influences.soften(context.take_diagnostics());
     if !errored && !walk_state.validating() {
@@ -492,10 +489,8 @@ fn output_change(before: Option<Value>, after: Value, sensitive: bool) -> Output
             if same && marks { Action::NoOp } else { Action::Update }
         }
     };
-    let after = match after.is_null() {
-        true => Value::null(Type::Dynamic).with_marks(after.marks()),
-        false => after,
-    };
+    let after =
+        if after.is_null() { Value::null(Type::Dynamic).with_marks(after.marks()) } else { after };
     let before = before.unwrap_or_else(|| Value::null(Type::Dynamic));
     OutputChange { action, before, after, sensitive }
 }
@@ -513,10 +508,7 @@ impl PlanWalk {
 
     /// Whether this walk's objects are read from the provider or taken from the records.
     pub(crate) fn seen(&self) -> Seen {
-        match self.options.refresh {
-            true => Seen::InTheWorld,
-            false => Seen::Recorded,
-        }
+        if self.options.refresh { Seen::InTheWorld } else { Seen::Recorded }
     }
 
     pub(crate) fn validating(&self) -> bool {

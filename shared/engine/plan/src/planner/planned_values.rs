@@ -23,9 +23,10 @@ impl PlannedValues {
         let changes = plan.changes.resources.iter().filter(|change| change.deposed.is_none());
         for change in changes.filter(|_| plan.mode == PlanMode::Normal) {
             let instances = values.entry(change.address.containing()).or_default();
-            match change.after.is_null() {
-                true => instances.remove(&change.address.key),
-                false => instances.insert(change.address.key.clone(), change.after.clone()),
+            if change.after.is_null() {
+                instances.remove(&change.address.key)
+            } else {
+                instances.insert(change.address.key.clone(), change.after.clone())
             };
         }
         PlannedValues(values)

@@ -45,10 +45,7 @@ pub(crate) fn action(walk: &PlanWalk, address: &ResourceInstance) -> Action {
     let declared = walk.context.configuration.resource(&address.config()).is_some();
     // A destroy plan deletes everything, even objects that a `removed` block would forget.
     let forgets = !declared && walk.options.mode == PlanMode::Normal;
-    match forgets && walk.forgotten.contains(address) {
-        true => Action::Forget,
-        false => Action::Delete,
-    }
+    if forgets && walk.forgotten.contains(address) { Action::Forget } else { Action::Delete }
 }
 
 /// Errors for `removed` blocks whose subject is still declared.

@@ -152,19 +152,19 @@ fn triggered_by(
         within => (InstanceKey::None, within),
     };
     let named = resource.absolute(&address.module);
-    let triggered = match path.is_empty() {
-        true => walk.outcome.is_altered(&named),
-        false => {
-            walk.outcome.planned(&named.instance(key.clone())).map(|change| alters(&change, within))
-        }
+    let triggered = if path.is_empty() {
+        walk.outcome.is_altered(&named)
+    } else {
+        walk.outcome.planned(&named.instance(key.clone())).map(|change| alters(&change, within))
     };
     // A deferred resource has no planned changes yet.
     if triggered.is_some() || walk.context.deferrals.are_allowed() {
         return triggered.or(Some(false));
     }
-    let module = match address.module.is_root() {
-        true => "the root module".to_owned(),
-        false => address.module.to_string(),
+    let module = if address.module.is_root() {
+        "the root module".to_owned()
+    } else {
+        address.module.to_string()
     };
     let summary = format!("no change found for {resource}{key} in {module}");
     let detail = "replace_triggered_by accepts only managed resources that have instances in this plan. To use \

@@ -145,9 +145,10 @@ pub async fn with_providers(
     for change in
         changes.filter(|change| plan.mode == PlanMode::Normal && is_needed(&change.address))
     {
-        match change.after.is_null() {
-            true => values.remove(&change.address),
-            false => values.insert(&change.address, &change.after),
+        if change.after.is_null() {
+            values.remove(&change.address)
+        } else {
+            values.insert(&change.address, &change.after)
         };
     }
     let working = &walk_state.context.working;

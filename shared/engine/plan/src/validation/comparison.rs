@@ -91,9 +91,10 @@ impl<'a> Subject<'a> {
         let schema = saved.plan.refreshed.get(address).and_then(|planned| {
             saved.plan.schemas.get(&planned.provider.provider, resource.mode, &resource.ty)
         });
-        let (stage, code, thing) = match is_upstream(address) {
-            true => (Stage::Upstream, RejectCode::Stale, "the output of another estate"),
-            false => (Stage::Resources, RejectCode::Drifted, "the object"),
+        let (stage, code, thing) = if is_upstream(address) {
+            (Stage::Upstream, RejectCode::Stale, "the output of another estate")
+        } else {
+            (Stage::Resources, RejectCode::Drifted, "the object")
         };
         Some(Subject {
             stage,
@@ -267,9 +268,10 @@ impl<'a> Subject<'a> {
             }
             _ => at_path(self.finding(changed, Some(path), true)),
         };
-        match self.looked_at.is_sensitive(path) {
-            true => verdict.compared(HIDDEN, HIDDEN),
-            false => verdict.compared(&found.planned, &found.actual),
+        if self.looked_at.is_sensitive(path) {
+            verdict.compared(HIDDEN, HIDDEN)
+        } else {
+            verdict.compared(&found.planned, &found.actual)
         }
     }
 
@@ -283,10 +285,7 @@ impl<'a> Subject<'a> {
             verdict.waived_by = waiver.principal.clone();
             return verdict;
         }
-        let remedy = match waivable {
-            true => Remedy::PlanAgainOrAccept(&finding),
-            false => PLAN_AGAIN,
-        };
+        let remedy = if waivable { Remedy::PlanAgainOrAccept(&finding) } else { PLAN_AGAIN };
         Verdict::reject(self.stage, self.code, message).on(self.address).remedy(remedy)
     }
 }

@@ -22,9 +22,10 @@ pub(super) fn provider(
     waivers: &[Waiver],
 ) -> Vec<Verdict> {
     let ChangedProvider { argument, cause, has_list } = changed;
-    let advice = match has_list {
-        true => "",
-        false => ". If it is a credential, wrap it in sensitive() in the provider block",
+    let advice = if *has_list {
+        ""
+    } else {
+        ". If it is a credential, wrap it in sensitive() in the provider block"
     };
     let causes = match cause {
         Cause::DataSources(causes) => causes,

@@ -48,9 +48,10 @@ impl Rebuilding<'_> {
         if !behind.is_empty() {
             errors = self.read(Goal::Files, &failed | &behind).await;
         }
-        match self.differing(&failed, select).is_empty() {
-            true => Rebuilt { sources, errors: Diagnostics::new() },
-            false => Rebuilt { sources, errors },
+        if self.differing(&failed, select).is_empty() {
+            Rebuilt { sources, errors: Diagnostics::new() }
+        } else {
+            Rebuilt { sources, errors }
         }
     }
 

@@ -238,9 +238,10 @@ impl Validation<'_> {
         if let Some(Compared { pass, differences }) = baseline.as_ref().filter(|b| !b.holds()) {
             let saved = &*self.saved;
             let planned = &self.planned;
-            findings.extend(match providers.changed.is_empty() {
-                true => unexplained::changes(saved, configuration, planned, pass, differences),
-                false => unexplained::changed_inputs(&providers.changed, pass, differences),
+            findings.extend(if providers.changed.is_empty() {
+                unexplained::changes(saved, configuration, planned, pass, differences)
+            } else {
+                unexplained::changed_inputs(&providers.changed, pass, differences)
             });
         }
         let failed = [Some(&fresh), baseline.as_ref()].into_iter().flatten().find(|c| !c.holds());

@@ -80,11 +80,12 @@ pub fn check_resources(
         verdicts.push(Verdict::new(Stage::Resources, Outcome::NotChecked, message).remedy(remedy));
     }
     if !verdicts.iter().any(Verdict::is_reject) {
-        let message = match differs {
-            false => format!("{compared} instances were read again and match the plan"),
-            true => format!(
+        let message = if differs {
+            format!(
                 "{compared} instances were read again; all differences are irrelevant or were accepted"
-            ),
+            )
+        } else {
+            format!("{compared} instances were read again and match the plan")
         };
         verdicts.push(Verdict::new(Stage::Resources, Outcome::Pass, message));
     }

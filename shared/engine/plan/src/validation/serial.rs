@@ -31,12 +31,11 @@ pub fn check_serial(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> {
         })
         .map(|(_, facts)| format!("{} by {}", facts.written_by.run, facts.written_by.principal))
         .collect();
-    let message = match runs.is_empty() {
-        true => "the estate has changed since the plan was made".to_owned(),
-        false => {
-            let runs = Vec::from_iter(runs).join(", ");
-            format!("other runs wrote to the estate since the plan was made: {runs}")
-        }
+    let message = if runs.is_empty() {
+        "the estate has changed since the plan was made".to_owned()
+    } else {
+        let runs = Vec::from_iter(runs).join(", ");
+        format!("other runs wrote to the estate since the plan was made: {runs}")
     };
     vec![
         Verdict::new(Stage::Serial, Outcome::Warn, message)

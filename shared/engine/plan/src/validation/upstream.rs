@@ -38,12 +38,11 @@ pub fn check_upstream(
         verdicts.extend(subject.iter().flat_map(|subject| subject.compare(planned, actual)));
     }
     if !verdicts.iter().any(Verdict::is_reject) {
-        let message = match verdicts.is_empty() {
-            true => format!("the outputs of {} other estates match the plan", read.len()),
-            false => {
-                "all differences in the outputs of other estates are irrelevant or were accepted"
-                    .to_owned()
-            }
+        let message = if verdicts.is_empty() {
+            format!("the outputs of {} other estates match the plan", read.len())
+        } else {
+            "all differences in the outputs of other estates are irrelevant or were accepted"
+                .to_owned()
         };
         verdicts.push(Verdict::new(Stage::Upstream, Outcome::Pass, message));
     }

@@ -26,8 +26,5 @@ pub fn forget(
             }
         }
     }
-    match forgotten.is_empty() {
-        true => Err(EditError::NothingToForget),
-        false => Ok((forgotten, edits)),
-    }
+    if forgotten.is_empty() { Err(EditError::NothingToForget) } else { Ok((forgotten, edits)) }
 }

@@ -172,8 +172,9 @@ fn check_kinds(from: &AbsoluteResource, to: &AbsoluteResource) -> Result<(), Edi
     if from.resource.mode != to.resource.mode {
         return Err(EditError::OtherMode(both.0, both.1, from.resource.mode.as_str()));
     }
-    match from.resource.ty == to.resource.ty {
-        true => Ok(()),
-        false => Err(EditError::OtherType(both.0, both.1)),
+    if from.resource.ty == to.resource.ty {
+        Ok(())
+    } else {
+        Err(EditError::OtherType(both.0, both.1))
     }
 }

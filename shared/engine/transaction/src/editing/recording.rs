@@ -14,8 +14,9 @@ pub fn record_import(
     address: &ResourceInstance,
     object: &StoredObject,
 ) -> Result<Edits, EditError> {
-    match state.instances.contains_key(address) {
-        true => Err(EditError::AlreadyManaged(Box::new(address.clone()))),
-        false => Ok(Edits::of_one(address.clone(), Edit::Import(Box::new(object.clone())))),
+    if state.instances.contains_key(address) {
+        Err(EditError::AlreadyManaged(Box::new(address.clone())))
+    } else {
+        Ok(Edits::of_one(address.clone(), Edit::Import(Box::new(object.clone()))))
     }
 }

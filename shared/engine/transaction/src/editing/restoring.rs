@@ -190,9 +190,10 @@ impl Restoration {
     pub(super) fn members(&self, reading: &EstateReading) -> BTreeMap<ResourceInstance, Member> {
         let mut members = BTreeMap::new();
         for (address, instance) in &self.instances {
-            let action = match instance.same_objects(&InstanceState::default()) {
-                true => ClaimedAction::Forget,
-                false => ClaimedAction::Import,
+            let action = if instance.same_objects(&InstanceState::default()) {
+                ClaimedAction::Forget
+            } else {
+                ClaimedAction::Import
             };
             let mut member = Member::new(reading.version_and_revision(address).1, action);
             let dependencies = instance.current.iter().flat_map(|o| o.dependencies.iter());

@@ -12,13 +12,14 @@ use values::address::ResourceInstance;
 /// If it matches none.
 pub fn select(state: &State, target: &Target) -> Result<Vec<ResourceInstance>, EditError> {
     let found = matching(state, target);
-    match found.is_empty() {
-        false => Ok(found),
-        true => Err(match target.clone() {
+    if found.is_empty() {
+        Err(match target.clone() {
             Target::Module(module) => EditError::UnknownModule(module),
             Target::Resource(resource) => EditError::UnknownResource(Box::new(resource)),
             Target::Instance(instance) => EditError::UnknownInstance(Box::new(instance)),
-        }),
+        })
+    } else {
+        Ok(found)
     }
 }
 

@@ -368,9 +368,12 @@ impl Estate {
         let Some(run) = run else { return Ok(strays) };
         let is_whole =
             run.as_str().is_empty() || strays.iter().any(|it| it.body.written_by.run == *run);
-        strays.retain(|stray| match is_whole {
-            true => stray.body.written_by.run == *run,
-            false => stray.body.written_by.run.as_str().starts_with(run.as_str()),
+        strays.retain(|stray| {
+            if is_whole {
+                stray.body.written_by.run == *run
+            } else {
+                stray.body.written_by.run.as_str().starts_with(run.as_str())
+            }
         });
         match strays.len() {
             0 => Err(AdoptionError::NoSuchStray {
@@ -488,10 +491,11 @@ impl Estate {
             decision,
             unknown: UnknownFields::new(),
         };
-        match self.put_journal(&key, encode(&key, &body)?).await? {
-            true => Ok(run),
+        if self.put_journal(&key, encode(&key, &body)?).await? {
+            Ok(run)
+        } else {
             // Unexpected, since the key contains a new run id.
-            false => Err(EstateError::Contended { key, attempts: 1 }.into()),
+            Err(EstateError::Contended { key, attempts: 1 }.into())
         }
     }
 }

@@ -44,9 +44,10 @@ async fn swap_by(
 ) -> Result<Swapped, StoreError> {
     let mut attempt = 1;
     loop {
-        let put = match in_parts {
-            true => store.put_in_parts(key, body.clone(), expected).await,
-            false => store.put_if_version(key, body.clone(), expected).await,
+        let put = if in_parts {
+            store.put_in_parts(key, body.clone(), expected).await
+        } else {
+            store.put_if_version(key, body.clone(), expected).await
         };
         let error = match put {
             Ok(version) => return Ok(Swapped::Written(version)),

@@ -162,9 +162,10 @@ impl Estate {
     /// Fails if the header has changed. Checked after reading a record, so that no record of a copy that another process has finished
     /// is deleted.
     async fn require_header(&self, sealed: &EstateHeader) -> Result<(), EstateError> {
-        match self.read_header_of_sealed().await?.as_ref() == Some(sealed) {
-            true => Ok(()),
-            false => Err(EstateError::Contended { key: self.keys.estate()?, attempts: 1 }),
+        if self.read_header_of_sealed().await?.as_ref() == Some(sealed) {
+            Ok(())
+        } else {
+            Err(EstateError::Contended { key: self.keys.estate()?, attempts: 1 })
         }
     }
 
@@ -293,9 +294,10 @@ impl Estate {
                 let listed = target.keys.workspaces();
                 let is_of_init =
                     |key: &Key| of_init.contains(key) || key.as_str().starts_with(&listed);
-                match entries.iter().all(|entry| is_of_init(&entry.key)) {
-                    true => Ok(Target::Empty(header.map_or_else(Version::absent, |it| it.version))),
-                    false => Err(occupied()),
+                if entries.iter().all(|entry| is_of_init(&entry.key)) {
+                    Ok(Target::Empty(header.map_or_else(Version::absent, |it| it.version)))
+                } else {
+                    Err(occupied())
                 }
             }
         }

@@ -156,9 +156,10 @@ impl Estate {
         }
         let history = self.record_start(Some(&recorded.reading), &written_by).await?;
         self.note_push(&run, from, by).await?;
-        let header = match header.sealed.as_ref() == Some(&seal) {
-            true => header,
-            false => self.set_seal(header, Some(seal)).await?,
+        let header = if header.sealed.as_ref() == Some(&seal) {
+            header
+        } else {
+            self.set_seal(header, Some(seal)).await?
         };
         stream::iter(&writes)
             .map(|write| self.carry_out(write))
@@ -382,9 +383,10 @@ fn check_rules(state: &State, header: &EstateHeader, recorded: &State) -> Result
     if state.serial < header.serial {
         return Err(PushError::Older { given: state.serial, recorded: header.serial });
     }
-    match state.serial == header.serial && !same(state, recorded) {
-        true => Err(PushError::SameSerial { serial: state.serial }),
-        false => Ok(()),
+    if state.serial == header.serial && !same(state, recorded) {
+        Err(PushError::SameSerial { serial: state.serial })
+    } else {
+        Ok(())
     }
 }
 

@@ -253,10 +253,7 @@ impl Estate {
         let facts = RecordFacts {
             version: record.version.clone(),
             kind: body.kind,
-            revision: match live {
-                true => Revision(body.revision.into()),
-                false => Revision::default(),
-            },
+            revision: if live { Revision(body.revision.into()) } else { Revision::default() },
             written_by: body.written_by,
             written_at: body.written_at,
             claim: body.claim,

@@ -34,9 +34,10 @@ impl InMemoryRecorder {
 
     fn put(&self, address: &ResourceInstance, state: &InstanceState) {
         let mut all = self.lock();
-        match state.current.is_none() && state.deposed.is_empty() {
-            true => all.instances.remove(address),
-            false => all.instances.insert(address.clone(), Arc::new(state.clone())),
+        if state.current.is_none() && state.deposed.is_empty() {
+            all.instances.remove(address)
+        } else {
+            all.instances.insert(address.clone(), Arc::new(state.clone()))
         };
     }
 }

@@ -166,9 +166,10 @@ impl Transaction {
                     }
                     TransactionStatus::Alive(other) => {
                         let verdict = Box::new(busy(address, claim, &other));
-                        return Ok(match self.will_yield(&other) {
-                            true => Outcome::Wait(verdict),
-                            false => Outcome::Refused(verdict),
+                        return Ok(if self.will_yield(&other) {
+                            Outcome::Wait(verdict)
+                        } else {
+                            Outcome::Refused(verdict)
                         });
                     }
                 }

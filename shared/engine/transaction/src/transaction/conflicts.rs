@@ -45,9 +45,10 @@ pub fn check_records(plan: &SavedPlan, reading: &EstateReading, others: &Others)
             && let Some(stale) = moved_since(address, member, Some(facts))
         {
             let now = reading.state.instances.get(address).map(|now| &**now);
-            let difference = match assumptions.is_none() || plan.write_set.contains_key(address) {
-                true => Some(Difference::Object),
-                false => difference(plan, address, &member.looked_at, now),
+            let difference = if assumptions.is_none() || plan.write_set.contains_key(address) {
+                Some(Difference::Object)
+            } else {
+                difference(plan, address, &member.looked_at, now)
             };
             match difference {
                 None => updated += 1,

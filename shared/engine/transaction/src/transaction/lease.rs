@@ -152,9 +152,10 @@ impl Lease {
         let ends = *shared.ends.lock().unwrap_or_else(PoisonError::into_inner);
         let skew = shared.config.skew;
         let skewed = elapsed + Duration::from_secs(skew.unsigned_abs());
-        match wall + skew >= ends.wall || skewed >= ends.elapsed {
-            true => Err(NothingMore::LeaseEnded),
-            false => Ok(()),
+        if wall + skew >= ends.wall || skewed >= ends.elapsed {
+            Err(NothingMore::LeaseEnded)
+        } else {
+            Ok(())
         }
     }
 
@@ -204,9 +205,10 @@ impl Lease {
     ) -> Result<TransactionBody, TransactionError> {
         let mut body = current.0.clone();
         change(&mut body);
-        match self.shared.write(current, body).await? {
-            true => Ok(current.0.clone()),
-            false => Err(TransactionError::TakenOver { plan: current.0.plan.clone() }),
+        if self.shared.write(current, body).await? {
+            Ok(current.0.clone())
+        } else {
+            Err(TransactionError::TakenOver { plan: current.0.plan.clone() })
         }
     }
 

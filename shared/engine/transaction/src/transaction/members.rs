@@ -41,10 +41,11 @@ pub fn members(plan: &SavedPlan) -> BTreeMap<ResourceInstance, Member> {
         .write_set
         .iter()
         .map(|(address, member)| {
-            let action = match plan.plan.imports.contains_key(address) {
-                true => ClaimedAction::Import,
+            let action = if plan.plan.imports.contains_key(address) {
+                ClaimedAction::Import
+            } else {
                 // Unless a planned change overrides this below, the instance is only the source or target of a move.
-                false => ClaimedAction::Move,
+                ClaimedAction::Move
             };
             (address.clone(), Member::new(member.revision.clone(), action))
         })

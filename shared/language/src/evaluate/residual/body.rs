@@ -31,8 +31,8 @@ impl Reducer<'_> {
         }
         let mut blocks = BTreeMap::<_, Vec<_>>::new();
         for block in body.blocks.iter().filter(|block| is_wanted(block.produced_type())) {
-            let produced = with_stack(|| match *block.produced_type() == block.type_name {
-                true => {
+            let produced = with_stack(|| {
+                if *block.produced_type() == block.type_name {
                     let labels = block.labels.iter().map(|label| Value::string(&label.text));
                     let labels = Residual::known(Value::tuple(Vec::from_iter(labels)));
                     vec![self.block(
@@ -40,15 +40,17 @@ impl Reducer<'_> {
                         (!block.labels.is_empty()).then_some(labels),
                         locals,
                     )]
+                } else {
+                    self.generated(block, locals).unwrap_or_default()
                 }
-                false => self.generated(block, locals).unwrap_or_default(),
             });
             blocks.entry(block.produced_type().clone()).or_default().extend(produced);
         }
         for (name, blocks) in blocks {
-            let residual = match blocks.iter().all(|block| block.value.is_known()) {
-                true => Residual::tuple(blocks),
-                false => self.operation("blocks", &blocks),
+            let residual = if blocks.iter().all(|block| block.value.is_known()) {
+                Residual::tuple(blocks)
+            } else {
+                self.operation("blocks", &blocks)
             };
             members.insert(name, residual);
         }

@@ -102,10 +102,7 @@ fn element(list: &Residual, index: &Value) -> Option<Residual> {
 
 fn lookup(map: &Residual, key: &Value, default: Option<&Residual>) -> Option<Residual> {
     let name = key_name(key)?;
-    match map.value.as_map()?.contains_key(&name) {
-        true => Some(map.member(&name)),
-        false => default.cloned(),
-    }
+    if map.value.as_map()?.contains_key(&name) { Some(map.member(&name)) } else { default.cloned() }
 }
 
 fn merge(maps: &[Residual]) -> Option<Residual> {

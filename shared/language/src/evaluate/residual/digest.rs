@@ -70,9 +70,10 @@ impl Digester {
 
     /// The digest of both the known and the unknown parts.
     pub fn digest(&self, residual: &Residual) -> Digest {
-        match self.hides(&residual.value) {
-            true => self.value(&residual.value),
-            false => Digest::of("", [self.value(&residual.value), residual.pending.digest]),
+        if self.hides(&residual.value) {
+            self.value(&residual.value)
+        } else {
+            Digest::of("", [self.value(&residual.value), residual.pending.digest])
         }
     }
 

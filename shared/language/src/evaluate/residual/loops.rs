@@ -87,9 +87,10 @@ impl Reducer<'_> {
             condition: node.condition.as_ref(),
         };
         let all = self.iterate(&head, [&node.value], locals);
-        match all.undecided.is_empty() {
-            true => Residual::tuple(all.results.into_flattened()),
-            false => self.undecided_loop("for tuple", all),
+        if all.undecided.is_empty() {
+            Residual::tuple(all.results.into_flattened())
+        } else {
+            self.undecided_loop("for tuple", all)
         }
     }
 
@@ -130,9 +131,10 @@ impl Reducer<'_> {
     pub(super) fn splat(&mut self, node: &Splat, locals: Locals<'_>) -> Residual {
         let source = self.reduce(&node.source, locals);
         let is_known = source.value.is_known();
-        let items = match is_known && source.value.as_slice().is_none() {
-            true => vec![source],
-            false => self.elements(&source).into_iter().map(|[_, item]| item).collect(),
+        let items = if is_known && source.value.as_slice().is_none() {
+            vec![source]
+        } else {
+            self.elements(&source).into_iter().map(|[_, item]| item).collect()
         };
         let results = items.into_iter().map(|item| {
             self.bound.push((SPLAT_ITEM.into(), item.pending));

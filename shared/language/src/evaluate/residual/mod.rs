@@ -126,9 +126,10 @@ impl Residual {
             _ => None,
         };
         let value = value.unwrap_or_else(Value::dynamic_null).with_marks(self.value.marks());
-        match value.is_wholly_known() {
-            true => Residual::known(value),
-            false => Residual { value, pending: self.pending.member(name) },
+        if value.is_wholly_known() {
+            Residual::known(value)
+        } else {
+            Residual { value, pending: self.pending.member(name) }
         }
     }
 

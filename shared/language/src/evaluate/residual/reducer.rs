@@ -67,12 +67,11 @@ impl<'a> Reducer<'a> {
         let mut evaluator = Evaluator::new(Some(self.scope));
         evaluator.attempts = 1;
         let value = evaluator.evaluate(expression, locals);
-        let residual = match value.is_wholly_known() || self.digester.hides(&value) {
-            true => Residual::known(value),
-            false => {
-                let operands = with_stack(|| self.operands(expression, &value, locals));
-                operands.converted(value, self.digester)
-            }
+        let residual = if value.is_wholly_known() || self.digester.hides(&value) {
+            Residual::known(value)
+        } else {
+            let operands = with_stack(|| self.operands(expression, &value, locals));
+            operands.converted(value, self.digester)
         };
         if let Some(node) = node {
             self.cache.0.borrow_mut().insert(node, (expression.clone(), residual.clone()));

@@ -248,9 +248,8 @@ impl Encoding {
                 if !rest.is_empty() {
                     return None;
                 }
-                let unit = |pair: &[u8; 2]| match big_endian {
-                    true => u16::from_be_bytes(*pair),
-                    false => u16::from_le_bytes(*pair),
+                let unit = |pair: &[u8; 2]| {
+                    if big_endian { u16::from_be_bytes(*pair) } else { u16::from_le_bytes(*pair) }
                 };
                 char::decode_utf16(pairs.iter().map(unit)).collect::<Result<String, _>>().ok()?
             }

@@ -30,9 +30,12 @@ pub(super) static FUNCTIONS: &[Function] = &[
         ParameterType::Any,
         first_match,
     )
-    .typed_by(|a| match a.first().is_some_and(Value::is_known) {
-        true => match_type(text(a, 0)),
-        false => Ok(Type::Dynamic),
+    .typed_by(|a| {
+        if a.first().is_some_and(Value::is_known) {
+            match_type(text(a, 0))
+        } else {
+            Ok(Type::Dynamic)
+        }
     }),
     Function::new(
         "regexall",
@@ -41,9 +44,12 @@ pub(super) static FUNCTIONS: &[Function] = &[
         ParameterType::List,
         all_matches,
     )
-    .typed_by(|a| match a.first().is_some_and(Value::is_known) {
-        true => match_type(text(a, 0)).map(Type::list),
-        false => Ok(Type::list(Type::Dynamic)),
+    .typed_by(|a| {
+        if a.first().is_some_and(Value::is_known) {
+            match_type(text(a, 0)).map(Type::list)
+        } else {
+            Ok(Type::list(Type::Dynamic))
+        }
     }),
 ];
 

@@ -101,10 +101,7 @@ fn is_local(text: &str) -> bool {
 /// Normalizes a relative path, so that it starts with `./` or `../`.
 fn local(text: &str) -> String {
     let clean = clean(&text.replace('\\', "/"));
-    match clean.starts_with("../") {
-        true => clean,
-        false => format!("./{clean}"),
-    }
+    if clean.starts_with("../") { clean } else { format!("./{clean}") }
 }
 
 /// Resolves `.`, `..` and repeated slashes lexically, like Go's `path.Clean`. An empty result becomes `.`.
@@ -153,10 +150,11 @@ fn subdirectory(path: &str) -> Result<String, SourceError> {
         return Ok(String::new());
     }
     let clean = clean(path);
-    match clean == ".." || clean.starts_with("../") {
-        true => Err(SourceError::Other(format!(
+    if clean == ".." || clean.starts_with("../") {
+        Err(SourceError::Other(format!(
             "subdirectory path \"{clean}\" leads outside of the module package"
-        ))),
-        false => Ok(clean),
+        )))
+    } else {
+        Ok(clean)
     }
 }

@@ -103,10 +103,7 @@ impl RegistryModule {
 impl fmt::Display for RegistryModule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.package())?;
-        match self.subdirectory.is_empty() {
-            true => Ok(()),
-            false => write!(f, "//{}", self.subdirectory),
-        }
+        if self.subdirectory.is_empty() { Ok(()) } else { write!(f, "//{}", self.subdirectory) }
     }
 }
 

@@ -142,10 +142,7 @@ fn bitbucket(address: &str, query: &str) -> String {
 }
 
 fn git_ending(path: &str) -> &'static str {
-    match path.ends_with(".git") {
-        true => "",
-        false => ".git",
-    }
+    if path.ends_with(".git") { "" } else { ".git" }
 }
 
 /// Expands the scp-style address `git@host:path`.

@@ -60,10 +60,7 @@ pub fn load_as(
 }
 
 fn shown(directory: &Path) -> std::path::PathBuf {
-    match directory.as_os_str().is_empty() {
-        true => ".".into(),
-        false => directory.into(),
-    }
+    if directory.as_os_str().is_empty() { ".".into() } else { directory.into() }
 }
 
 fn names(dialect: Dialect, files: &dyn FileSystem, directory: &Path) -> Vec<String> {

@@ -62,10 +62,7 @@ impl<'a> UnderTest<'a> {
                     .map(|(local, provider)| (local.clone(), provider)),
             );
         }
-        match diagnostics.has_errors() {
-            true => Err(diagnostics),
-            false => Ok(UnderTest { base, providers }),
-        }
+        if diagnostics.has_errors() { Err(diagnostics) } else { Ok(UnderTest { base, providers }) }
     }
 
     /// The selected providers, by their names in the module.
@@ -95,9 +92,10 @@ impl<'a> UnderTest<'a> {
         let overridden: Vec<(ModulePath, &Override)> =
             overrides.filter_map(|found| Some((found.target.whole_module()?, found))).collect();
         let node = &self.base.root;
-        let children = match overridden.is_empty() {
-            true => node.children.clone(),
-            false => without(&node.children, &overridden),
+        let children = if overridden.is_empty() {
+            node.children.clone()
+        } else {
+            without(&node.children, &overridden)
         };
         let root = ModuleNode {
             path: node.path.clone(),

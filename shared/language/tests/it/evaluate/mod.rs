@@ -59,11 +59,10 @@ pub(crate) fn functions_over(files: &Memory) -> FunctionContext<'_> {
 
 impl Scope for Constants {
     fn check(&self, reference: &Reference) -> Diagnostics {
-        match self.values.contains_key(&reference.subject.to_string()) {
-            true => Diagnostics::new(),
-            false => Diagnostic::error("Undeclared", reference.subject.to_string())
-                .at(reference.span)
-                .into(),
+        if self.values.contains_key(&reference.subject.to_string()) {
+            Diagnostics::new()
+        } else {
+            Diagnostic::error("Undeclared", reference.subject.to_string()).at(reference.span).into()
         }
     }
 

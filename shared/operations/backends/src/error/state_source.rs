@@ -216,9 +216,10 @@ impl StateSourceError {
     /// The error for an estate without records whose state cannot be read.
     pub(crate) fn unread(error: &BackendError) -> StateSourceError {
         let problem = error.to_string();
-        match error.is_transient() {
-            true => StateSourceError::Unavailable { problem },
-            false => StateSourceError::Unreadable { problem },
+        if error.is_transient() {
+            StateSourceError::Unavailable { problem }
+        } else {
+            StateSourceError::Unreadable { problem }
         }
     }
 

@@ -177,10 +177,8 @@ impl Resolver {
         reader: BackendReader,
         files: Arc<dyn FileSystem>,
     ) -> Result<TerraformState, RunError> {
-        let files: Arc<dyn FileSystem> = match module.has_lost_default_file(&*files) {
-            true => Arc::new(Memory::new()),
-            false => files,
-        };
+        let files: Arc<dyn FileSystem> =
+            if module.has_lost_default_file(&*files) { Arc::new(Memory::new()) } else { files };
         let backend = module.backend.clone();
         let workspace = module.workspace.clone();
         let clock = self.clock.clone();

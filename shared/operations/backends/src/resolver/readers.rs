@@ -76,12 +76,11 @@ impl Owners {
         );
         let path = wanted.backend.string("path").unwrap_or(DEFAULT_FILE);
         let store = known.working_directory.join(format!("{path}{NEXT_TO_STATE}"));
-        let next = match store.is_dir() {
-            true => {
-                let workspace = WorkspaceName::new(wanted.workspace)?;
-                resolver.find(&Location::next_to_file(store, &workspace)?).await?
-            }
-            false => None,
+        let next = if store.is_dir() {
+            let workspace = WorkspaceName::new(wanted.workspace)?;
+            resolver.find(&Location::next_to_file(store, &workspace)?).await?
+        } else {
+            None
         };
         let moved = match next.filter(|(_, origin)| origin.has_history) {
             Some((estate, origin)) if !origin.moved => return Ok(Some(estate)),
@@ -161,9 +160,10 @@ impl Owners {
         let Some(folder) = path.parent() else { return Ok(None) };
         let directory = normalize(&known.working_directory.join(folder));
         let is_own = directory.starts_with(&known.root);
-        let (project, root) = match is_own {
-            true => (known.project.clone(), known.root.clone()),
-            false => project_of(&directory)?,
+        let (project, root) = if is_own {
+            (known.project.clone(), known.root.clone())
+        } else {
+            project_of(&directory)?
         };
         let relative = directory.strip_prefix(&root).unwrap_or(Path::new(""));
         let name = match project.select(EstateSelection { directory: relative, name: None }) {

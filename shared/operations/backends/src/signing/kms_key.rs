@@ -62,9 +62,10 @@ impl KmsKey {
             ),
             _ => format!("kms:{action} with {key} failed: {}", DisplayErrorContext(&error)),
         };
-        let source: Box<dyn StdError + Send + Sync> = match may_succeed_later(&error) {
-            true => Box::new(Transient(Box::new(error))),
-            false => Box::new(error),
+        let source: Box<dyn StdError + Send + Sync> = if may_succeed_later(&error) {
+            Box::new(Transient(Box::new(error)))
+        } else {
+            Box::new(error)
         };
         SigningError { message, source: Some(source) }
     }

@@ -137,9 +137,6 @@ impl Access {
             Some(files) => matches!(files.kind(&self.path(value)), Ok(FileKind::File)),
             None => self.path(value).is_file(),
         };
-        match is_file {
-            true => self.read_setting(setting, value),
-            false => Ok(value.to_owned()),
-        }
+        if is_file { self.read_setting(setting, value) } else { Ok(value.to_owned()) }
     }
 }

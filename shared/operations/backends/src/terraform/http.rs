@@ -82,11 +82,12 @@ impl Backend for Http {
             }
             _ => false,
         };
-        Ok(match is_absent {
-            true => Absence::Proven,
-            false => Absence::Unproven(format!(
+        Ok(if is_absent {
+            Absence::Proven
+        } else {
+            Absence::Unproven(format!(
                 "{place} returned {status} with an error page, so the address may be wrong or the credentials may lack access"
-            )),
+            ))
         })
     }
 

@@ -84,10 +84,7 @@ pub(super) fn line(message: &str) -> String {
 
 /// Turns an error status into an error.
 pub(super) fn success(response: Response<Bytes>) -> Result<Response<Bytes>, String> {
-    match response.status().is_success() {
-        true => Ok(response),
-        false => Err(refusal(&response)),
-    }
+    if response.status().is_success() { Ok(response) } else { Err(refusal(&response)) }
 }
 
 impl Access {

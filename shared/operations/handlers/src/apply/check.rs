@@ -49,11 +49,10 @@ impl Check<'_> {
         let (reading, records) = transaction.verify(saved, Some(&self.settler)).await?;
         // If the record checks reject the plan, providers are not called.
         let reread = self.reread && !records.iter().any(Verdict::is_reject);
-        let world = match reread {
-            true => Some(
-                replan(&context.unobserved().within_apply(), saved, self.ephemeral, waivers).await,
-            ),
-            false => None,
+        let world = if reread {
+            Some(replan(&context.unobserved().within_apply(), saved, self.ephemeral, waivers).await)
+        } else {
+            None
         };
         require_uninterrupted(context)?;
         let read = world

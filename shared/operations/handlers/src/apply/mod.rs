@@ -284,9 +284,10 @@ async fn check_and_apply(
             replanning = checked.replanning;
             let passes = !verdicts.iter().any(Verdict::is_reject);
             let Some(reading) = checked.reading.filter(|_| passes) else {
-                match is_retryable(&verdicts) {
-                    true => transaction.put_off().await?,
-                    false => transaction.reject().await?,
+                if is_retryable(&verdicts) {
+                    transaction.put_off().await?;
+                } else {
+                    transaction.reject().await?;
                 }
                 let diagnostics = checked.diagnostics;
                 return Ok(ApplyOutcome { diagnostics, ..rejected(saved, verdicts) });
@@ -337,20 +338,19 @@ async fn check_and_apply(
     let mut long_calls = Vec::new();
     let mut doubted = Vec::new();
     let reserved = if schedule.long_calls().is_empty() { Duration::ZERO } else { handover };
-    let ended = match is_left {
+    let ended = if is_left {
         // A later invocation resumes from the recorded progress.
-        true => executing.pause_for(reserved).await.map(|without_progress| {
+        executing.pause_for(reserved).await.map(|without_progress| {
             let is_stalled = without_progress >= context.terms.attempts_without_progress;
             long_calls = if is_stalled { schedule.declined_calls() } else { schedule.long_calls() };
             None
-        }),
+        })
+    } else {
         // Commit even if changes failed: finished ones are recorded, and the rest never started.
-        false => {
-            executing.settle_others(&settler()).await;
-            doubted = executing.in_doubt();
-            executing.record_result(&applied, &diagnostics);
-            executing.commit().await.map(Some)
-        }
+        executing.settle_others(&settler()).await;
+        doubted = executing.in_doubt();
+        executing.record_result(&applied, &diagnostics);
+        executing.commit().await.map(Some)
     };
     let (header, unended) = match ended {
         Ok(header) => (header, None),
@@ -451,11 +451,12 @@ fn left_open(context: &OperationContext, unanswered: &InFlightCalls, is_saved: b
     let config = &context.terms;
     // Until this time, other plans do not take over this plan's claims.
     let others = moment(context.now() + config.margin + config.skew + 1);
-    let remedy = match is_saved {
-        true => format!(
+    let remedy = if is_saved {
+        format!(
             "Apply the same plan file again to resume. From {others}, any other plan that changes them can also be applied"
-        ),
-        false => "Run the apply again; it first checks the outcome of these changes".to_owned(),
+        )
+    } else {
+        "Run the apply again; it first checks the outcome of these changes".to_owned()
     };
     Diagnostic::error(
         "Some changes may still take effect",

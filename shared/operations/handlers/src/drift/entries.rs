@@ -222,10 +222,7 @@ pub(super) fn content(value: &Value) -> String {
         _ if value.as_bool() == Some(false) => return String::new(),
         _ => return text(value).map(|text| format!("{}:{text}", text.len())).unwrap_or_default(),
     };
-    match parts.is_empty() {
-        true => String::new(),
-        false => format!("[{}]", Vec::from_iter(parts).join(",")),
-    }
+    if parts.is_empty() { String::new() } else { format!("[{}]", Vec::from_iter(parts).join(",")) }
 }
 
 pub(super) fn digest(parts: &[&str]) -> String {

@@ -71,9 +71,10 @@ impl OwnExplanations {
         object: &Snapshot<'_>,
         provider: &ProviderConfigAddress,
     ) -> Option<&Explanations> {
-        match name(object.ty, &object.value).is_some_and(|name| self.ambiguous.contains(&name)) {
-            true => self.by_provider.get(provider),
-            false => Some(&self.all),
+        if name(object.ty, &object.value).is_some_and(|name| self.ambiguous.contains(&name)) {
+            self.by_provider.get(provider)
+        } else {
+            Some(&self.all)
         }
     }
 

@@ -184,9 +184,8 @@ pub(super) fn object_as_accepted<'a>(
 
 fn replaced(whole: &Value, steps: &[PathStep], part: &Value) -> Value {
     let Some((step, rest)) = steps.split_first() else { return part.clone() };
-    whole.map_children(&mut |own, child| match own == *step {
-        true => replaced(child, rest, part),
-        false => child.clone(),
+    whole.map_children(&mut |own, child| {
+        if own == *step { replaced(child, rest, part) } else { child.clone() }
     })
 }
 

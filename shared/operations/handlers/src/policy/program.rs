@@ -100,10 +100,7 @@ impl Program<'_> {
                 let read = stdout.take(OUTPUT + 1).read_to_end(&mut output).await;
                 read.map_err(ProgramError::Read)?;
             }
-            match output.len() as u64 > OUTPUT {
-                true => Err(ProgramError::TooMuch),
-                false => Ok(output),
-            }
+            if output.len() as u64 > OUTPUT { Err(ProgramError::TooMuch) } else { Ok(output) }
         };
         let error_output = async {
             match stderr {

@@ -30,9 +30,10 @@ impl Names {
         let marked = BTreeSet::from_iter(secret_words(object.clone(), false));
         for (_, name) in object.as_map().into_iter().flatten().filter(|(it, _)| is_name(it)) {
             for word in secret_words(name.clone(), true) {
-                match marked.contains(&word) {
-                    true => self.secret.insert(word),
-                    false => self.all.insert(word),
+                if marked.contains(&word) {
+                    self.secret.insert(word)
+                } else {
+                    self.all.insert(word)
                 };
             }
         }

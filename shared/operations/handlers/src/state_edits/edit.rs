@@ -167,9 +167,10 @@ fn refused(verdicts: Vec<Verdict>) -> Attempt {
     if is_only_busy(&verdicts) {
         return Attempt::Refused(EditRefusal::Busy(verdicts));
     }
-    match rejects().all(|verdict| verdict.code == Some(RejectCode::Stale)) {
-        true => Attempt::Moved(verdicts),
-        false => Attempt::Refused(EditRefusal::Rejected(verdicts)),
+    if rejects().all(|verdict| verdict.code == Some(RejectCode::Stale)) {
+        Attempt::Moved(verdicts)
+    } else {
+        Attempt::Refused(EditRefusal::Rejected(verdicts))
     }
 }
 

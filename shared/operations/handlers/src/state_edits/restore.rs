@@ -37,9 +37,10 @@ impl Restore {
         past.require(&selection)?;
         let (reading, mut damaged) = estate.read_undamaged().await?;
         let vanished = estate.vanished(&reading).await?;
-        let vanished = match vanished.is_empty() {
-            true => BTreeMap::new(),
-            false => estate.history_log().await?.last_known(vanished),
+        let vanished = if vanished.is_empty() {
+            BTreeMap::new()
+        } else {
+            estate.history_log().await?.last_known(vanished)
         };
         let (changes, _) = restore(&reading, &past.state, &selection, &vanished);
         if !selection.is_everything() {
@@ -73,10 +74,7 @@ impl Restore {
         let decide = |reading: &EstateReading| {
             let (changes, edits) =
                 restore(reading, &self.past.state, &self.selection, &self.vanished);
-            match changes == self.changes {
-                true => Ok(((), edits)),
-                false => Err(EditError::RestoreOutdated),
-            }
+            if changes == self.changes { Ok(((), edits)) } else { Err(EditError::RestoreOutdated) }
         };
         let (edited, run) = editor.edit_in_run(decide).await?;
         Ok(Edited { told: run, warnings: edited.warnings, errors: edited.errors })

@@ -31,9 +31,10 @@ pub(crate) struct BuiltinOnly(pub(crate) Arc<BuiltinProvider>);
 #[async_trait]
 impl Providers for BuiltinOnly {
     async fn start(&self, address: &ProviderAddress) -> Result<Arc<dyn Provider>, ProviderError> {
-        match *address == ProviderAddress::builtin() {
-            true => Ok(self.0.clone()),
-            false => Err(ProviderError::NotInstalled { provider: address.clone() }),
+        if *address == ProviderAddress::builtin() {
+            Ok(self.0.clone())
+        } else {
+            Err(ProviderError::NotInstalled { provider: address.clone() })
         }
     }
 }

@@ -110,9 +110,10 @@ async fn send(
 async fn read_part(source: &dyn ArchiveSource, range: Range<u64>) -> Result<Bytes, UnpackError> {
     let length = range.end - range.start;
     let part = source.read(range).await?;
-    match part.len() as u64 == length {
-        true => Ok(part),
-        false => Err(invalid("its size changed while it was being read")),
+    if part.len() as u64 == length {
+        Ok(part)
+    } else {
+        Err(invalid("its size changed while it was being read"))
     }
 }
 

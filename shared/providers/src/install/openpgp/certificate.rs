@@ -39,19 +39,17 @@ impl Certificate {
                 _ => {}
             }
         }
-        match all.is_empty() {
-            true => Err(invalid()),
-            false => Ok(all),
-        }
+        if all.is_empty() { Err(invalid()) } else { Ok(all) }
     }
 
     /// Checks that the primary key is strong enough and not revoked. Its subkeys depend on both.
     pub(super) fn check_primary(&self) -> Result<(), SignatureError> {
         policy::check_key(&self.primary)?;
         let mut revocations = self.signatures(SignatureType::KeyRevocation);
-        match revocations.any(|revocation| revocation.verify_key(&self.primary).is_ok()) {
-            true => Err(SignatureError::Revoked),
-            false => Ok(()),
+        if revocations.any(|revocation| revocation.verify_key(&self.primary).is_ok()) {
+            Err(SignatureError::Revoked)
+        } else {
+            Ok(())
         }
     }
 

@@ -91,10 +91,7 @@ fn parse_signatures(bytes: &[u8]) -> Result<Vec<Signature>, SignatureError> {
             signatures.push(signature);
         }
     }
-    match signatures.is_empty() {
-        true => Err(invalid()),
-        false => Ok(signatures),
-    }
+    if signatures.is_empty() { Err(invalid()) } else { Ok(signatures) }
 }
 
 fn names_issuer(signature: &Signature, key: &impl KeyDetails) -> bool {
@@ -117,8 +114,9 @@ fn verify(
     signature.verify(key, document).map_err(|_| SignatureError::Mismatch)?;
     let lifetime = signature.signature_expiration_time().and_then(|lifetime| lifetime.as_secs());
     let created = signature.created().map(|created| i64::from(created.as_secs()));
-    match lifetime.is_some_and(|seconds| created.is_none_or(|at| at + i64::from(seconds) <= now)) {
-        true => Err(SignatureError::Expired),
-        false => Ok(()),
+    if lifetime.is_some_and(|seconds| created.is_none_or(|at| at + i64::from(seconds) <= now)) {
+        Err(SignatureError::Expired)
+    } else {
+        Ok(())
     }
 }

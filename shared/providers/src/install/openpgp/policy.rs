@@ -52,10 +52,7 @@ pub(super) fn check_key(key: &impl KeyDetails) -> Result<(), SignatureError> {
         | PublicParams::EdDSALegacy(EddsaLegacyPublicParams::Ed25519 { .. }) => return Ok(()),
         _ => return unsupported(format!("the public key algorithm {:?}", key.algorithm())),
     };
-    match bits < MIN_MODULUS_BITS {
-        true => unsupported(format!("{name} key of {bits} bits")),
-        false => Ok(()),
-    }
+    if bits < MIN_MODULUS_BITS { unsupported(format!("{name} key of {bits} bits")) } else { Ok(()) }
 }
 
 /// Checks any signature that grants trust. SHA-1 passes, because older keys bind their subkeys with it.
@@ -76,8 +73,5 @@ pub(super) fn check_signature(signature: &Signature) -> Result<(), SignatureErro
 
 /// Rejects SHA-1 for documents, whose content an attacker could choose to produce a collision.
 pub(super) fn check_document_hash(signature: &Signature) -> Result<(), SignatureError> {
-    match signature.hash_alg() == Some(Sha1) {
-        true => unsupported("SHA-1".to_owned()),
-        false => Ok(()),
-    }
+    if signature.hash_alg() == Some(Sha1) { unsupported("SHA-1".to_owned()) } else { Ok(()) }
 }

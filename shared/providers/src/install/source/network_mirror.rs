@@ -73,10 +73,7 @@ pub(super) async fn package(
     let hashes = hashes
         .map(|text| text.parse().map_err(|_| invalid("provider hash", text)))
         .collect::<Result<Vec<PackageHash>, _>>()?;
-    let expected = match hashes.is_empty() {
-        true => Expected::Anything,
-        false => Expected::AnyOf(hashes),
-    };
+    let expected = if hashes.is_empty() { Expected::Anything } else { Expected::AnyOf(hashes) };
     Ok(Some(PackageLocation::Remote { url, expected }))
 }
 

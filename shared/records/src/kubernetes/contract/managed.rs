@@ -150,10 +150,8 @@ impl ManagedCluster {
     pub fn address(&self) -> ManagedClusterAddress {
         match self {
             Self::Eks { region, cluster } => {
-                let domain = match region.starts_with("cn-") {
-                    true => "amazonaws.com.cn",
-                    false => "amazonaws.com",
-                };
+                let domain =
+                    if region.starts_with("cn-") { "amazonaws.com.cn" } else { "amazonaws.com" };
                 ManagedClusterAddress {
                     url: format!("https://eks.{region}.{domain}/clusters/{cluster}"),
                     signing_region: Some(region.clone()),
@@ -278,15 +276,16 @@ fn judge(
     let setting = Setting::EncryptionAtRest;
     let server = &place.server;
     // A wrong cluster is an error if it was configured, but not if it was only inferred.
-    let mistaken = |found: String| match is_named {
-        true => {
+    let mistaken = |found: String| {
+        if is_named {
             let remedy = Remedy::command(
                 "Set managed_cluster to the cluster that the kubeconfig points to.",
                 format!("{} cluster-info", place.kubectl_of_cluster()),
             );
             Finding::failed(setting, found, remedy).never_waived()
+        } else {
+            Finding::not_checked(setting, found)
         }
-        false => Finding::not_checked(setting, found),
     };
     match description {
         Description::NotFound => mistaken(format!("There is no cluster {cluster}.")),

@@ -78,10 +78,8 @@ pub(super) async fn finding(store: &KubernetesStore) -> Finding {
                 )
                 .collect();
             if foreign.is_empty() {
-                let beyond = match others_seen {
-                    true => "",
-                    false => " Could not check who else can read it.",
-                };
+                let beyond =
+                    if others_seen { "" } else { " Could not check who else can read it." };
                 let found = format!("{place} holds the records of only one estate.{beyond}");
                 return Finding::passed(setting, capitalised(&found));
             }

@@ -172,15 +172,16 @@ pub fn judge_conditional_writes(
             format!("The policy of bucket {bucket} denies unconditional writes of records."),
         );
     }
-    let remedy = match prefixes.artifacts_among_records() {
-        true => Remedy::advice(
+    let remedy = if prefixes.artifacts_among_records() {
+        Remedy::advice(
             "Store records under their own prefix, so that a statement can deny unconditional writes of records \
              without affecting artifacts.",
-        ),
-        false => Remedy::command(
+        )
+    } else {
+        Remedy::command(
             "Add a statement that denies them. This command adds all missing statements and keeps the existing ones.",
             policy.completed(commands, prefixes),
-        ),
+        )
     };
     Finding::warned(
         Setting::ConditionalWrites,

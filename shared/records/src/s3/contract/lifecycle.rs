@@ -165,12 +165,13 @@ pub fn judge(rules: &[Rule], prefixes: &Prefixes, commands: &Commands) -> Findin
             Setting::Lifecycle,
             format!("The lifecycle rules of bucket {bucket} remove {}.", removed(prefixes)),
         );
-        return match cleans || prefixes.records().is_empty() {
-            true => passed,
-            false => passed.with_remedy(Remedy::command(
+        return if cleans || prefixes.records().is_empty() {
+            passed
+        } else {
+            passed.with_remedy(Remedy::command(
                 "Recommended: also remove expired delete markers, so that listings stay fast.",
                 change(rules, &[], &[delete_marker_rule(prefixes)], commands),
-            )),
+            ))
         };
     }
     let mut advice = Vec::new();
@@ -220,9 +221,8 @@ fn expires_records(rule: &Rule, prefixes: &Prefixes) -> bool {
 }
 
 fn places(prefixes: &[&str]) -> String {
-    let named = |prefix: &&str| match prefix.is_empty() {
-        true => "the whole bucket".to_owned(),
-        false => format!("{prefix:?}"),
+    let named = |prefix: &&str| {
+        if prefix.is_empty() { "the whole bucket".to_owned() } else { format!("{prefix:?}") }
     };
     prefixes.iter().map(named).collect::<Vec<_>>().join(", ")
 }
@@ -285,18 +285,17 @@ fn change(rules: &[Rule], remove: &[&Rule], add: &[Value], commands: &Commands) 
     let added_ids: Vec<&str> = add.iter().filter_map(|rule| rule["ID"].as_str()).collect();
     let stays = |rule: &&Rule| !remove.contains(rule) && !added_ids.contains(&rule.id.as_str());
     if !rules.iter().any(|rule| stays(&rule)) {
-        return match add.is_empty() {
-            true => commands.s3api("delete-bucket-lifecycle", ""),
-            false => put(commands, &quote(&json!({ "Rules": add }).to_string())),
+        return if add.is_empty() {
+            commands.s3api("delete-bucket-lifecycle", "")
+        } else {
+            put(commands, &quote(&json!({ "Rules": add }).to_string()))
         };
     }
     // JMESPath: raw strings in single quotes, JSON in backticks.
     let gone = remove.iter().map(|rule| rule.id.as_str()).chain(added_ids.iter().copied());
     let kept: Vec<String> = gone.map(|id| format!("ID!='{}'", raw_string(id))).collect();
-    let kept = match kept.is_empty() {
-        true => "Rules".to_owned(),
-        false => format!("Rules[?{}]", kept.join(" && ")),
-    };
+    let kept =
+        if kept.is_empty() { "Rules".to_owned() } else { format!("Rules[?{}]", kept.join(" && ")) };
     let literal = Value::from(add.to_vec()).to_string().replace('`', "\\`");
     let query = format!("{{Rules: [{kept}, `{literal}`][]}}");
     let read = commands.s3api(

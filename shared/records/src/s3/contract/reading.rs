@@ -238,9 +238,10 @@ impl<'a> Reader<'a> {
                 Remedy::command("Inspect the key in KMS.", self.commands.kms("describe-key", &key));
             return Err(Unread::Failed { problem, remedy });
         };
-        let rotation = match is_rotated_by_kms(&metadata) {
-            true => self.rotation(&kms, &key, &metadata).await,
-            false => Rotation::Unsupported,
+        let rotation = if is_rotated_by_kms(&metadata) {
+            self.rotation(&kms, &key, &metadata).await
+        } else {
+            Rotation::Unsupported
         };
         Ok(KeyReading::Read { key, metadata: Box::new(metadata), rotation })
     }
@@ -278,10 +279,7 @@ impl<'a> Reader<'a> {
         (operation, action): (&'static str, &'static str),
         failure: Failure,
     ) -> Result<(), Unread> {
-        match failure.has_code(code) {
-            true => Ok(()),
-            false => Err(self.unread(operation, action, failure)),
-        }
+        if failure.has_code(code) { Ok(()) } else { Err(self.unread(operation, action, failure)) }
     }
 
     fn unread(&self, operation: &'static str, action: &'static str, failure: Failure) -> Unread {

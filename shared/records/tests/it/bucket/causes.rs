@@ -289,9 +289,12 @@ async fn a_wrong_owner_says_what_is_pinned_and_not_who_owns_it() {
 
 #[tokio::test]
 async fn once_the_owner_has_passed_a_denial_is_one_of_the_identity() {
-    let url = serve(|asked| match asked.target.contains("list-type") {
-        true => Answer::ok("<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>"),
-        false => Answer::s3(403, "AccessDenied", "Access Denied"),
+    let url = serve(|asked| {
+        if asked.target.contains("list-type") {
+            Answer::ok("<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>")
+        } else {
+            Answer::s3(403, "AccessDenied", "Access Denied")
+        }
     })
     .await;
     let mut settings = settings(&url);

@@ -64,11 +64,8 @@ pub(super) async fn findings(
 
 /// The finding for one setting, if one part of a compliant bucket's configuration gets this response.
 async fn finding(setting: Setting, part: &'static str, answer: Answer) -> Finding {
-    let findings = findings(move |asked| match asked.is_for(part) {
-        true => answer.clone(),
-        false => good(asked),
-    })
-    .await;
+    let findings =
+        findings(move |asked| if asked.is_for(part) { answer.clone() } else { good(asked) }).await;
     findings.into_iter().find(|finding| finding.setting == setting).unwrap()
 }
 

@@ -146,10 +146,7 @@ impl RemoteApi {
     /// As [`RemoteApi::get`].
     pub async fn get_run(&self, path: &str) -> Result<Value, RemoteApiError> {
         let run = self.get(path).await?;
-        match run["text_next_offset"].is_u64() {
-            true => self.get_run_from(path, 0).await,
-            false => Ok(run),
-        }
+        if run["text_next_offset"].is_u64() { self.get_run_from(path, 0).await } else { Ok(run) }
     }
 
     /// Like [`RemoteApi::get_run`], with the text from a byte offset on.

@@ -139,12 +139,13 @@ impl Forms<'_> {
     /// The form that plans the estate's branch. One click must never apply anything, so the run only plans unless an
     /// approval comes first.
     fn plan_branch(&self) -> OperationForm {
-        let (description, fields) = match self.requires_approval && !self.settings.read_only {
-            true => (
+        let (description, fields) = if self.requires_approval && !self.settings.read_only {
+            (
                 "Plans the whole estate, and applies it after approval.",
                 vec![hidden("apply", "true")],
-            ),
-            false => ("Plans the whole estate. Nothing is applied.", Vec::new()),
+            )
+        } else {
+            ("Plans the whole estate. Nothing is applied.", Vec::new())
         };
         self.run_form("plan", "Plan the branch", description, "Plan the branch", fields)
     }
@@ -188,9 +189,10 @@ impl Forms<'_> {
         let new_estate = field("new_estate", label, FieldKind::Checkbox);
         fields.extend(self.field_for(Action::NewEstate, new_estate));
         if !self.settings.read_only {
-            let label = match self.requires_approval {
-                true => "Apply the plan after approval",
-                false => "Apply the plan. Without other options, this estate needs no approval",
+            let label = if self.requires_approval {
+                "Apply the plan after approval"
+            } else {
+                "Apply the plan. Without other options, this estate needs no approval"
             };
             fields.push(field("apply", label, FieldKind::Checkbox));
         }

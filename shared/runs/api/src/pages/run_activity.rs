@@ -36,9 +36,10 @@ impl Api<'_> {
     pub(super) fn may_control(&self, request: &ApiRequest, state: &Run) -> bool {
         let may_cancel = self.permitted(request, Action::Cancel, &state.estate).is_ok();
         let may_retry = self.permitted_retry(request, state).is_ok();
-        match state.status().is_final() {
-            true => may_retry && is_retryable(state.status()),
-            false => may_retry || may_cancel,
+        if state.status().is_final() {
+            may_retry && is_retryable(state.status())
+        } else {
+            may_retry || may_cancel
         }
     }
 

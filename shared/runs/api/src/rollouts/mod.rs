@@ -224,12 +224,11 @@ impl Api<'_> {
         let Some(digest) = digest.cloned() else { return Ok(Offer::Nothing) };
         let checked = async {
             let principal = self.permitted(request, Action::Approve, &run.estate)?;
-            match is_waiting {
-                true => {
-                    joint_approval::check(&self.states, &self.deployment, run, principal).await?;
-                    Ok(())
-                }
-                false => self.check_early_approver(run, principal).await,
+            if is_waiting {
+                joint_approval::check(&self.states, &self.deployment, run, principal).await?;
+                Ok(())
+            } else {
+                self.check_early_approver(run, principal).await
             }
         };
         match checked.await {

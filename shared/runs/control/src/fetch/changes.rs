@@ -56,9 +56,10 @@ impl<'a> History<'a> {
         // Add a suffix to the cache name, because earlier releases cached a different format (a list of files) under the plain
         // repository name.
         let name = format!("{} range", self.commit.repository);
-        let encoded = match base == head {
-            true => compare.await,
-            false => cache::get_or_download(self.step, &name, &[base, head], compare).await,
+        let encoded = if base == head {
+            compare.await
+        } else {
+            cache::get_or_download(self.step, &name, &[base, head], compare).await
         };
         match encoded {
             Err(StepError::Repository(RepositoryError::Host(error))) => known(Err(error)),

@@ -26,9 +26,10 @@ pub(super) async fn note_fetched(
     let mut progress = step.state.progress.clone();
     if step.origin()?.kind() != RunKind::Preview {
         order::note_declared(&step.states, &deployment, &commit, tables, requested).await?;
-        progress.uses = match bundle.settings.is_prepared() {
-            true => UsedOutputs::All,
-            false => UsedOutputs::of(&source.bundle),
+        progress.uses = if bundle.settings.is_prepared() {
+            UsedOutputs::All
+        } else {
+            UsedOutputs::of(&source.bundle)
         };
     } else if step.origin()?.proposed_commit().is_some() {
         let proposed = ProposedOrder::declare(&step.states, &deployment, &commit, tables).await?;

@@ -61,12 +61,11 @@ impl<'a> Unpacked<'a> {
         let repository = repositories.open(name).await?;
         let (files, _) = download::commit_files(step, &*repository, name, sha).await?;
         let whole = WholeCommit::of(step, repositories, repository.clone(), commit, files).await?;
-        let (mut files, outline) = match whole.is_too_large {
-            true => {
-                let definitions = whole.definitions(step).await?;
-                (definitions, Some(whole.files))
-            }
-            false => (whole.files, None),
+        let (mut files, outline) = if whole.is_too_large {
+            let definitions = whole.definitions(step).await?;
+            (definitions, Some(whole.files))
+        } else {
+            (whole.files, None)
         };
         if whole.marks_gaps {
             files.mark_gaps();

@@ -109,9 +109,10 @@ async fn choose(history: &History<'_>, number: u64) -> Result<Option<PreviewBasi
         }
         range => behind(range),
     };
-    let merge = match review_would_cover_more(history, &base).await? {
-        true => Err(NotMerged::UnappliedCommits),
-        false => shared_merge(history, number, &base).await?,
+    let merge = if review_would_cover_more(history, &base).await? {
+        Err(NotMerged::UnappliedCommits)
+    } else {
+        shared_merge(history, number, &base).await?
     };
     Ok(Some(merge.unwrap_or_else(|reason| PreviewBasis::Head { behind, reason })))
 }

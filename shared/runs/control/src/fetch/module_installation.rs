@@ -171,9 +171,10 @@ pub(super) async fn install(
         remote_modules::install(root, &packages, ModuleManifest::default(), cache, &step.redactor);
     let installed = Box::pin(installing).await?;
     // The estate's `prepare` command may create the missing files. The plan step then installs the remaining modules.
-    let diagnostics = match bundle.settings.is_prepared() {
-        true => installed.diagnostics.into_iter().map(Diagnostic::as_warning).collect(),
-        false => installed.diagnostics,
+    let diagnostics = if bundle.settings.is_prepared() {
+        installed.diagnostics.into_iter().map(Diagnostic::as_warning).collect()
+    } else {
+        installed.diagnostics
     };
     Ok(Some((installed.manifest, diagnostics)))
 }

@@ -136,9 +136,10 @@ impl<'a> PinnedSources<'a> {
                 }
             }
         };
-        Ok(Pin::Refused(match needs_clone {
-            true => refusals,
-            false => refusals.into_iter().map(Diagnostic::as_warning).collect(),
+        Ok(Pin::Refused(if needs_clone {
+            refusals
+        } else {
+            refusals.into_iter().map(Diagnostic::as_warning).collect()
         }))
     }
 

@@ -66,9 +66,10 @@ pub(super) async fn install(
     let environment = step.environment;
     let deployment = environment.deployment().await?;
     let mut wanted = requirements.keys().chain(bundle.locks.0.keys());
-    let credentials = match wanted.any(|provider| deployment.has_source_for(provider)) {
-        true => registry_credentials(step, &deployment).await?,
-        false => Default::default(),
+    let credentials = if wanted.any(|provider| deployment.has_source_for(provider)) {
+        registry_credentials(step, &deployment).await?
+    } else {
+        Default::default()
     };
     let services = Arc::new(Services::new(network.https.clone(), credentials));
     let network = Network { services, now: environment.clock.seconds() };
@@ -152,14 +153,12 @@ impl Mirroring<'_> {
         provider: &ProviderAddress,
         constraints: VersionConstraints,
     ) -> Result<ProviderLock, MirrorError> {
-        let version = match self.deployment.has_source_for(provider) {
-            true => self.sources.newest(provider, &constraints).await?,
-            false => {
-                let versions =
-                    mirrored_versions(self.mirror, provider, &Platform::current()).await?;
-                let none = || MirrorError::NoSource { provider: provider.clone() };
-                constraints.newest(&versions).cloned().ok_or_else(none)?
-            }
+        let version = if self.deployment.has_source_for(provider) {
+            self.sources.newest(provider, &constraints).await?
+        } else {
+            let versions = mirrored_versions(self.mirror, provider, &Platform::current()).await?;
+            let none = || MirrorError::NoSource { provider: provider.clone() };
+            constraints.newest(&versions).cloned().ok_or_else(none)?
         };
         let mut lock = ProviderLock { version, constraints, hashes: BTreeSet::new() };
         self.add(provider, &lock).await?;

@@ -131,9 +131,10 @@ fn named(definitions: &BundleFiles, estate: &OpenBundle) -> BTreeSet<Part> {
                 NamedPath::Exact(path) if root.starts_with(&path) => Part::OwnFiles(path),
                 NamedPath::Exact(path) => Part::Whole(path),
                 NamedPath::Pattern { directory, pattern } => {
-                    match named_paths::descends(&pattern) {
-                        true => Part::Whole(directory),
-                        false => Part::OwnFiles(directory),
+                    if named_paths::descends(&pattern) {
+                        Part::Whole(directory)
+                    } else {
+                        Part::OwnFiles(directory)
                     }
                 }
             }));

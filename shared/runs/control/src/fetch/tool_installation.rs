@@ -67,9 +67,10 @@ async fn download(
         ToolLocation::Https(url) => url,
         ToolLocation::File(path) => {
             let read = async {
-                match tokio::fs::metadata(path).await?.len() > LARGEST_ARCHIVE {
-                    true => Err(std::io::ErrorKind::FileTooLarge.into()),
-                    false => tokio::fs::read(path).await,
+                if tokio::fs::metadata(path).await?.len() > LARGEST_ARCHIVE {
+                    Err(std::io::ErrorKind::FileTooLarge.into())
+                } else {
+                    tokio::fs::read(path).await
                 }
             };
             let read = read.await.map_err(|error| failed(format!("{}: {error}", path.display())));
@@ -80,16 +81,20 @@ async fn download(
     let request = request.map_err(|error| failed(error.to_string()))?;
     let unavailable = |cause: String| ToolError::new(tool, cause).retryable_if(true);
     let response = retrying::download(&*network.https, request, LARGEST_ARCHIVE).await;
-    let response = response.map_err(|error| match error.may_pass() {
-        true => unavailable(format!("{}: {error}", shown(url))),
-        false => failed(format!("{}: {error}", shown(url))),
+    let response = response.map_err(|error| {
+        if error.may_pass() {
+            unavailable(format!("{}: {error}", shown(url)))
+        } else {
+            failed(format!("{}: {error}", shown(url)))
+        }
     })?;
     let status = response.status();
     if !status.is_success() {
         let cause = format!("{} responded with {status}", shown(url));
-        return Err(match retries::is_transient(status.as_u16()) {
-            true => unavailable(cause + retries::ADVICE),
-            false => failed(cause),
+        return Err(if retries::is_transient(status.as_u16()) {
+            unavailable(cause + retries::ADVICE)
+        } else {
+            failed(cause)
         });
     }
     Ok(response.into_body())

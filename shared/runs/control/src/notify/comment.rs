@@ -62,9 +62,10 @@ pub fn comment(report: &Report) -> String {
 pub(super) fn folded(text: &str, room: usize) -> String {
     const END: &str = "\n… (truncated; see the run for the full output)";
     let whole = text.chars().count() <= room;
-    let shown: String = match whole {
-        true => text.to_owned(),
-        false => text.chars().take(room.saturating_sub(END.len())).chain(END.chars()).collect(),
+    let shown: String = if whole {
+        text.to_owned()
+    } else {
+        text.chars().take(room.saturating_sub(END.len())).chain(END.chars()).collect()
     };
     // Use a fence longer than any in the text, so that the text cannot close it.
     let longest = shown.split(|c| c != '`').map(str::len).max().unwrap_or_default();
@@ -94,9 +95,10 @@ fn record_changes(report: &Report) -> String {
 }
 
 pub(super) fn shortened(text: &str, longest: usize) -> String {
-    match text.chars().count() > longest {
-        true => text.chars().take(longest - 1).chain(['…']).collect(),
-        false => text.to_owned(),
+    if text.chars().count() > longest {
+        text.chars().take(longest - 1).chain(['…']).collect()
+    } else {
+        text.to_owned()
     }
 }
 

@@ -77,10 +77,8 @@ impl Coordinator<'_> {
             return Box::pin(self.end_preview(&state, state.status())).await.map(drop);
         }
 
-        let rollout = match state.request.options.is_partial() {
-            true => Rollout::of_own(run),
-            false => state.rollout(),
-        };
+        let rollout =
+            if state.request.options.is_partial() { Rollout::of_own(run) } else { state.rollout() };
         let ended = Ended { state, rollout };
         let graph = self.learn_reads(&ended).await?;
         if ended.state.kind().is_check() {
@@ -95,11 +93,10 @@ impl Coordinator<'_> {
         let follows_branch = ended.state.scope().is_full() && !is_untouched(&ended.state);
         // Ignore a failure to check the branch for newer commits, because downstream runs must not wait for the git host. The next
         // comparison of branches with their estates starts any missing run.
-        let caught_up = match follows_branch {
-            true => Box::pin(self.catch_up_after(&ended.state, ledger.clone()))
-                .await
-                .unwrap_or_default(),
-            false => None,
+        let caught_up = if follows_branch {
+            Box::pin(self.catch_up_after(&ended.state, ledger.clone())).await.unwrap_or_default()
+        } else {
+            None
         };
         let mut started = self.plan_downstream(&ended, &graph).await?;
         started.extend(self.plan_again(&ended, &ledger).await?);
@@ -184,11 +181,12 @@ impl Coordinator<'_> {
         let record = EstateRecord::read(&self.states, estate).await?;
         let upstream = &ended.state.estate;
         let changed = &ended.state.progress.changed_outputs;
-        let uses_changed = match graph.has_read(estate, upstream) {
-            true => record.uses.any_of(changed),
+        let uses_changed = if graph.has_read(estate, upstream) {
+            record.uses.any_of(changed)
+        } else {
             // The estate has not read the upstream estate's remote state, so it is unknown which outputs it uses. If it declares the
             // dependency with `depends_on`, any changed output counts.
-            false => graph.depends_on(estate, upstream) && !changed.is_empty(),
+            graph.depends_on(estate, upstream) && !changed.is_empty()
         };
         let mut cause = match &record.obstacle {
             _ if uses_changed => ended.cause(Reason::OutputsChanged),

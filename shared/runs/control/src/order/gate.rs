@@ -129,13 +129,11 @@ impl Coordinator<'_> {
         {
             let waiter = Waiter { estate: estate.clone(), run: run.clone() };
             waiter.register(&self.states, &upstream.run).await?;
-            let is_running = match upstream.estate == *estate {
-                true => self
-                    .find(estate, &upstream.run)
-                    .await?
-                    .is_some_and(|it| !it.status().is_final()),
-                false => (Entry::read(&self.states, &upstream.rollout, &upstream.estate).await?)
-                    .is_some_and(|entry| entry.run == upstream.run && entry.ending().is_none()),
+            let is_running = if upstream.estate == *estate {
+                self.find(estate, &upstream.run).await?.is_some_and(|it| !it.status().is_final())
+            } else {
+                (Entry::read(&self.states, &upstream.rollout, &upstream.estate).await?)
+                    .is_some_and(|entry| entry.run == upstream.run && entry.ending().is_none())
             };
             if is_running {
                 return Ok(());

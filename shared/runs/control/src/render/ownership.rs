@@ -212,10 +212,10 @@ impl<'p> Ownership<'p> {
                     Ok(address) => format!("estate {} as {address}", other.0),
                     Err(_) => format!("estate {}", other.0),
                 };
-                let plan = plan.map(|it| match is_named {
-                    true => describe_plan(it),
-                    false => "a recent plan".to_owned(),
-                });
+                let plan =
+                    plan.map(
+                        |it| if is_named { describe_plan(it) } else { "a recent plan".to_owned() },
+                    );
                 let description = overlap.describe(&name, plan);
                 self.overlaps.entry(overlap).or_default().push((*change, description));
             }

@@ -54,9 +54,10 @@ pub(crate) async fn decide(
     // interrupted.
     if let Some(approval) = approval::find(states, &origin.estate, &origin.run).await? {
         return Ok(
-            match approval.plan_digest == reference.plan_digest && !approval.reviews.is_empty() {
-                true => ReviewOutcome::Approved(approval.approver()),
-                false => ReviewOutcome::NotApplicable,
+            if approval.plan_digest == reference.plan_digest && !approval.reviews.is_empty() {
+                ReviewOutcome::Approved(approval.approver())
+            } else {
+                ReviewOutcome::NotApplicable
             },
         );
     }

@@ -36,9 +36,10 @@ impl<'a> ReviewRules<'a> {
                 Err(problem) => problems.push(format!("the review by {} {problem}", review.login)),
             }
         }
-        match problems.is_empty() {
-            true => Err("it has no approving review".to_owned()),
-            false => Err(problems.join("; ")),
+        if problems.is_empty() {
+            Err("it has no approving review".to_owned())
+        } else {
+            Err(problems.join("; "))
         }
     }
 

@@ -37,9 +37,10 @@ impl Deployment {
         let logins: Vec<_> =
             login.git_login_claims.iter().map(|claim| strings(claims.get(claim))).collect();
         // Use no logins if a claim is missing: with only some of them, an author might not be recognized as one.
-        let git_logins = match logins.iter().any(Vec::is_empty) {
-            true => BTreeSet::new(),
-            false => logins.into_iter().flatten().map(str::to_owned).collect(),
+        let git_logins = if logins.iter().any(Vec::is_empty) {
+            BTreeSet::new()
+        } else {
+            logins.into_iter().flatten().map(str::to_owned).collect()
         };
         let principal = principal::jwt(&login.issuer, subject);
         Some(Identity { principal, groups: groups.collect(), git_logins })

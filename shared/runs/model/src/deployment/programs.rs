@@ -72,9 +72,10 @@ impl TryFrom<String> for Sha256 {
     type Error = &'static str;
 
     fn try_from(text: String) -> Result<Sha256, &'static str> {
-        match text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit()) {
-            true => Ok(Sha256(text.to_ascii_lowercase())),
-            false => Err("`sha256` must be 64 hexadecimal digits, as sha256sum prints them"),
+        if text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+            Ok(Sha256(text.to_ascii_lowercase()))
+        } else {
+            Err("`sha256` must be 64 hexadecimal digits, as sha256sum prints them")
         }
     }
 }

@@ -144,9 +144,10 @@ impl<R: AnyRequest> From<&Run<R>> for RunState {
         let request = run.unverified_request().clone();
         let progress = run.progress.clone();
         let (changes, record_changes) = PlanCounts::split(progress.changes);
-        let downstream = match run.has_origin && request.options.destroy {
-            true => request.downstream,
-            false => progress.downstream,
+        let downstream = if run.has_origin && request.options.destroy {
+            request.downstream
+        } else {
+            progress.downstream
         };
         RunState {
             format: FORMAT,

@@ -56,10 +56,7 @@ impl Providers for RestoringProviders {
 
     /// A later plan must not skip a file because this check found it unchanged.
     async fn fingerprint(&self, address: &ProviderAddress) -> Option<String> {
-        match is_local(address) {
-            true => None,
-            false => self.providers.fingerprint(address).await,
-        }
+        if is_local(address) { None } else { self.providers.fingerprint(address).await }
     }
 }
 

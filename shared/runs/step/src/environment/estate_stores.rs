@@ -57,9 +57,10 @@ impl StoreEnvironment for EstateStores {
     }
 
     fn variable(&self, name: &str) -> Option<String> {
-        match is_of_estate(name) {
-            true => self.variables.get(name).cloned(),
-            false => self.inner.variable(name),
+        if is_of_estate(name) {
+            self.variables.get(name).cloned()
+        } else {
+            self.inner.variable(name)
         }
     }
 

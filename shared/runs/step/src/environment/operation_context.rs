@@ -87,11 +87,12 @@ impl FunctionEnvironment {
         let host = PluginHost::new(self.watchdog.clone(), variables, timeouts)
             .in_directory(bundle.directory.clone());
         // A store in a cluster is opened for one estate, and a workspace is an estate of its own.
-        let of_workspace =
-            match matches!(project.store, StoreTable::Kubernetes(_)) && name != *estate {
-                true => Some(self.stores(&name).await?),
-                false => None,
-            };
+        let of_workspace = if matches!(project.store, StoreTable::Kubernetes(_)) && name != *estate
+        {
+            Some(self.stores(&name).await?)
+        } else {
+            None
+        };
         let stores = of_workspace.as_ref().unwrap_or(stores);
         let remote = Arc::new(self.remote_states(bundle, inputs)?);
         let builtin = Arc::new(BuiltinProvider::new(self.random.clone(), Some(remote.clone())));

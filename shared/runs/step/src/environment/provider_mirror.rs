@@ -103,10 +103,7 @@ pub async fn install(
     locks: &Locks,
     folder: &PackageFolder,
 ) -> Result<ProviderPackages, MirrorError> {
-    let _turn = match locks.0.is_empty() {
-        true => None,
-        false => Some(path_lock::lock(&folder.root).await),
-    };
+    let _turn = if locks.0.is_empty() { None } else { Some(path_lock::lock(&folder.root).await) };
     let packages = ProviderPackages {
         directory: folder.root.join("packages"),
         platform: Platform::current(),
@@ -128,9 +125,10 @@ pub async fn install(
         if lock.hashes.is_empty() || provider.is_builtin() {
             continue;
         }
-        match installer.is_installed(provider, extended).await {
-            true => present.push((provider, lock)),
-            false => missing.push(Download::open(&installer, mirror, lists, provider, lock).await?),
+        if installer.is_installed(provider, extended).await {
+            present.push((provider, lock));
+        } else {
+            missing.push(Download::open(&installer, mirror, lists, provider, lock).await?);
         }
     }
     if missing.is_empty() {
@@ -203,9 +201,10 @@ fn size(directory: &Path) -> io::Result<u64> {
         for entry in entries {
             let entry = entry?;
             let metadata = entry.metadata()?;
-            match metadata.is_dir() {
-                true => folders.push(entry.path()),
-                false => total += metadata.len(),
+            if metadata.is_dir() {
+                folders.push(entry.path());
+            } else {
+                total += metadata.len();
             }
         }
     }

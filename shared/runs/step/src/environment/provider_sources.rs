@@ -124,8 +124,9 @@ fn classify(error: InstallError) -> MirrorError {
         },
         _ => false,
     };
-    match is_transient {
-        true => MirrorError::Unavailable(Box::new(error)),
-        false => MirrorError::Install(Box::new(error)),
+    if is_transient {
+        MirrorError::Unavailable(Box::new(error))
+    } else {
+        MirrorError::Install(Box::new(error))
     }
 }

@@ -155,11 +155,12 @@ impl<'p> Usage<'p> {
         };
         let read = select(reads, attributes, is_named);
         let reaching = if !reads.is_empty() && self.is_in_change(placeholder) {
-            match read.is_empty() {
-                true => select(reads, attributes, |read, attribute| {
+            if read.is_empty() {
+                select(reads, attributes, |read, attribute| {
                     read.covers(attribute) && read.text(attribute).is_some()
-                }),
-                false => read.clone(),
+                })
+            } else {
+                read.clone()
             }
         } else if !read.is_empty() && !self.changed_values().all(Value::is_wholly_known) {
             select(reads, attributes, |read, it| is_named(read, it) && !read.only_configures())

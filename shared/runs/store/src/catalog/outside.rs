@@ -51,9 +51,10 @@ impl<'a> OutsideChanges<'a> {
         published: &[RecordEvent],
     ) {
         for mut event in std::mem::take(events) {
-            let found = match event.run.as_deref() == Some(self.run.as_str()) {
-                true => self.found.get(address).cloned(),
-                false => found_earlier(&event, published),
+            let found = if event.run.as_deref() == Some(self.run.as_str()) {
+                self.found.get(address).cloned()
+            } else {
+                found_earlier(&event, published)
             };
             match (event.kind, found) {
                 (RecordEventKind::Removed, Some(Found::Deleted)) => {

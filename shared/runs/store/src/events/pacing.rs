@@ -75,9 +75,10 @@ impl Pacing {
     /// The minimum delay between the check that is about to start for `events` events and the next check, in seconds.
     pub fn next_gap(&self, window: &Window, events: usize) -> i64 {
         let previous = self.check.as_ref().filter(|it| window.opened < it.started + it.gap);
-        match events < BURST {
-            true => GAP,
-            false => (2 * previous.map_or(GAP, |check| check.gap)).min(LONGEST_GAP),
+        if events < BURST {
+            GAP
+        } else {
+            (2 * previous.map_or(GAP, |check| check.gap)).min(LONGEST_GAP)
         }
     }
 }

@@ -31,9 +31,8 @@ pub async fn suspected_drift_in(
         Err(StoresError::Store(StoreError::RootMissing { .. })) => Ok(SuspectedDrift::default()),
         Err(_) => Ok(everything(now)),
     };
-    found.unwrap_or_else(|error| match is_denied(&error) {
-        true => SuspectedDrift::default(),
-        false => everything(now),
+    found.unwrap_or_else(|error| {
+        if is_denied(&error) { SuspectedDrift::default() } else { everything(now) }
     })
 }
 

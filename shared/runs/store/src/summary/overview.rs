@@ -72,9 +72,10 @@ impl RunStates {
         if budget.is_exhausted() {
             return Ok(None);
         }
-        let (summary, requests) = match listed.is_absent() {
-            true => self.first_summary(estate).await?,
-            false => self.update_summary(estate, |_| {}).await?,
+        let (summary, requests) = if listed.is_absent() {
+            self.first_summary(estate).await?
+        } else {
+            self.update_summary(estate, |_| {}).await?
         };
         budget.spend(requests);
         Ok(Some((estate.clone(), summary)))

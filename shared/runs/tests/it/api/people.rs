@@ -40,10 +40,8 @@ async fn nobody_does_what_is_not_theirs_to_do() {
     scene.wait(&run, "network").await;
     for path in ["approve", "reject", "cancel"] {
         let path = format!("/runs/{run}/{path}");
-        let body = match path.ends_with("cancel") {
-            true => json!({"estate": "network"}),
-            false => decision(DIGEST),
-        };
+        let body =
+            if path.ends_with("cancel") { json!({"estate": "network"}) } else { decision(DIGEST) };
         assert_eq!(scene.post(READER, &path, body).await.status, 403);
     }
     assert!(scene.asked().is_empty());

@@ -58,10 +58,7 @@ struct Mortal<'a>(&'a dyn Executions, Arc<Life>);
 
 impl Mortal<'_> {
     async fn answered<T>(&self, answer: T) -> T {
-        match self.1.ends("") {
-            true => std::future::pending().await,
-            false => answer,
-        }
+        if self.1.ends("") { std::future::pending().await } else { answer }
     }
 }
 
@@ -372,10 +369,8 @@ async fn a_run_that_was_stopped_ends_whoever_finishes_it() {
         scene.clock.advance(A_WHILE);
         scene.get(Some(ADA), "/runs", Some("network")).await;
         assert!(scene.state(&run, "network").await.cancelled_by.is_some());
-        let ends = match waits {
-            true => format!("fail token-of-{run} Cancelled"),
-            false => format!("start {run}"),
-        };
+        let ends =
+            if waits { format!("fail token-of-{run} Cancelled") } else { format!("start {run}") };
         assert!(scene.asked().contains(&ends), "{waits}, at {events}");
     }
 }

@@ -30,9 +30,10 @@ struct Running(Mutex<Cloud>, ProviderAddress);
 #[async_trait]
 impl Providers for Cloud {
     async fn start(&self, address: &ProviderAddress) -> Result<Arc<dyn Provider>, ProviderError> {
-        Ok(match address.is_builtin() {
-            true => Arc::new(BuiltinProvider::new(Arc::new(Counter::default()), None)),
-            false => Arc::new(Running(Mutex::new(self.clone()), address.clone())),
+        Ok(if address.is_builtin() {
+            Arc::new(BuiltinProvider::new(Arc::new(Counter::default()), None))
+        } else {
+            Arc::new(Running(Mutex::new(self.clone()), address.clone()))
         })
     }
 }

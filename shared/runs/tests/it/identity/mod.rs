@@ -96,9 +96,10 @@ impl Case {
         let identities = Identities::new(estate, &variables);
         let may_read_roles = self.may_read_roles || role == self.roles[2];
         let cloud = Cloud { role: role.into(), session: session.into(), may_read_roles };
-        let providers = match role == self.roles[2] {
-            true => Arc::new(cloud),
-            false => identities.substitute(Arc::new(cloud)),
+        let providers = if role == self.roles[2] {
+            Arc::new(cloud)
+        } else {
+            identities.substitute(Arc::new(cloud))
         };
         let clock = Arc::new(SetClock::at(1_000_000));
         let random = self.random.clone();

@@ -83,9 +83,10 @@ impl GitHub {
         token: Option<Secret>,
     ) -> GitHub {
         let (host, path) = repository.split_once('/').unwrap_or((repository, ""));
-        let usual = match host.eq_ignore_ascii_case("github.com") {
-            true => "https://api.github.com".to_owned(),
-            false => format!("https://{host}/api/v3"),
+        let usual = if host.eq_ignore_ascii_case("github.com") {
+            "https://api.github.com".to_owned()
+        } else {
+            format!("https://{host}/api/v3")
         };
         let root = api.map(str::to_owned).unwrap_or(usual).trim_end_matches('/').to_owned();
         let token =

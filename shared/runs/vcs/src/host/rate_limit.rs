@@ -131,9 +131,10 @@ impl Https for RateLimitedHttps {
             };
             // An outage leaves open whether a write had an effect, so only the caller can repeat one.
             let is_repeatable = request.method() == Method::GET && now - started < BACKOFF_WINDOW;
-            let pause = match is_outage && is_repeatable {
-                true => backoff.next().map(|pause| requested.unwrap_or(pause)),
-                false => requested.filter(|_| is_limited),
+            let pause = if is_outage && is_repeatable {
+                backoff.next().map(|pause| requested.unwrap_or(pause))
+            } else {
+                requested.filter(|_| is_limited)
             };
             let Some(pause) = pause.filter(|pause| self.spend(*pause)) else {
                 self.resumes.fetch_max(requested.map_or(0, |pause| now + pause), Ordering::Relaxed);

@@ -61,10 +61,8 @@ pub(super) async fn conclude(
     }
     let is_stored = purpose == Purpose::Apply && has_work && !is_read_only;
     // Collect the files before the checks run, so that files which a check writes are not stored with the plan.
-    let written = match is_stored {
-        true => written_files::collect(step, &prepared.checkout).await?,
-        false => None,
-    };
+    let written =
+        if is_stored { written_files::collect(step, &prepared.checkout).await? } else { None };
 
     let is_judged = has_changes && purpose != Purpose::Check;
     let mut too_long = None;
@@ -164,9 +162,10 @@ async fn store(
     step.run.plan = Some(plan.clone());
     step.advance(output, Event::Planned { changes, result: PlanResult::Saved(plan) }).await?;
     let run = step.run.clone();
-    Ok(match step.origin()?.needs_approval(deployment.approvals(&run.estate.0)) {
-        true => Answer::ApprovalRequired { run },
-        false => Answer::Success { run },
+    Ok(if step.origin()?.needs_approval(deployment.approvals(&run.estate.0)) {
+        Answer::ApprovalRequired { run }
+    } else {
+        Answer::Success { run }
     })
 }
 

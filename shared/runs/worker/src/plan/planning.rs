@@ -131,10 +131,8 @@ async fn request(
     let options = &step.state.request.options;
     // A refresh-only plan must report a deleted object even if other expressions refer to it. A plan that may be applied behaves as
     // in Terraform.
-    let absent = match options.refresh_only {
-        true => AbsentInstances::LeftOut,
-        false => AbsentInstances::Unknown,
-    };
+    let absent =
+        if options.refresh_only { AbsentInstances::LeftOut } else { AbsentInstances::Unknown };
     let options = PlanOptions { absent, ..options.for_planning()? };
     // A commit may choose to skip unchanged instances, but only the deployment sets how old their last read may be.
     let table = prepared.checkout.bundle.estates.get(step.run.estate.0.as_str());

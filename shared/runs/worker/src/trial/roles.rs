@@ -60,9 +60,10 @@ pub(super) async fn try_all(
 fn untried((estate, settings): (&String, &DeployedEstate)) -> Vec<RoleAttempt> {
     let plan = &settings.plan.role;
     let apply = &settings.apply.role;
-    let roles = match plan == apply {
-        true => vec![(plan, Purpose::Shared)],
-        false => vec![(plan, Purpose::Plan), (apply, Purpose::Apply)],
+    let roles = if plan == apply {
+        vec![(plan, Purpose::Shared)]
+    } else {
+        vec![(plan, Purpose::Plan), (apply, Purpose::Apply)]
     };
     let attempt = |(role, purpose): (&Option<String>, Purpose)| {
         let result = Assumption::Unknown("STS did not respond in time".to_owned());

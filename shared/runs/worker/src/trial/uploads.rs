@@ -54,8 +54,9 @@ async fn streamed(step: &Step<'_>) -> Tried {
     let stored = store.put_file(&key, &file, PutMode::Create).await;
     tokio::fs::remove_file(&file).await?;
     stored?;
-    match store.get(&key).await? == Some(content) {
-        true => Ok(()),
-        false => Err("the bucket returned other content than was uploaded".into()),
+    if store.get(&key).await? == Some(content) {
+        Ok(())
+    } else {
+        Err("the bucket returned other content than was uploaded".into())
     }
 }

@@ -157,9 +157,10 @@ fn check_changes(death: Death, estate: &Estate) {
     estate.recorded();
     let outstanding = estate.things().into_iter().filter_map(|thing| {
         let name = thing["name"].as_str()?.to_owned();
-        match stays(&name) {
-            false => Some((name, "delete")),
-            true => (thing["size"] != json!(2)).then_some((name, "update")),
+        if stays(&name) {
+            (thing["size"] != json!(2)).then_some((name, "update"))
+        } else {
+            Some((name, "delete"))
         }
     });
     let outstanding = set(outstanding);

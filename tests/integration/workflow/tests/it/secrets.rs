@@ -154,9 +154,10 @@ pub(crate) fn unpacked(plan: &[u8]) -> Vec<u8> {
 pub(crate) fn files(folder: &Path, found: &mut Vec<(String, Vec<u8>)>) {
     for entry in std::fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
-        match path.is_dir() {
-            true => files(&path, found),
-            false => found.push((path.display().to_string(), std::fs::read(&path).unwrap())),
+        if path.is_dir() {
+            files(&path, found);
+        } else {
+            found.push((path.display().to_string(), std::fs::read(&path).unwrap()));
         }
     }
 }

@@ -25,9 +25,10 @@ fn only_an_unset_value_that_a_service_sets_may_change_before_its_object_is_delet
         run(&["plan", option, "-out=plan"]);
         estate.drift("db", attribute, json!("2"));
         let ran = run(&["apply", "plan"]);
-        match passes {
-            true => assert!(ran.status.success(), "{}", ran.said()),
-            false => ran.assert_failed(&["(drifted)", &format!("test_thing.db.{attribute}")]),
+        if passes {
+            assert!(ran.status.success(), "{}", ran.said());
+        } else {
+            ran.assert_failed(&["(drifted)", &format!("test_thing.db.{attribute}")]);
         }
     }
 }

@@ -175,10 +175,7 @@ fn killed_at_random_moments_nothing_is_made_twice_or_lost() {
         let estate = settled.copy();
         let after = Duration::from_millis(random.below(3000));
         let ran = kill_in(&estate, &["apply", "plan.bin"], &[], after);
-        let last = match ran.was_killed() {
-            true => estate.run(&["apply", "plan.bin"]),
-            false => ran,
-        };
+        let last = if ran.was_killed() { estate.run(&["apply", "plan.bin"]) } else { ran };
         assert_nothing_is_lost(&estate, &last, count, random.seed);
     }
 }

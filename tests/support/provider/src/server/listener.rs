@@ -42,19 +42,16 @@ impl Listener {
         identity: &Identity,
         client: Option<&str>,
     ) -> io::Result<Listener> {
-        let socket = match tcp {
-            true => {
-                let listener = TcpListener::bind("127.0.0.1:0").await?;
-                let address = listener.local_addr()?.to_string();
-                Socket::Tcp(listener, address)
-            }
-            false => {
-                // The host leaves room for a name as long as go-plugin's: 16 bytes.
-                let name = format!("test{:.12}", uuid::Uuid::new_v4().simple().to_string());
-                let directory = std::env::var_os("PLUGIN_UNIX_SOCKET_DIR");
-                let path = directory.map_or_else(std::env::temp_dir, Into::into).join(name);
-                Socket::Unix(UnixListener::bind(&path)?, path.display().to_string())
-            }
+        let socket = if tcp {
+            let listener = TcpListener::bind("127.0.0.1:0").await?;
+            let address = listener.local_addr()?.to_string();
+            Socket::Tcp(listener, address)
+        } else {
+            // The host leaves room for a name as long as go-plugin's: 16 bytes.
+            let name = format!("test{:.12}", uuid::Uuid::new_v4().simple().to_string());
+            let directory = std::env::var_os("PLUGIN_UNIX_SOCKET_DIR");
+            let path = directory.map_or_else(std::env::temp_dir, Into::into).join(name);
+            Socket::Unix(UnixListener::bind(&path)?, path.display().to_string())
         };
         let tls = client.map(|pem| server_config(identity, pem)).transpose()?;
         Ok(Listener { socket, tls: tls.map(|config| TlsAcceptor::from(Arc::new(config))) })
@@ -124,11 +121,10 @@ impl ClientCertVerifier for PinnedClient {
         _intermediates: &[CertificateDer<'_>],
         _now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        match *end_entity == self.pinned {
-            true => Ok(ClientCertVerified::assertion()),
-            false => {
-                Err(Error::InvalidCertificate(CertificateError::ApplicationVerificationFailure))
-            }
+        if *end_entity == self.pinned {
+            Ok(ClientCertVerified::assertion())
+        } else {
+            Err(Error::InvalidCertificate(CertificateError::ApplicationVerificationFailure))
         }
     }
     fn verify_tls12_signature(

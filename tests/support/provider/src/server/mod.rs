@@ -60,9 +60,10 @@ async fn run(args: &[String]) -> io::Result<()> {
     let identity = Identity::generate().map_err(io::Error::other)?;
     let client = std::env::var("PLUGIN_CLIENT_CERT").ok().filter(|_| !asked("--plain"));
     let listener = Listener::bind(asked("--tcp"), &identity, client.as_deref()).await?;
-    let shown = match asked("--other-certificate") {
-        true => Identity::generate().map_err(io::Error::other)?,
-        false => identity,
+    let shown = if asked("--other-certificate") {
+        Identity::generate().map_err(io::Error::other)?
+    } else {
+        identity
     };
     let certificate = match client {
         Some(_) => STANDARD_NO_PAD.encode(shown.certificate()),
@@ -78,10 +79,7 @@ async fn run(args: &[String]) -> io::Result<()> {
     let path = (network == "unix").then(|| address.clone());
     announce(&format!("1|{protocol}|{network}|{address}|grpc|{certificate}"))?;
     let shutdown = Arc::new(Notify::new());
-    let requested = match asked("--deaf") {
-        true => Arc::new(Notify::new()),
-        false => shutdown.clone(),
-    };
+    let requested = if asked("--deaf") { Arc::new(Notify::new()) } else { shutdown.clone() };
     let service = Service::new(ParentKiller::from_environment(), protocol);
     let provider = ProviderServer::new(service).max_decoding_message_size(256 << 20);
     let (provider, stdio) = stdio::printing(provider);

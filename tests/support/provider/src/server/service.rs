@@ -64,9 +64,10 @@ impl Logged<'_> {
 
 /// The final phase of a call for an ephemeral token, and its diagnostics.
 fn outcome(token: &Token, call: &str) -> (&'static str, Vec<wire::Diagnostic>) {
-    match token.fails(call) {
-        true => ("failed", vec![error(format!("The world refuses to {call} it"))]),
-        false => ("finished", Vec::new()),
+    if token.fails(call) {
+        ("failed", vec![error(format!("The world refuses to {call} it"))])
+    } else {
+        ("finished", Vec::new())
     }
 }
 
@@ -630,9 +631,10 @@ impl Provider for Service {
         let config = decode(request.config.as_ref(), &action::schema().block.implied_type())?;
         let act = Act::of(&config);
         let logged = self.begin("plan", &request.action_type, act.name.clone())?;
-        let (phase, diagnostics) = match act.fails("plan") {
-            true => ("failed", vec![error("The world refuses to plan it")]),
-            false => ("finished", Vec::new()),
+        let (phase, diagnostics) = if act.fails("plan") {
+            ("failed", vec![error("The world refuses to plan it")])
+        } else {
+            ("finished", Vec::new())
         };
         logged.end(phase)?;
         let may_defer = request.client_capabilities.is_some_and(|c| c.deferral_allowed);

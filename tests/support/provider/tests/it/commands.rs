@@ -91,15 +91,14 @@ async fn a_command_that_is_stopped_or_dropped_ends_with_all_that_it_started() {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         };
-        match stopped {
-            true => {
-                let end = host.run(&command, &|_| {}, Box::pin(begun)).await;
-                assert_eq!(end, Ok(CommandEnd::Signalled(9)));
-            }
-            false => tokio::select! {
+        if stopped {
+            let end = host.run(&command, &|_| {}, Box::pin(begun)).await;
+            assert_eq!(end, Ok(CommandEnd::Signalled(9)));
+        } else {
+            tokio::select! {
                 _ = host.run(&command, &|_| {}, Box::pin(std::future::pending())) => panic!("it ended"),
                 () = begun => {}
-            },
+            };
         }
         let child = child(&folder).unwrap();
         eventually("what it started ends", || !runs(child));

@@ -29,10 +29,7 @@ async fn listed(
     };
     let mut take = |object| {
         found.push(object);
-        match found.len() < limit {
-            true => ControlFlow::Continue(()),
-            false => ControlFlow::Break(()),
-        }
+        if found.len() < limit { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     };
     scene.provider.list(request, &mut take).await.map(|()| found)
 }

@@ -115,10 +115,8 @@ impl Scene {
     }
 
     pub(crate) async fn plan(&self, prior: &Value, config: &Value) -> PlanResourceResponse {
-        let proposed = match config.is_null() {
-            true => config.clone(),
-            false => Scene::proposed(prior, config),
-        };
+        let proposed =
+            if config.is_null() { config.clone() } else { Scene::proposed(prior, config) };
         let request = PlanResourceRequest {
             ty: THING.into(),
             prior_state: prior.clone(),

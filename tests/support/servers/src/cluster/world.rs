@@ -234,9 +234,10 @@ impl State {
                 self.lease(asked)
             }
             ["apis", "authorization.k8s.io", "v1", "selfsubjectaccessreviews"] => {
-                match self.is_denied("create", "selfsubjectaccessreviews") {
-                    true => forbidden("create", "selfsubjectaccessreviews", ""),
-                    false => self.review(&asked.body),
+                if self.is_denied("create", "selfsubjectaccessreviews") {
+                    forbidden("create", "selfsubjectaccessreviews", "")
+                } else {
+                    self.review(&asked.body)
                 }
             }
             [
@@ -309,10 +310,8 @@ impl State {
         let verb = text("verb");
         let resource = text("resource");
         let namespace = text("namespace");
-        let scoped = match namespace.is_empty() {
-            true => format!("all {resource}"),
-            false => resource.clone(),
-        };
+        let scoped =
+            if namespace.is_empty() { format!("all {resource}") } else { resource.clone() };
         let allowed = !self.is_denied(&verb, &resource) && !self.is_denied(&verb, &scoped);
         let reason = if allowed { "RBAC: allowed by RoleBinding" } else { "" };
         let mut answer = body.clone();

@@ -258,9 +258,10 @@ impl<'a> Causes<'a> {
         match error {
             // A setting that is missing here may come from a run's environment.
             BackendError::Setting { name, .. } if is_certain || backend.names().any(|it| it == name) => {
-                let effect = match is_refused || self.store == Store::Unavailable {
-                    true => "so the state of these estates cannot be read",
-                    false => "so runs cannot notice if Terraform applies these estates",
+                let effect = if is_refused || self.store == Store::Unavailable {
+                    "so the state of these estates cannot be read"
+                } else {
+                    "so runs cannot notice if Terraform applies these estates"
                 };
                 let message = format!("The backend setting {name:?} is wrong, {effect}.");
                 self.add(outcome, &message, BACKEND_SETTINGS, detail);
@@ -269,9 +270,10 @@ impl<'a> Causes<'a> {
             _ if is_refused && (is_certain || !self.settings.read_only) => self.add(
                 Failed,
                 "These estates have no records, and their Terraform state cannot be read.",
-                match error.is_transient() {
-                    true => TRY_AGAIN,
-                    false => "Correct the backend's settings or credentials, and run \"plumb migrate\" for each estate that is not read-only. If no infrastructure exists yet, run \"plumb submit -new-estate -apply\".",
+                if error.is_transient() {
+                    TRY_AGAIN
+                } else {
+                    "Correct the backend's settings or credentials, and run \"plumb migrate\" for each estate that is not read-only. If no infrastructure exists yet, run \"plumb submit -new-estate -apply\"."
                 },
                 detail,
             ),

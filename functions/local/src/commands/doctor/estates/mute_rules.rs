@@ -94,9 +94,10 @@ impl Resources {
             }
             best = Match::Address;
         }
-        match self.new_blocks().any(|block| rule.may_match_block(&block.to_string())) {
-            true => Match::All,
-            false => best,
+        if self.new_blocks().any(|block| rule.may_match_block(&block.to_string())) {
+            Match::All
+        } else {
+            best
         }
     }
 }

@@ -154,15 +154,16 @@ impl Profiles {
                 }
             }
         }
-        let (message, fix) = match self.is_stack {
-            true => (
+        let (message, fix) = if self.is_stack {
+            (
                 "These estates name an AWS profile, and a stack's functions have none.",
                 "Remove the profile, or set it from a variable that is empty in runs. Set plan.role and apply.role in deployment.toml instead.",
-            ),
-            false => (
+            )
+        } else {
+            (
                 "These estates name an AWS profile that this machine does not have.",
                 "Add it to ~/.aws/config of the user who runs plumb serve. Or remove it, and set plan.role and apply.role in deployment.toml.",
-            ),
+            )
         };
         for (name, places) in missing {
             let outcome = if self.needs_backend || places != [BACKEND] { Failed } else { Warned };

@@ -122,9 +122,10 @@ impl Trial<'_> {
             let found: RunDetails = self.parse(self.api.get_run(&path).await?)?;
             match found.run.status {
                 Open::Known(status) if status.is_final() => {
-                    return match is_as_expected(stage, &found, is_approved) {
-                        true => Ok(()),
-                        false => Err(Problem::Ended(Box::new(found))),
+                    return if is_as_expected(stage, &found, is_approved) {
+                        Ok(())
+                    } else {
+                        Err(Problem::Ended(Box::new(found)))
                     };
                 }
                 Open::Known(Status::WaitingForApproval) if !is_approved => {

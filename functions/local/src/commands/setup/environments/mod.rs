@@ -228,9 +228,10 @@ impl Root<'_> {
             let settings = EstateSettings { workspace: Some(workspace.to_owned()), ..files };
             let is_named_after_module =
                 self.directory.ends_with(workspace) && !all.contains(DEFAULT_WORKSPACE);
-            match workspace == DEFAULT_WORKSPACE || is_named_after_module {
-                true => found.plain = Some(settings),
-                false => drop(found.named.entry(name).or_insert(settings)),
+            if workspace == DEFAULT_WORKSPACE || is_named_after_module {
+                found.plain = Some(settings);
+            } else {
+                drop(found.named.entry(name).or_insert(settings));
             }
         }
     }

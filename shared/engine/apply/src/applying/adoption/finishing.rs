@@ -126,9 +126,10 @@ impl Settling<'_> {
         };
         let (result, _) =
             accepted(self.provider.apply_resource(request).await).map_err(|failure| {
-                match matches!(&failure, CallFailure::Call(error) if error.leaves_doubt()) {
-                    true => Unfinished::Unanswered(self.diagnostics(failure)),
-                    false => Unfinished::Failed(self.diagnostics(failure)),
+                if matches!(&failure, CallFailure::Call(error) if error.leaves_doubt()) {
+                    Unfinished::Unanswered(self.diagnostics(failure))
+                } else {
+                    Unfinished::Failed(self.diagnostics(failure))
                 }
             })?;
         let is_valid = |state: &Value| {

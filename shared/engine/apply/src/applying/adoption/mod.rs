@@ -237,9 +237,10 @@ impl Settling<'_> {
             }
         }
         let plan = self.plan_with_unread(&reread, &config).await?.unwrap_or(update);
-        Ok(match plan.changes_nothing() {
-            true => Decision::Adopt(Box::new(reread.object)),
-            false => Decision::Finish(Box::new(Finishing { plan, id })),
+        Ok(if plan.changes_nothing() {
+            Decision::Adopt(Box::new(reread.object))
+        } else {
+            Decision::Finish(Box::new(Finishing { plan, id }))
         })
     }
 }

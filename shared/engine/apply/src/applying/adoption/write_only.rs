@@ -61,9 +61,10 @@ pub(super) fn conceal(config: &Value, object: &Value, schema: &TypedSchema) -> V
         concealment.add_secrets(&value);
         concealment.twins.insert(path);
     }
-    match concealment.twins.is_empty() {
-        true => object,
-        false => concealment.apply(config, &Path::root(), &object),
+    if concealment.twins.is_empty() {
+        object
+    } else {
+        concealment.apply(config, &Path::root(), &object)
     }
 }
 

@@ -112,9 +112,12 @@ impl Settling<'_> {
         let is_repeatable = rule.is_some_and(|rule| rule.is_repeatable);
         // Do not list for an idempotent create, such as that of a setting. Earlier releases would mistake its claim for one with a
         // key, and send the create again.
-        let without_key = || match !is_repeatable && self.list_config(None).is_some() {
-            true => Search::Listing,
-            false => Search::Impossible,
+        let without_key = || {
+            if !is_repeatable && self.list_config(None).is_some() {
+                Search::Listing
+            } else {
+                Search::Impossible
+            }
         };
         let Some(locator) = locator else { return Ok(without_key()) };
         let is_usable = match rule {

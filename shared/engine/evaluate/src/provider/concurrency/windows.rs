@@ -127,9 +127,10 @@ impl Windows {
 
     /// Adds a read that waits to start. Starting one takes time for each that waits, so add only one of each type at a time.
     pub(super) fn enqueue(&mut self, read: Read) -> ReadId {
-        let window = match self.slowed.contains(&read.service.0) {
-            true => OwnWindow::of(self.parallelism),
-            false => Window::Shared,
+        let window = if self.slowed.contains(&read.service.0) {
+            OwnWindow::of(self.parallelism)
+        } else {
+            Window::Shared
         };
         let new = || ServiceState { window, running: 0, quickest: HashMap::default() };
         self.services.entry(read.service.clone()).or_insert_with(new);

@@ -88,16 +88,17 @@ impl Doubles {
         real: Arc<dyn Provider>,
         schemas: Arc<ProviderSchema>,
     ) -> Arc<dyn Provider> {
-        match self.mocks(address) {
-            true => Arc::new(Double {
+        if self.mocks(address) {
+            Arc::new(Double {
                 real,
                 schemas,
                 seed: self.seed,
                 instance: None,
                 own: None,
                 overrides: false,
-            }),
-            false => real,
+            })
+        } else {
+            real
         }
     }
 

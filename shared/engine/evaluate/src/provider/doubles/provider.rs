@@ -53,9 +53,10 @@ impl Double {
         let origin = format!("{}\n{instance}\n{}\n{ty}", hex::encode(self.seed), mode.as_str());
         let mut composition = Composition::new(self.own.as_ref(), missing, known, origin);
         let object = composition.object(&schema.block, object);
-        match composition.problems.is_empty() {
-            true => Response::ok(object),
-            false => Response { value: None, diagnostics: composition.problems },
+        if composition.problems.is_empty() {
+            Response::ok(object)
+        } else {
+            Response { value: None, diagnostics: composition.problems }
         }
     }
 

@@ -106,14 +106,11 @@ impl PlanForm {
         let mut ephemeral_variables = saved.ephemeral_variables.clone();
         let mut variables = BTreeMap::new();
         for (name, value) in &plan.variables {
-            match value.deep_marks().is_ephemeral() {
-                true => {
-                    ephemeral_variables.insert(name.clone());
-                }
-                false => {
-                    let place = || format!("the variable {name}");
-                    variables.insert(name.clone(), ValueForm::from_value(value, place)?);
-                }
+            if value.deep_marks().is_ephemeral() {
+                ephemeral_variables.insert(name.clone());
+            } else {
+                let place = || format!("the variable {name}");
+                variables.insert(name.clone(), ValueForm::from_value(value, place)?);
             }
         }
         let outputs = plan.changes.outputs.iter().map(|(name, change)| {

@@ -203,10 +203,7 @@ impl RefreshedForm {
         for (key, form) in self.deposed {
             deposed.insert(DeposedKey::from_stored(&key), form.into_object(shared)?);
         }
-        let seen = match self.recorded {
-            true => Seen::Recorded,
-            false => Seen::InTheWorld,
-        };
+        let seen = if self.recorded { Seen::Recorded } else { Seen::InTheWorld };
         Ok(RefreshedInstance { provider, seen, configuration, current, deposed })
     }
 }

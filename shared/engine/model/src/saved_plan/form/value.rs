@@ -44,10 +44,7 @@ impl ValueForm {
         if marks.is_ephemeral() {
             return Err(SavedPlanError::Ephemeral { place: place() });
         }
-        let marked = match marks.is_empty() {
-            true => Vec::new(),
-            false => value.marked_paths(),
-        };
+        let marked = if marks.is_empty() { Vec::new() } else { value.marked_paths() };
         Ok(ValueForm {
             value: encode(value)?,
             sensitive: concealment::stored_paths(marked)

@@ -335,10 +335,11 @@ pub fn private_data(
         written
             .extend(named.iter().filter_map(|it| WrittenFile::read(files, &it.path, it.is_secret)));
     }
-    match written.is_empty() {
-        true => Arc::default(),
+    if written.is_empty() {
+        Arc::default()
+    } else {
         // Strings and flags always have a JSON form.
-        false => serde_json::to_vec(&written).unwrap_or_default().into(),
+        serde_json::to_vec(&written).unwrap_or_default().into()
     }
 }
 

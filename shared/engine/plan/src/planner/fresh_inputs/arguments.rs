@@ -124,9 +124,10 @@ impl FreshInputs {
             (Some(at), _) => {
                 let kept = self.scope(caller, &vertex, DataSources::Planned).await?.context;
                 let left = differences(planned, &arguments(&kept, address).await);
-                match lasting.keys().any(|at| left.contains_key(at)) {
-                    true => (at, Cause::File),
-                    false => (at, Cause::DataSources(causes(&first.changed, &second.changed))),
+                if lasting.keys().any(|at| left.contains_key(at)) {
+                    (at, Cause::File)
+                } else {
+                    (at, Cause::DataSources(causes(&first.changed, &second.changed)))
                 }
             }
             (None, Some(at)) if has_list => (at, Cause::Volatile),

@@ -289,12 +289,11 @@ impl<'a> Search<'a> {
     /// Follows the reads in one part of a log. `path` is the path that was read within that part.
     fn part(&mut self, reader: &Reader, part: &PartLog, path: &[ReadStep], extent: Extent) {
         for (at, read) in part.reads.iter().enumerate() {
-            match part.alias == Some(at) {
-                true => {
-                    let path = read.path.iter().chain(path).cloned().collect();
-                    self.read(reader, &read.subject, path, extent);
-                }
-                false => self.read(reader, &read.subject, read.path.clone(), read.extent),
+            if part.alias == Some(at) {
+                let path = read.path.iter().chain(path).cloned().collect();
+                self.read(reader, &read.subject, path, extent);
+            } else {
+                self.read(reader, &read.subject, read.path.clone(), read.extent);
             }
         }
     }

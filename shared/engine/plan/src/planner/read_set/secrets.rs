@@ -93,9 +93,9 @@ fn mark_path(read: &mut ReadPath, secrets: &[Path]) {
     let whole =
         secrets.iter().any(|secret| read.path.starts_with(secret)) || !inside.iter().all(exists);
     let planned = read.planned.take();
-    read.planned = match whole {
-        true => hidden(planned),
-        false => planned
-            .map(|value| value.mark_paths(inside.iter().map(|path| (path, Marks::SENSITIVE)))),
+    read.planned = if whole {
+        hidden(planned)
+    } else {
+        planned.map(|value| value.mark_paths(inside.iter().map(|path| (path, Marks::SENSITIVE))))
     };
 }

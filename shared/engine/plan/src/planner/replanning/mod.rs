@@ -220,9 +220,10 @@ fn options(saved: &SavedPlan) -> PlanOptions {
         excludes: recorded.excludes.iter().filter_map(|target| target.parse().ok()).collect(),
         replace: recorded.replace.iter().filter_map(|address| address.parse().ok()).collect(),
         invoke: invoked(&saved.plan.changes.actions.all),
-        deferral: match saved.plan.changes.deferred.is_empty() {
-            true => Deferral::Refused,
-            false => Deferral::Allowed,
+        deferral: if saved.plan.changes.deferred.is_empty() {
+            Deferral::Refused
+        } else {
+            Deferral::Allowed
         },
         ..PlanOptions::default()
     }

@@ -140,9 +140,10 @@ impl Walk {
         let declared = declared.as_ref();
         all_succeed(&self.plan, addresses.len(), |at| async move {
             let address = addresses[at];
-            let permit = match self.pass.reads(address) {
-                true => rereading::turn(&self.plan, &self.pass.saved.plan, address).await,
-                false => self.plan.context.permit().await,
+            let permit = if self.pass.reads(address) {
+                rereading::turn(&self.plan, &self.pass.saved.plan, address).await
+            } else {
+                self.plan.context.permit().await
             };
             let Some(_permit) = permit else { return false };
             let changes = work.changes.get(address).map_or(&[][..], Vec::as_slice);

@@ -182,9 +182,10 @@ impl HistoryLog {
         let unknown = || HistoryError::NoSuchPoint(name.to_owned());
         if name == LATEST {
             let newest = self.entries.last().ok_or_else(unknown)?.entry.number;
-            return match self.damaged().filter_map(number_of).any(|number| number > newest) {
-                true => Err(HistoryError::Incomplete(name.to_owned())),
-                false => Ok(self.entries.len() - 1),
+            return if self.damaged().filter_map(number_of).any(|number| number > newest) {
+                Err(HistoryError::Incomplete(name.to_owned()))
+            } else {
+                Ok(self.entries.len() - 1)
             };
         }
         let Some(prefix) = name.strip_prefix(BEFORE) else {
@@ -204,9 +205,10 @@ impl HistoryLog {
         // A run without an entry may be of an earlier release, and have started from another such run's result. The serial
         // rules that out if it rose by no more than the two steps of one transaction.
         let is_only_run = first.serial.saturating_sub(previous.serial) <= 2;
-        match is_only_run || entries().any(|entry| entry.run == *run) {
-            true => Ok(position),
-            false => Err(unknown()),
+        if is_only_run || entries().any(|entry| entry.run == *run) {
+            Ok(position)
+        } else {
+            Err(unknown())
         }
     }
 

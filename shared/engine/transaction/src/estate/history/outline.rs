@@ -138,9 +138,10 @@ impl<'l> Unread<'l> {
             self.0.clear();
         }
         for (subject, change) in &stored.entry.changes {
-            match change.lacks_content() {
-                true => self.0.insert(subject, &stored.key),
-                false => self.0.remove(subject),
+            if change.lacks_content() {
+                self.0.insert(subject, &stored.key)
+            } else {
+                self.0.remove(subject)
             };
         }
     }

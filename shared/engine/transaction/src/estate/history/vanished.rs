@@ -56,10 +56,7 @@ impl Estate {
     /// Also if the store fails.
     pub async fn refuse_vanished(&self, reading: &EstateReading) -> Result<(), EstateError> {
         let addresses = Vec::from_iter(self.vanished(reading).await?);
-        match addresses.is_empty() {
-            true => Ok(()),
-            false => Err(EstateError::Vanished { addresses }),
-        }
+        if addresses.is_empty() { Ok(()) } else { Err(EstateError::Vanished { addresses }) }
     }
 
     /// The managed instances of `head` that have no live record, tombstone or doubt.

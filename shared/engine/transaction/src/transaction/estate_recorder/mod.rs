@@ -222,9 +222,10 @@ impl Recorder for EstateRecorder {
         let guard = self.locks.end_of_call(address).await;
         let mark = self.mark(address, step);
         // An unclaimed data source is read for a check. Several runs may write it, and any of their results will do.
-        let kind = match mark.claim.is_none() && address.resource.mode == ResourceMode::Data {
-            true => Kind::Refresh,
-            false => Kind::Result(mark),
+        let kind = if mark.claim.is_none() && address.resource.mode == ResourceMode::Data {
+            Kind::Refresh
+        } else {
+            Kind::Result(mark)
         };
         let written = self.put(address, state, kind).await;
         if step == Step::Provisioning && written.is_ok() {

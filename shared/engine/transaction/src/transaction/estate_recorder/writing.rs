@@ -117,16 +117,18 @@ impl EstateRecorder {
             return Ok(());
         }
         if slot.stray.is_some() {
-            return match yields {
-                true => Ok(()),
-                false => self.put_stray(address, state, &slot, body, None).await,
+            return if yields {
+                Ok(())
+            } else {
+                self.put_stray(address, state, &slot, body, None).await
             };
         }
         let encoded = encode(&key, &body).map_err(|e| unwritable(address, &e.into()))?;
         let store = &*self.estate.store;
-        let first = match yields {
-            true => swap(store, &key, encoded.clone(), expected).await,
-            false => swap_instance(store, &key, encoded.clone(), expected).await,
+        let first = if yields {
+            swap(store, &key, encoded.clone(), expected).await
+        } else {
+            swap_instance(store, &key, encoded.clone(), expected).await
         };
         let (written, partial) = match first {
             Err(error @ StoreError::TooLarge { .. }) if !yields => {

@@ -125,9 +125,10 @@ impl Writer {
         let literal = text.contains('\n')
             && !text.split(is_break).any(|line| line.ends_with(' '))
             && text.chars().all(|c| c == '\n' || is_printable(c));
-        match literal {
-            true => self.literal(text, indent),
-            false => self.quoted(text, indent, true),
+        if literal {
+            self.literal(text, indent);
+        } else {
+            self.quoted(text, indent, true);
         }
     }
 

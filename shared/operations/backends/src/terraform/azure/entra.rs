@@ -55,9 +55,10 @@ fn agreed(
     let given = settings.text(name)?.map(|text| text.trim().to_owned());
     let mut values = [given, in_file, injected].into_iter().flatten();
     let first = values.next();
-    match values.all(|other| Some(other) == first) {
-        true => Ok(first),
-        false => Err(settings.wrong(name, "differs from its file or from AKS workload identity")),
+    if values.all(|other| Some(other) == first) {
+        Ok(first)
+    } else {
+        Err(settings.wrong(name, "differs from its file or from AKS workload identity"))
     }
 }
 

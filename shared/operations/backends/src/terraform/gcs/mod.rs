@@ -263,9 +263,10 @@ impl Bucket {
             return Ok(Some(held));
         }
         // A missing bucket and a wrong endpoint also give 404. Only a listing shows that the state is absent.
-        match self.list(&object).await.map_err(refused)?.contains(&object) {
-            true => Err(refused("it is listed, but its download returned 404".to_owned())),
-            false => Ok(None),
+        if self.list(&object).await.map_err(refused)?.contains(&object) {
+            Err(refused("it is listed, but its download returned 404".to_owned()))
+        } else {
+            Ok(None)
         }
     }
 

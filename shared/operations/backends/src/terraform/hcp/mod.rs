@@ -301,9 +301,10 @@ impl Workspace {
         // A token that may not read states also gets 404.
         let workspace = self.organization.describe(&self.name).await?;
         let may_read = workspace["attributes"]["permissions"]["can-read-state-versions"] == true;
-        match may_read && workspace["relationships"]["current-state-version"]["data"].is_null() {
-            true => Ok(None),
-            false => Err("the token may not read the workspace's state versions".to_owned()),
+        if may_read && workspace["relationships"]["current-state-version"]["data"].is_null() {
+            Ok(None)
+        } else {
+            Err("the token may not read the workspace's state versions".to_owned())
         }
     }
 }

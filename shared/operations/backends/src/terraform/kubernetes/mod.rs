@@ -64,9 +64,12 @@ impl Backend for Kubernetes {
     fn server(&self, settings: &BackendSettings, directory: &Path) -> Server {
         let listed = settings.list("config_paths").unwrap_or_default();
         let path = settings.string("config_path").or(listed.first().copied());
-        let path = path.map(|path| match path.starts_with('~') {
-            true => PathBuf::from(path),
-            false => normalize(&directory.join(path)),
+        let path = path.map(|path| {
+            if path.starts_with('~') {
+                PathBuf::from(path)
+            } else {
+                normalize(&directory.join(path))
+            }
         });
         match (path, settings.string("config_context")) {
             (None, None) => Server::Unnamed,
@@ -238,9 +241,10 @@ fn access(
     directory: &Path,
     environment: &dyn StoreEnvironment,
 ) -> Result<ClusterAccess, BackendError> {
-    let inside = match settings.switch("in_cluster_config")? {
-        true => true,
-        false => environment.variable("KUBE_IN_CLUSTER_CONFIG").is_some_and(|it| it == "true"),
+    let inside = if settings.switch("in_cluster_config")? {
+        true
+    } else {
+        environment.variable("KUBE_IN_CLUSTER_CONFIG").is_some_and(|it| it == "true")
     };
     let within = ClusterAccess::in_pod(|name| environment.variable(name));
     if inside {

@@ -98,9 +98,10 @@ impl StateBackend for KubernetesState {
         if let Some(annotations) = lease["metadata"]["annotations"].as_object_mut() {
             annotations.remove(LOCK_INFO);
         }
-        match object.write(lease).await.map_err(|error| failed(error.to_string()))? {
-            true => Ok(()),
-            false => Err(failed("another client changed its Lease".to_owned())),
+        if object.write(lease).await.map_err(|error| failed(error.to_string()))? {
+            Ok(())
+        } else {
+            Err(failed("another client changed its Lease".to_owned()))
         }
     }
 

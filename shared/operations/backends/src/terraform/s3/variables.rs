@@ -101,8 +101,7 @@ pub(super) fn endpoint(
     service: &str,
     older: &str,
 ) -> Result<Option<String>, BackendError> {
-    Ok(settings.endpoint(service, older)?.map(|endpoint| match endpoint.contains("://") {
-        true => endpoint.to_owned(),
-        false => format!("https://{endpoint}"),
+    Ok(settings.endpoint(service, older)?.map(|endpoint| {
+        if endpoint.contains("://") { endpoint.to_owned() } else { format!("https://{endpoint}") }
     }))
 }

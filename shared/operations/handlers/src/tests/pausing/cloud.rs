@@ -151,12 +151,11 @@ impl Provider for Running {
             self.0.clock.advance(seconds);
         }
         let children = world.things.values().filter(|it| it.get("parent") == Some(&id)).count();
-        let state = match world.things.contains_key(&id) || world.disk.contains_key(&id) {
-            true => {
-                let current = world.with_members(&request.current);
-                with(&current, "children", Value::string(children.to_string()))
-            }
-            false => Value::null(request.current.ty()),
+        let state = if world.things.contains_key(&id) || world.disk.contains_key(&id) {
+            let current = world.with_members(&request.current);
+            with(&current, "children", Value::string(children.to_string()))
+        } else {
+            Value::null(request.current.ty())
         };
         let private = request.private;
         Ok(Response::ok(ReadResourceResponse { state, private, deferred: None, identity: None }))

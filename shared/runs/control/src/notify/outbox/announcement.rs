@@ -86,9 +86,10 @@ impl Shared for Announcement<'_> {
         if news.is_empty() {
             return Ok(None);
         }
-        let is_due = match is_recheck {
-            true => pace.may_repeat(states, tally).await?,
-            false => pace.due(states, tally, News::Urgent).await? == Due::Now,
+        let is_due = if is_recheck {
+            pace.may_repeat(states, tally).await?
+        } else {
+            pace.due(states, tally, News::Urgent).await? == Due::Now
         };
         if !is_due {
             self.sender.want_timer(tally);

@@ -26,13 +26,17 @@ pub(super) async fn post(
         || failed("the secret must hold the https:// URL of an incoming webhook".into(), false);
     let request = Request::post(url.expose().trim()).header(CONTENT_TYPE, "application/json");
     let request = request.body(payload.to_owned().into()).map_err(|_| invalid())?;
-    let response = https.send(request, RESPONSE).await.map_err(|error| match error.may_pass() {
-        true => failed("the webhook did not respond".to_owned(), true),
-        false => invalid(),
+    let response = https.send(request, RESPONSE).await.map_err(|error| {
+        if error.may_pass() {
+            failed("the webhook did not respond".to_owned(), true)
+        } else {
+            invalid()
+        }
     })?;
-    let status = match String::from_utf8_lossy(response.body()).contains(TEAMS_RATE_LIMIT) {
-        true => StatusCode::TOO_MANY_REQUESTS,
-        false => response.status(),
+    let status = if String::from_utf8_lossy(response.body()).contains(TEAMS_RATE_LIMIT) {
+        StatusCode::TOO_MANY_REQUESTS
+    } else {
+        response.status()
     };
     if status.is_success() {
         return Ok(());

@@ -119,9 +119,10 @@ impl PullRequest<'_> {
 
     /// The pushes by which the sections of previews are ranked.
     async fn pushes(&self, is_preview: bool) -> Result<Pushes, RunStateError> {
-        match is_preview {
-            true => self.states.pushes(self.repository, self.number).await,
-            false => Ok(Pushes::default()),
+        if is_preview {
+            self.states.pushes(self.repository, self.number).await
+        } else {
+            Ok(Pushes::default())
         }
     }
 

@@ -171,9 +171,10 @@ async fn a_check_compares_a_new_head_once_for_all_estates() {
     service.check().await;
     for is_delivered in [true, false] {
         let change = [("README.md", if is_delivered { "One" } else { "Two" })];
-        match is_delivered {
-            true => drop(service.push(&change).await),
-            false => drop(service.advance(&change)),
+        if is_delivered {
+            drop(service.push(&change).await);
+        } else {
+            drop(service.advance(&change));
         }
         for requests in [2, 1] {
             let work = service.check().await;

@@ -483,9 +483,10 @@ impl Oracle {
             {
                 Some(true) => {
                     assert!(is_meant, "{command:?} has approved an unrelated run: {run:?}");
-                    match is_early {
-                        true => self.approved_early(run, command.by, true),
-                        false => self.approved(run, command.by),
+                    if *is_early {
+                        self.approved_early(run, command.by, true);
+                    } else {
+                        self.approved(run, command.by);
                     }
                     self.count("approvals in comments");
                 }

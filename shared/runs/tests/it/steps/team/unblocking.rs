@@ -49,9 +49,10 @@ fn check(undone: usize, changed: usize, decision: Decision) {
         team.work();
         let story = format!("{undone}, {changed}, {decision:?}");
         assert_eq!(team.inputs(OPEN), [2, 2], "{story}");
-        match team.waiting().is_empty() {
-            true => apply_upstream(team, team.head()),
-            false => team.approve_only(),
+        if team.waiting().is_empty() {
+            apply_upstream(team, team.head());
+        } else {
+            team.approve_only();
         }
         assert_eq!(
             [GUARDED, OPEN].map(|it| team.inputs(it)),
@@ -155,9 +156,10 @@ fn check_two_upstream_estates(host: HostKind, order: &[usize]) {
         }
         assert_eq!(team.inputs(OPEN), [2, 2], "step {step} of {order:?}");
         let run = team.waiting_of(estate);
-        match order[step + 1..].contains(&estate) {
-            true => assert!(team.reject(&run, APPROVER)),
-            false => assert!(team.approve(&run, APPROVER)),
+        if order[step + 1..].contains(&estate) {
+            assert!(team.reject(&run, APPROVER));
+        } else {
+            assert!(team.approve(&run, APPROVER));
         }
         team.work();
     }

@@ -61,9 +61,10 @@ impl Clock for StoppedClock {
     /// The short pauses of a transaction that waits for another one end at once. Heartbeats never come.
     fn sleep(&self, duration: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         assert!(self.pauses.fetch_add(1, Ordering::Relaxed) < 10_000, "an apply waits for ever");
-        match duration < Duration::from_secs(1) {
-            true => Box::pin(tokio::task::yield_now()),
-            false => Box::pin(std::future::pending()),
+        if duration < Duration::from_secs(1) {
+            Box::pin(tokio::task::yield_now())
+        } else {
+            Box::pin(std::future::pending())
         }
     }
 }

@@ -147,9 +147,10 @@ fn changed(kind: &str, change: &Value) -> String {
 fn hidden(detail: &Value) -> Map<String, Value> {
     let before = detail["before_sensitive"].clone();
     let after = detail["after_sensitive"].clone();
-    match before == after {
-        true => present([("both_sensitive", before)]),
-        false => present([("before_sensitive", before), ("after_sensitive", after)]),
+    if before == after {
+        present([("both_sensitive", before)])
+    } else {
+        present([("before_sensitive", before), ("after_sensitive", after)])
     }
 }
 
@@ -159,12 +160,13 @@ fn output(name: &str, change: &Value) -> String {
         ("before_sensitive", change["before_sensitive"].clone()),
         ("after_sensitive", change["after_sensitive"].clone()),
     ]);
-    match change["before"] == change["after"] {
-        true => told.extend([("both".into(), change["after"].clone())]),
-        false => told.extend([
+    if change["before"] == change["after"] {
+        told.extend([("both".into(), change["after"].clone())]);
+    } else {
+        told.extend([
             ("before".into(), change["before"].clone()),
             ("after".into(), change["after"].clone()),
-        ]),
+        ]);
     }
     format!("output {} {name} {}", actions(change), compact(&told.into()))
 }

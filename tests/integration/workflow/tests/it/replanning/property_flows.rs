@@ -361,11 +361,10 @@ struct Builder<'a> {
 
 impl Builder<'_> {
     fn fill(&self, template: &str) -> String {
-        let (zone, all, one) = match self.is_isolated {
-            true => ("self.zone", "[self.zone]", "self.revision"),
-            false => {
-                ("test_thing.base.zone", "test_thing.many[*].zone", "test_thing.base.revision")
-            }
+        let (zone, all, one) = if self.is_isolated {
+            ("self.zone", "[self.zone]", "self.revision")
+        } else {
+            ("test_thing.base.zone", "test_thing.many[*].zone", "test_thing.base.revision")
         };
         let step = format!("{STEP_PREFIX}{}_{}", self.name, self.blocks.len());
         let placeholders = [
@@ -391,9 +390,10 @@ impl Builder<'_> {
 
     /// Adds one step, which is a block one time in three.
     fn step(&mut self, random: &mut Random, expressions: &[&str], blocks: &[(&str, &str)]) {
-        match !self.is_isolated && random.below(3) == 0 {
-            true => self.pass_through(pick(random, blocks)),
-            false => self.wrap(pick(random, expressions)),
+        if !self.is_isolated && random.below(3) == 0 {
+            self.pass_through(pick(random, blocks));
+        } else {
+            self.wrap(pick(random, expressions));
         }
     }
 }
