@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use views::findings::Acknowledgement;
 
 const LONGEST_REASON: usize = 500;
-const MOST_DAYS: i64 = 365;
+const MAX_DAYS: i64 = 365;
 const DAY: i64 = 24 * 60 * 60;
 
 /// The body of `POST /estates/{estate}/findings/{finding}/acknowledge`.
@@ -50,8 +50,8 @@ impl Api<'_> {
             let problem = format!("`reason` must be one line of 1 to {LONGEST_REASON} characters");
             return Err(ApiError::Body(problem));
         }
-        if !(1..=MOST_DAYS).contains(&body.days) {
-            return Err(ApiError::Body(format!("`days` must be between 1 and {MOST_DAYS}")));
+        if !(1..=MAX_DAYS).contains(&body.days) {
+            return Err(ApiError::Body(format!("`days` must be between 1 and {MAX_DAYS}")));
         }
         let acknowledgement = Acknowledgement {
             by: principal.to_string(),

@@ -10,7 +10,7 @@ use run_store::summary::{ReadBudget, RunSummary};
 use std::collections::BTreeSet;
 
 /// A prefix of more runs than this is refused without reading their estates.
-const MOST_MATCHES: usize = 20;
+const MAX_MATCHES: usize = 20;
 /// How many runs of a single estate are searched for a commit.
 const SEARCHED_RUNS: usize = 50;
 
@@ -25,7 +25,7 @@ impl Api<'_> {
             return Ok(RunId::from_stored(name));
         }
         let runs = self.states.runs_starting_with(name).await?;
-        if runs.len() > MOST_MATCHES {
+        if runs.len() > MAX_MATCHES {
             return Err(ambiguous(name, "many runs"));
         }
         let owners = try_join_all(runs.iter().map(|run| self.states.estate_of(run))).await?;

@@ -18,9 +18,9 @@ use run_store::summary::ReadBudget;
 use std::collections::BTreeSet;
 
 /// The most resources in the results of a search.
-const MOST_RESULTS: usize = 100;
+const MAX_RESULTS: usize = 100;
 /// The most changes of a resource whose runs are looked up. A catalog is untrusted, and could list any number.
-const MOST_CHANGES: usize = 20;
+const MAX_CHANGES: usize = 20;
 
 impl Api<'_> {
     /// Checks the permissions for a resource's details. The action `resources` does not cover values or runs, so `read`
@@ -60,7 +60,7 @@ impl Api<'_> {
         let manifest = Manifest::read(&self.states, &estate).await?.ok_or_else(unknown)?;
         let resource = manifest.resource(&self.states, &estate, address).await?;
         let resource = resource.ok_or_else(unknown)?;
-        let events = resource.history.into_iter().take(MOST_CHANGES);
+        let events = resource.history.into_iter().take(MAX_CHANGES);
         let history = try_join_all(events.map(|event| self.change(&estate, event))).await?;
         let mut findings = self.states.findings(&estate).await?;
         findings.retain(|finding| finding.address == *address);
@@ -143,8 +143,8 @@ impl Api<'_> {
             let estates = estates.len();
             return Err(ApiError::Loading { loading, estates });
         }
-        let more_resources = found.resources.len().saturating_sub(MOST_RESULTS);
-        found.resources.truncate(MOST_RESULTS);
+        let more_resources = found.resources.len().saturating_sub(MAX_RESULTS);
+        found.resources.truncate(MAX_RESULTS);
         let shown: BTreeSet<_> = found.resources.iter().map(|(estate, _)| estate).collect();
         try_join_all(shown.into_iter().map(|it| self.journal_reading(principal, it))).await?;
         Ok(SearchResults {

@@ -25,7 +25,7 @@ use std::collections::BTreeSet;
 /// The longest request name or author, in bytes.
 const LONGEST_NAME: usize = 128;
 /// The most authors of one request, since the run's state stores them.
-const MOST_AUTHORS: usize = 100;
+const MAX_AUTHORS: usize = 100;
 
 /// The body of `POST /estates/{estate}/drift`.
 #[derive(Default, Deserialize)]
@@ -57,9 +57,9 @@ impl Api<'_> {
             if body.apply || options.unresolved().is_some() { Mode::Deploy } else { Mode::Plan };
         let actions = self.permitted_options(request, &estate, mode, &options)?;
         let too_long = |author: &String| author.len() > LONGEST_NAME;
-        if body.authors.len() > MOST_AUTHORS || body.authors.iter().any(too_long) {
+        if body.authors.len() > MAX_AUTHORS || body.authors.iter().any(too_long) {
             let problem = format!(
-                "`authors` is limited to {MOST_AUTHORS} entries of {LONGEST_NAME} characters each"
+                "`authors` is limited to {MAX_AUTHORS} entries of {LONGEST_NAME} characters each"
             );
             return Err(ApiError::Body(problem));
         }

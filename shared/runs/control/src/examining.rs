@@ -17,7 +17,7 @@ use vcs::range::{CommitOrder, CommitRange};
 use vcs::repository::{RefKind, Repository, read_file};
 
 /// The most commits of one stretch that are compared singly. Older ones share a move for each push.
-const MOST_SPLIT: usize = 50;
+const MAX_SPLIT: usize = 50;
 const AT_ONCE: usize = 8;
 /// For how many seconds others wait for the function that examines a branch.
 const TURN: i64 = 10;
@@ -251,7 +251,7 @@ fn stops(added: &[RangeCommit], head: &str, log: &BranchLog) -> Vec<String> {
     };
     let line = std::iter::successors(positions.get(head).copied(), previous).take(added.len());
     let line = line.map(|index| &added[index].sha).enumerate();
-    let stops = line.filter(|(age, sha)| *age <= MOST_SPLIT || boundaries.contains(sha.as_str()));
+    let stops = line.filter(|(age, sha)| *age <= MAX_SPLIT || boundaries.contains(sha.as_str()));
     let mut stops: Vec<String> = stops.map(|(_, sha)| sha.clone()).collect();
     stops.reverse();
     stops

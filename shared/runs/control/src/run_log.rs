@@ -5,11 +5,11 @@ use crate::notify::annotations::{postscript, preface};
 use crate::run_output::{note_text, read_note, without_controls};
 use backends::stores::Stores;
 use futures::future::join_all;
-use run_model::progress::{LONGEST_FAILURE, MOST_FAILURES, ProgressLog};
+use run_model::progress::{LONGEST_FAILURE, MAX_FAILURES, ProgressLog};
 use run_model::run::Run;
 
 /// The most stored chunks of one progress log that are read. A genuine log never has more, so this only limits the cost of a forged one.
-const MOST_PARTS: usize = 16;
+const MAX_PARTS: usize = 16;
 
 /// The full log of a run as `plumb logs` prints it: the output of its steps, interleaved with their progress lines.
 pub async fn run_log(state: &Run, stores: &Stores, api: Option<&str>) -> String {
@@ -40,7 +40,7 @@ pub async fn last_progress(state: &Run, stores: &Stores, room: usize) -> (String
     let mut text = String::new();
     for log in state.progress.logs.iter().rev() {
         text.insert_str(0, &without_controls(&log.tail));
-        for part in log.parts.iter().rev().take(MOST_PARTS) {
+        for part in log.parts.iter().rev().take(MAX_PARTS) {
             if text.len() <= room {
                 text.insert_str(0, &read_note(part, stores).await.unwrap_or_default());
             }
@@ -60,10 +60,10 @@ pub fn current_failures(state: &Run) -> Vec<String> {
     let failures = state.progress.logs.last().into_iter().flat_map(|log| &log.failures);
     let shorten =
         |line: &String| without_controls(&line.chars().take(LONGEST_FAILURE).collect::<String>());
-    failures.take(MOST_FAILURES).map(shorten).collect()
+    failures.take(MAX_FAILURES).map(shorten).collect()
 }
 
 async fn log_text(log: &ProgressLog, stores: &Stores) -> String {
-    let parts = join_all(log.parts.iter().take(MOST_PARTS).map(|it| read_note(it, stores))).await;
+    let parts = join_all(log.parts.iter().take(MAX_PARTS).map(|it| read_note(it, stores))).await;
     parts.into_iter().flatten().chain([without_controls(&log.tail)]).collect()
 }

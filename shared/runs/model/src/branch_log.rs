@@ -9,7 +9,7 @@ use crate::settings_change::SettingsChange;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-const MOST_DELIVERIES: usize = 100;
+const MAX_DELIVERIES: usize = 100;
 /// The [size](Move::size) to which a log is shortened, once it has twice as much.
 const KEPT_SIZE: usize = 4_000;
 /// The size from which a log is shortened even if ledgers still have positions in the dropped part.
@@ -251,7 +251,7 @@ impl BranchLog {
         if !self.deliveries.contains(delivery) {
             name_pusher(&mut self.moves, delivery);
             self.deliveries.push(delivery.clone());
-            self.deliveries.drain(..self.deliveries.len().saturating_sub(MOST_DELIVERIES));
+            self.deliveries.drain(..self.deliveries.len().saturating_sub(MAX_DELIVERIES));
         }
     }
 

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
 /// The maximum number of failure messages that a log repeats.
-pub const MOST_FAILURES: usize = 20;
+pub const MAX_FAILURES: usize = 20;
 /// The maximum length, in characters, of each failure message that a log repeats.
 pub const LONGEST_FAILURE: usize = 500;
 

@@ -5,9 +5,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The most estates of earlier stages that a run lists as lacking its commit.
-pub const MOST_GAPS: usize = 20;
+pub const MAX_GAPS: usize = 20;
 /// The most missing commits that are listed for one estate.
-const MOST_COMMITS: usize = 5;
+const MAX_COMMITS: usize = 5;
 /// The characters of a hash that are shown.
 const SHORT_HASH: usize = 7;
 
@@ -65,12 +65,12 @@ impl Promotion {
         !self.gaps.is_empty()
     }
 
-    /// Adds estates that lack the commit. They go to the front of the list, because it is cut off after [`MOST_GAPS`] entries.
+    /// Adds estates that lack the commit. They go to the front of the list, because it is cut off after [`MAX_GAPS`] entries.
     pub fn add(&mut self, gaps: Vec<Gap>) {
         self.gaps.retain(|old| gaps.iter().all(|new| new.estate != old.estate));
         self.gaps.splice(0..0, gaps);
-        self.unlisted += self.gaps.len().saturating_sub(MOST_GAPS);
-        self.gaps.truncate(MOST_GAPS);
+        self.unlisted += self.gaps.len().saturating_sub(MAX_GAPS);
+        self.gaps.truncate(MAX_GAPS);
     }
 
     /// A warning for the approver that lists the estates of earlier stages that lack the commit. `None` if there are none.
@@ -97,7 +97,7 @@ impl Gap {
         reason: GapReason,
         commits: Vec<String>,
     ) -> Gap {
-        let older_commits = commits.len().saturating_sub(MOST_COMMITS);
+        let older_commits = commits.len().saturating_sub(MAX_COMMITS);
         let newest = commits.into_iter().skip(older_commits);
         let commits = newest.map(|sha| LackedCommit { sha, title: None }).collect();
         Gap { estate, stage, reason, commits, older_commits }

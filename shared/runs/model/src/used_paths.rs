@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 /// The most bytes of paths in a list. A longer one is replaced by the whole repository.
 const LONGEST: usize = 128 << 10;
 /// The most subdirectories that are named for a listed directory. With more, everything below it counts as used.
-const MOST_SUBDIRECTORIES: usize = 100;
+const MAX_SUBDIRECTORIES: usize = 100;
 /// The most links in a row that are followed, as when a commit is unpacked.
 const LONGEST_CHAIN: usize = 16;
 
@@ -46,7 +46,7 @@ impl UsedPaths {
     pub fn add_listing(&mut self, directory: PathBuf, subdirectories: BTreeSet<String>) {
         match self.listed.get_mut(&directory) {
             Some(known) => known.retain(|name| subdirectories.contains(name)),
-            None if subdirectories.len() > MOST_SUBDIRECTORIES => self.add(directory),
+            None if subdirectories.len() > MAX_SUBDIRECTORIES => self.add(directory),
             None => drop(self.listed.insert(directory, subdirectories)),
         }
     }

@@ -15,7 +15,7 @@ use values::Value;
 use values::address::{ResourceInstance, ResourceMode};
 
 /// The most resources that are listed, and the most bytes of output values. A function's response is limited to 6 MB.
-const MOST_RESOURCES: usize = 10_000;
+const MAX_RESOURCES: usize = 10_000;
 const OUTPUT_ROOM: usize = 1 << 20;
 
 /// An estate's outputs and resources, as a run last saw them.
@@ -95,7 +95,7 @@ impl Inventory {
         let mut resources = resources(reading, redactor);
         let total = resources.len();
         resources.sort_by_key(|resource| resource.status);
-        resources.truncate(MOST_RESOURCES);
+        resources.truncate(MAX_RESOURCES);
         let serial = reading.header.as_ref().map_or(0, |header| header.serial);
         Inventory { run, updated: now, serial, outputs, resources, total }
     }

@@ -7,7 +7,7 @@ use run_model::branch_log::BranchLog;
 use run_model::deployment::Deployment;
 use run_model::ledger::{Event, Ledger};
 use run_model::origin::Origin;
-use run_model::promotion::{Gap, GapReason, MOST_GAPS, Promotion};
+use run_model::promotion::{Gap, GapReason, MAX_GAPS, Promotion};
 use run_model::reference::EstateReference;
 use run_model::run::{Run, StoredRun};
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,7 +37,7 @@ pub async fn add_titles(
     ledgers: &BTreeMap<EstateReference, Ledger>,
 ) -> Result<(), RunStateError> {
     let mut titles = BTreeMap::new();
-    for gap in gaps.iter_mut().take(MOST_GAPS) {
+    for gap in gaps.iter_mut().take(MAX_GAPS) {
         for commit in &mut gap.commits {
             let run = ledgers.get(&gap.estate).and_then(|ledger| ledger.run_of(&commit.sha));
             if let Some(run) = run.filter(|_| !titles.contains_key(&commit.sha)) {

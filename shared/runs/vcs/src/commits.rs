@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
 /// The most commits of a range that are read page by page.
-pub(crate) const MOST_COMMITS: usize = 10_000;
+pub(crate) const MAX_COMMITS: usize = 10_000;
 const CO_AUTHOR: &str = "co-authored-by";
 
 /// A commit in a response or an event of GitHub or GitLab.

@@ -1,12 +1,12 @@
 //! Finds the commits between two others from the host's listing of history, which needs no diff.
 
-use crate::commits::{HistoryCommit, MOST_COMMITS, RangeCommit};
+use crate::commits::{HistoryCommit, MAX_COMMITS, RangeCommit};
 use crate::repository::{Repository, found};
 use run_model::host_error::HostError;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most pages that are read for both commits together.
-const MOST_PAGES: usize = 300;
+const MAX_PAGES: usize = 300;
 
 pub(crate) enum Listing {
     /// The commits that only the head has and those that only the base has, oldest first.
@@ -27,9 +27,9 @@ pub(crate) async fn list(
     let mut graph = Graph::default();
     let tips = [head, base];
     let mut pages = [0, 0];
-    for _ in 0..MOST_PAGES {
+    for _ in 0..MAX_PAGES {
         let own = [graph.only_in(head, base), graph.only_in(base, head)];
-        if own.iter().any(|commits| commits.len() > MOST_COMMITS) {
+        if own.iter().any(|commits| commits.len() > MAX_COMMITS) {
             return Ok(Listing::TooLong);
         }
         let side = match own.map(|commits| graph.commits(&commits)) {

@@ -17,7 +17,7 @@ pub const MERGED: &str = "<!-- plumbline merged -->";
 /// The prefix of every estate's [`marker`].
 const ANY_ESTATE: &str = "<!-- plumbline estate=";
 /// The most comments about single estates that are read from one pull request.
-const MOST_ESTATES: usize = 200;
+const MAX_ESTATES: usize = 200;
 
 /// A comment that starts with a marker.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -95,6 +95,6 @@ pub(crate) fn select<T>(marker: &str, mut comments: Vec<T>, body: fn(&T) -> &str
     let is_replaced =
         marker.starts_with(ANY_ESTATE) && comments.iter().any(|it| has_marker(body(it), PLANS));
     let marker = if is_replaced { opening(PLANS) } else { marker };
-    let most = if marker == ANY_ESTATE { MOST_ESTATES } else { 1 };
+    let most = if marker == ANY_ESTATE { MAX_ESTATES } else { 1 };
     comments.into_iter().filter(|it| body(it).starts_with(marker)).take(most).collect()
 }

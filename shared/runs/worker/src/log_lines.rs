@@ -1,7 +1,7 @@
 //! Collects the lines of a step's log, and turns them into redacted text.
 
 use handlers::redaction::{Redactor, Unfinished};
-use run_model::progress::{LONGEST_FAILURE, MOST_FAILURES};
+use run_model::progress::{LONGEST_FAILURE, MAX_FAILURES};
 use run_step::output::PROGRESS_OMITTED;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -73,7 +73,7 @@ impl RedactedLog {
                 LogLine::Step(text) => conceal(&text),
                 LogLine::Failure(text) => {
                     let text = conceal(&text);
-                    if self.failures.len() < MOST_FAILURES {
+                    if self.failures.len() < MAX_FAILURES {
                         self.failures.push(text.chars().take(LONGEST_FAILURE).collect());
                     }
                     text

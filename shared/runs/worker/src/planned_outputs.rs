@@ -23,9 +23,9 @@ use std::fmt::Display;
 use std::sync::Arc;
 
 /// The most bytes of encoded outputs that a preview offers. Further outputs are unknown.
-const MOST_BYTES: usize = 2 << 20;
+const MAX_BYTES: usize = 2 << 20;
 /// The most entries of a list in a message.
-const MOST_LISTED: usize = 50;
+const MAX_LISTED: usize = 50;
 
 /// The planned outputs that the run was given. Only the preview of a proposed commit looks for any.
 pub(crate) async fn overlay(
@@ -54,7 +54,7 @@ pub(crate) fn offer(step: &Step<'_>, plan: &Plan, module: &Module, state: StateN
     let Some(draft) = &step.draft else { return };
     let masked = Masks::of(plan, &step.redactor).applied_to(plan);
     let mut outputs = BTreeMap::new();
-    let mut room = MOST_BYTES;
+    let mut room = MAX_BYTES;
     for (name, declared) in &module.outputs {
         let mut output = match masked.changes.outputs.get(name) {
             Some(change) if change.action == Action::NoOp => continue,
@@ -145,7 +145,7 @@ fn note_awaited(step: &Step<'_>, upstream: &PlannedUpstream) -> String {
 fn listed(entries: impl IntoIterator<Item = impl Display>, separator: &str) -> String {
     let mut entries = entries.into_iter();
     let mut shown: Vec<String> =
-        entries.by_ref().take(MOST_LISTED).map(|it| it.to_string()).collect();
+        entries.by_ref().take(MAX_LISTED).map(|it| it.to_string()).collect();
     let more = entries.count();
     shown.extend((more > 0).then(|| format!("and {more} more")));
     shown.join(separator)

@@ -9,7 +9,7 @@ use crate::rules::Invariant;
 
 const PARENTS: usize = 2;
 /// An invocation that writes more turns than this is in a livelock.
-const MOST_WRITES: u8 = 16;
+const MAX_WRITES: u8 = 16;
 
 /// A rule of turns that is disabled.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -332,7 +332,7 @@ impl System for TurnModel {
             return Err(Invariant::Exclusive);
         }
         let is_stuck =
-            |it: &Invocation| it.writes > MOST_WRITES || is_last && it.position != Position::Gone;
+            |it: &Invocation| it.writes > MAX_WRITES || is_last && it.position != Position::Gone;
         if state.invocations.iter().any(is_stuck) {
             return Err(Invariant::Ends);
         }

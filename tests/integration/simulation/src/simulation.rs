@@ -21,7 +21,7 @@ use tokio::runtime::Builder;
 use tokio::task::LocalSet;
 
 /// More steps than any simulation needs.
-const MOST_STEPS: u64 = 200_000;
+const MAX_STEPS: u64 = 200_000;
 
 /// What to simulate.
 #[derive(Clone, Copy, Debug)]
@@ -159,8 +159,8 @@ async fn steps_until(
             return Some("Ends: nobody can go on".to_owned());
         }
         *steps += 1;
-        if *steps > MOST_STEPS {
-            return Some(format!("Ends: not after {MOST_STEPS} steps"));
+        if *steps > MAX_STEPS {
+            return Some(format!("Ends: not after {MAX_STEPS} steps"));
         }
     }
 }

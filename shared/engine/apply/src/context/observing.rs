@@ -17,7 +17,7 @@ use values::address::ResourceInstance;
 
 /// After this many planning walks have each found drift in instances that they had skipped, the
 /// next walk skips nothing.
-const MOST_PARTIAL_WALKS: usize = 2;
+const MAX_PARTIAL_WALKS: usize = 2;
 
 /// A plan, with its observations for later plans.
 #[derive(Debug)]
@@ -98,7 +98,7 @@ impl Context {
             }
             walks += 1;
             let skippable = Arc::make_mut(&mut skippable);
-            if walks < MOST_PARTIAL_WALKS {
+            if walks < MAX_PARTIAL_WALKS {
                 needed.iter().for_each(|address| skippable.forget(address));
             } else {
                 skippable.0.clear();

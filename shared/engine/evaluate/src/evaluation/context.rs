@@ -1,7 +1,7 @@
 //! The state that all vertices of one walk share. Vertices reach providers, values and diagnostics
 //! only through it.
 
-use super::expansion::{MOST_INSTANCES, too_many_instances};
+use super::expansion::{MAX_INSTANCES, too_many_instances};
 use super::fingerprints::ProviderFingerprints;
 use super::read_logs::{ReadLogs, Reader};
 use super::reported::ReportedDiagnostics;
@@ -190,7 +190,7 @@ impl EvalContext {
 
     /// Whether the walk has exceeded the limit on instances, which has been reported.
     pub fn has_too_many_instances(&self) -> bool {
-        self.instances.load(Ordering::Relaxed) > MOST_INSTANCES
+        self.instances.load(Ordering::Relaxed) > MAX_INSTANCES
     }
 
     /// Counts these instances against the walk's limit, and reports an error if it is exceeded. The
@@ -201,10 +201,10 @@ impl EvalContext {
         };
         let more = expansion.len();
         let before = self.instances.fetch_add(more, Ordering::Relaxed);
-        if before <= MOST_INSTANCES && before + more > MOST_INSTANCES {
+        if before <= MAX_INSTANCES && before + more > MAX_INSTANCES {
             self.report([too_many_instances(expression)]);
         }
-        before + more <= MOST_INSTANCES
+        before + more <= MAX_INSTANCES
     }
 
     /// Logs the reads of a value, in a planning walk.

@@ -245,11 +245,11 @@ pub fn evaluate_import_for_each(
 }
 
 /// The most instances of resources and modules that `count` and `for_each` make in one walk.
-pub(super) const MOST_INSTANCES: u64 = 1 << 20;
+pub(super) const MAX_INSTANCES: u64 = 1 << 20;
 
 pub(super) fn too_many_instances(expression: &Expression) -> Diagnostic {
     let detail = format!(
-        "\"count\" and \"for_each\" would exceed the limit of {MOST_INSTANCES} instances. Correct this argument, or \
+        "\"count\" and \"for_each\" would exceed the limit of {MAX_INSTANCES} instances. Correct this argument, or \
          split the configuration."
     );
     Diagnostic::error("Too many instances", detail).at(expression.span)
@@ -350,7 +350,7 @@ fn count(
         return None;
     }
     match n.to_u64() {
-        Some(n) if n > MOST_INSTANCES => {
+        Some(n) if n > MAX_INSTANCES => {
             evaluation.diagnostics.push(too_many_instances(expression));
             None
         }

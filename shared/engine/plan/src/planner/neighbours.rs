@@ -19,7 +19,7 @@ use values::address::{ConfigResource, InstanceKey, ModuleStep, ResourceInstance,
 
 /// If at most this many instances depend directly on one resource, a write to any of them makes the next plan read all of them. A
 /// resource with more dependents is shared, like a network or a key, and a write to one must not have all the others read.
-const MOST_SIBLINGS: usize = 16;
+const MAX_SIBLINGS: usize = 16;
 
 /// The instances of a resource within one instance of a repeated module, or in the whole estate if `scope` is empty.
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -243,7 +243,7 @@ fn of_siblings(graph: &Graph<Group>, records: &[&Records<'_>]) -> Vec<Writes> {
     let mut writes = vec![Writes::default(); graph.len()];
     for (parent, mut siblings) in graph.ids().zip(graph.dependents()) {
         let instances: usize = siblings.iter().map(|id| records[id.index()].instances).sum();
-        let is_shared = instances > MOST_SIBLINGS;
+        let is_shared = instances > MAX_SIBLINGS;
         if is_shared {
             siblings.retain(|id| graph.vertex(*id).is_part_of(graph.vertex(parent)));
         }

@@ -15,7 +15,7 @@ use engine_model::verdict::{PLAN_AGAIN, RejectCode, Stage, Verdict};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most prefixes that the estate's record lists for one output.
-const MOST_USES: usize = 32;
+const MAX_USES: usize = 32;
 
 /// A plan's output definitions, with the outputs as they are recorded now.
 pub(super) struct Redefinitions<'a> {
@@ -158,6 +158,6 @@ impl<'a> Redefinitions<'a> {
 /// Widens a long list of instances to their blocks, or else to everything.
 fn shortened(instances: BTreeSet<AddressPrefix>) -> BTreeSet<AddressPrefix> {
     let blocks: BTreeSet<_> = instances.iter().map(AddressPrefix::widened).collect();
-    let short = [instances, blocks].into_iter().find(|prefixes| prefixes.len() <= MOST_USES);
+    let short = [instances, blocks].into_iter().find(|prefixes| prefixes.len() <= MAX_USES);
     short.unwrap_or_else(|| [AddressPrefix::default()].into())
 }

@@ -21,9 +21,9 @@ const HELP: &str = "\
 
 Write a command on a line of its own, in a new comment.";
 /// The most results that a reply lists.
-const MOST_LINES: usize = 100;
+const MAX_LINES: usize = 100;
 /// The most estates that a reply names for one result.
-const MOST_NAMES: usize = 20;
+const MAX_NAMES: usize = 20;
 /// The most characters of a name or an error message in a reply.
 const LONGEST_QUOTE: usize = 400;
 
@@ -84,15 +84,15 @@ fn list(results: &[(String, String)]) -> String {
         groups.entry(result).or_default().push(estate);
     }
     let mut text = String::new();
-    for (result, estates) in groups.iter().take(MOST_LINES) {
-        let names: Vec<_> = estates.iter().take(MOST_NAMES).map(|it| code(it)).collect();
+    for (result, estates) in groups.iter().take(MAX_LINES) {
+        let names: Vec<_> = estates.iter().take(MAX_NAMES).map(|it| code(it)).collect();
         let more = match estates.len() - names.len() {
             0 => String::new(),
             count => format!(" and {count} more"),
         };
         text.push_str(&format!("- {}{more}: {result}\n", names.join(", ")));
     }
-    let omitted: usize = groups.values().skip(MOST_LINES).map(Vec::len).sum();
+    let omitted: usize = groups.values().skip(MAX_LINES).map(Vec::len).sum();
     if omitted > 0 {
         text.push_str(&format!("- and {omitted} more estates\n"));
     }

@@ -15,9 +15,9 @@ use std::collections::BTreeMap;
 use views::page::RolloutRow;
 
 /// The most rollouts that one request completes.
-const MOST_ROLLOUTS: usize = 30;
+const MAX_ROLLOUTS: usize = 30;
 /// The most runs that it reads for them. Estates that have not succeeded come first.
-const MOST_RUNS: usize = 100;
+const MAX_RUNS: usize = 100;
 
 pub(super) type DisplacedRuns = BTreeMap<EstateReference, Vec<RunSummary>>;
 
@@ -34,7 +34,7 @@ impl Api<'_> {
         }
         let known = overview.estates.values().flat_map(EstateSummary::recent_runs);
         let known: BTreeMap<_, _> = known.map(|run| (run.run.as_str(), run)).collect();
-        let rows = rollouts.iter().rev().filter(|row| row.commit.is_some()).take(MOST_ROLLOUTS);
+        let rows = rollouts.iter().rev().filter(|row| row.commit.is_some()).take(MAX_ROLLOUTS);
         let commits: Vec<_> = rows
             .filter_map(|row| known.get(row.runs.first()?.run.as_str())?.commit.as_ref())
             .collect();
@@ -59,7 +59,7 @@ impl Api<'_> {
             }
         }
         missing.sort();
-        missing.truncate(MOST_RUNS);
+        missing.truncate(MAX_RUNS);
         let reads: Vec<_> = missing
             .iter()
             .map(|(_, estate, run, _)| self.stored_state(estate, Some(*run)))

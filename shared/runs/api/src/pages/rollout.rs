@@ -19,7 +19,7 @@ use views::page::{RolloutEstate, RolloutOffer, RolloutPage, RunActivity, RunPhas
 use views::run_report::{Message, RunReport, Tone};
 
 /// The most changes whose plans are read for one page. More would not fit on it.
-const MOST_CHANGES: u64 = 5_000;
+const MAX_CHANGES: u64 = 5_000;
 /// The size limit of each run's progress log on the page, in bytes.
 const PROGRESS_ROOM: usize = 2 << 10;
 
@@ -175,7 +175,7 @@ fn messages(report: &RunReport) -> impl Iterator<Item = Message> {
 fn plans_to_read(members: &[Member]) -> Vec<bool> {
     let mut order: Vec<(usize, &Member)> = members.iter().enumerate().collect();
     order.sort_by_key(|(_, member)| !matches!(member.offer, Offer::Approve { .. }));
-    let mut room = MOST_CHANGES;
+    let mut room = MAX_CHANGES;
     let mut fitting = vec![false; members.len()];
     for (position, member) in order {
         let early = member.early.plan.as_ref().and_then(|it| Some(it.rendering.as_ref()?.counts()));

@@ -15,7 +15,7 @@ use serde::Deserialize;
 use values::quote::percent_encoded;
 
 /// The most plans of one request.
-const MOST_PLANS: usize = 1_000;
+const MAX_PLANS: usize = 1_000;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -54,8 +54,8 @@ impl NamedPlan {
         } else {
             request.parsed()?
         };
-        if plans.is_empty() || plans.len() > MOST_PLANS {
-            return Err(ApiError::Body(format!("name 1 to {MOST_PLANS} plans")));
+        if plans.is_empty() || plans.len() > MAX_PLANS {
+            return Err(ApiError::Body(format!("name 1 to {MAX_PLANS} plans")));
         }
         Ok(plans)
     }

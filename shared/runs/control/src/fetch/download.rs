@@ -16,7 +16,7 @@ use vcs::repository::Repository;
 /// The size limit of the host's archive, in bytes. It is held in memory.
 const LARGEST_ARCHIVE: u64 = 512 << 20;
 /// The most files that are downloaded one by one because the git host's archive omits them (`export-ignore`). Each takes one request.
-const MOST_RESTORED: usize = 200;
+const MAX_RESTORED: usize = 200;
 /// The size limit, in bytes, of a file that is downloaded separately because the git host's archive omits it.
 const LARGEST_RESTORED: u64 = 4 << 20;
 /// After this many bytes, no more of the files that the git host's archive omits are downloaded.
@@ -121,7 +121,7 @@ async fn restore(
     tree: Vec<TreeEntry>,
 ) -> Result<(), HostError> {
     let mut missing = files.mark_missing(tree);
-    missing.truncate(MOST_RESTORED);
+    missing.truncate(MAX_RESTORED);
     let mut bytes = 0;
     for entries in missing.chunks(AT_ONCE) {
         let requests = entries.iter().map(|entry| repository.blob(&entry.id, LARGEST_RESTORED));

@@ -24,9 +24,9 @@ use std::path::Path;
 use vcs::repository::Repository;
 
 /// The most new estates that are named.
-const MOST_NEW: usize = 50;
+const MAX_NEW: usize = 50;
 /// The most changed files that are stored. With more, directories take their place.
-const MOST_FILES: usize = 300;
+const MAX_FILES: usize = 300;
 
 /// A pull request as the preview of one estate sees it.
 struct Proposal<'a> {
@@ -105,7 +105,7 @@ async fn record_unrelated(
     step: &mut Step<'_>,
     files: Option<ChangedPaths>,
 ) -> Result<(), StepError> {
-    let files = files.map(|files| files.shortened(MOST_FILES));
+    let files = files.map(|files| files.shortened(MAX_FILES));
     if step.origin()?.unrelated_files == files {
         return Ok(());
     }
@@ -140,7 +140,7 @@ impl Proposal<'_> {
         new.retain(|(name, _)| !branch.estates.contains_key(*name));
         let named: BTreeMap<String, String> = new
             .into_iter()
-            .take(MOST_NEW)
+            .take(MAX_NEW)
             .map(|(name, it)| (name.clone(), it.directory.clone()))
             .collect();
         step.change_origin(|origin| origin.new_estates.clone_from(&named)).await

@@ -13,9 +13,9 @@ use vcs::repository::{Repositories, Repository};
 use vcs::submodules::{self, SubmoduleSource};
 
 /// The most submodules of one commit, at all depths. Each takes at least two requests.
-const MOST_SUBMODULES: usize = 100;
+const MAX_SUBMODULES: usize = 100;
 /// The most bytes of content that are held in memory for a commit and its submodules.
-const MOST_BYTES: u64 = 768 << 20;
+const MAX_BYTES: u64 = 768 << 20;
 
 /// A commit of the estate's repository or of a submodule.
 pub(super) struct Origin {
@@ -66,15 +66,15 @@ pub(super) async fn download(
             };
             let child = *children.entry((name, mount.commit.clone())).or_insert(commits.len());
             if child == commits.len() {
-                if child > MOST_SUBMODULES {
+                if child > MAX_SUBMODULES {
                     return Err(too_many(commit));
                 }
                 let repository = repositories.open(name).await?;
                 let files = download::commit_files(step, &*repository, name, &mount.commit).await;
                 let (files, _) = files.map_err(|error| of_submodule(error, &mount))?;
                 bytes += content_size(&files);
-                if bytes > MOST_BYTES {
-                    return Err(BundleError::TooLarge { limit: MOST_BYTES, unit: "bytes" }.into());
+                if bytes > MAX_BYTES {
+                    return Err(BundleError::TooLarge { limit: MAX_BYTES, unit: "bytes" }.into());
                 }
                 origins.push(Origin { repository, name: name.into(), sha: mount.commit.clone() });
                 commits.push(files);
@@ -96,7 +96,7 @@ fn content_size(files: &BundleFiles) -> u64 {
 
 fn too_many(commit: &Commit) -> StepError {
     let problem = format!(
-        "has more than {MOST_SUBMODULES} submodules; remove repositories that no estate needs from its `submodules` in \
+        "has more than {MAX_SUBMODULES} submodules; remove repositories that no estate needs from its `submodules` in \
          deployment.toml"
     );
     let host = commit.repository.clone();

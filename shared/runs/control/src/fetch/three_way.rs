@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 /// The most lines of a file that both sides may change. Comparing can take quadratic time.
-const MOST_LINES: usize = 20_000;
+const MAX_LINES: usize = 20_000;
 
 /// Replaces a range of the ancestor's lines.
 #[derive(PartialEq)]
@@ -55,8 +55,8 @@ fn merge_file(old: &BundleFile, sides: [&BundleFile; 2]) -> Option<BundleFile> {
 /// `None` for a binary file, a placeholder or a very long text.
 fn lines(file: &BundleFile) -> Option<Vec<&[u8]>> {
     let lines = file.content.split_inclusive(|byte| *byte == b'\n');
-    let lines: Vec<&[u8]> = lines.take(MOST_LINES + 1).collect();
-    (lines.len() <= MOST_LINES && !file.content.contains(&0)).then_some(lines)
+    let lines: Vec<&[u8]> = lines.take(MAX_LINES + 1).collect();
+    (lines.len() <= MAX_LINES && !file.content.contains(&0)).then_some(lines)
 }
 
 /// Edits conflict unless an unchanged line lies between them, or they are the same.

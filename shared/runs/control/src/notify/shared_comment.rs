@@ -13,7 +13,7 @@ const SHORT_HASH: usize = 12;
 /// The bytes of the comment's size limit that are reserved for the sentences after the table, such as how to approve.
 const RESERVE: usize = 700;
 /// The most estates that a warning or the list of missing results names.
-const MOST_NAMED: usize = 20;
+const MAX_NAMED: usize = 20;
 const INCLUDED: &str = "below";
 const LEFT_OUT: &str = "left out";
 
@@ -99,7 +99,7 @@ impl<'a> CommentInput<'a> {
         let planned = self.sections.iter().filter(|it| it.weight != Weight::Untouched).count();
         for (note, estates) in notes {
             if estates.len() < planned {
-                head.push_str(&format!("For {}:\n\n", names(&estates, MOST_NAMED)));
+                head.push_str(&format!("For {}:\n\n", names(&estates, MAX_NAMED)));
             }
             head.push_str(&format!("{}\n", fenced("", note)));
         }
@@ -127,7 +127,7 @@ impl<'a> CommentInput<'a> {
             lines.push_str(&format!("Not affected: {}.\n\n", estates(untouched)));
         }
         if !self.missing.is_empty() {
-            lines.push_str(&format!("**No result yet:** {}.\n\n", names(self.missing, MOST_NAMED)));
+            lines.push_str(&format!("**No result yet:** {}.\n\n", names(self.missing, MAX_NAMED)));
         }
         for exemption in [Exemption::UnrelatedFailure, Exemption::NotEnabled] {
             lines.extend(self.exempt_line(exemption));
@@ -138,8 +138,8 @@ impl<'a> CommentInput<'a> {
 
     fn exempt_line(&self, exemption: Exemption) -> Option<String> {
         let exempt = self.sections.iter().filter(|it| it.exemption == Some(exemption));
-        let more = exempt.clone().count().saturating_sub(MOST_NAMED);
-        let mut names: Vec<String> = exempt.take(MOST_NAMED).map(linked_name).collect();
+        let more = exempt.clone().count().saturating_sub(MAX_NAMED);
+        let mut names: Vec<String> = exempt.take(MAX_NAMED).map(linked_name).collect();
         names.extend((more > 0).then(|| format!("and {more} more")));
         let label = match exemption {
             Exemption::NotEnabled => "Not enabled yet (only in `deployment.toml`, without records)",

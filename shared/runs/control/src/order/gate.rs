@@ -2,7 +2,7 @@
 
 use super::estate_record::{EstateRecord, HeldEstate, Obstacle};
 use super::graph::Graph;
-use super::rollout::{Entry, MOST_ROLLOUTS, Phase, Waiter, own_rollouts};
+use super::rollout::{Entry, MAX_ROLLOUTS, Phase, Waiter, own_rollouts};
 use super::stage_gate::{StageVerdict, is_requested};
 use super::upstream::{Candidate, Verdict};
 use super::{Coordinator, OrderAnswer};
@@ -261,7 +261,7 @@ impl Coordinator<'_> {
         if takes_over_waiting {
             match EstateRecord::read(&self.states, &state.estate).await?.obstacle {
                 Some(Obstacle::Waiting(older)) => {
-                    rollouts.extend(older.into_iter().take(MOST_ROLLOUTS))
+                    rollouts.extend(older.into_iter().take(MAX_ROLLOUTS))
                 }
                 // The blocked commits may need other upstream estates than the one that blocked them.
                 Some(Obstacle::BlockedBy(_)) if !is_requested(state) => {
@@ -358,7 +358,7 @@ impl Coordinator<'_> {
 /// The rollouts of the pushes that may have changed a run's estate and are not applied.
 fn unapplied_rollouts(run: &Run, ledger: &Ledger) -> Vec<Rollout> {
     let Some(own) = run.commit() else { return Vec::new() };
-    let commits = ledger.unapplied_pushes().into_iter().take(MOST_ROLLOUTS);
+    let commits = ledger.unapplied_pushes().into_iter().take(MAX_ROLLOUTS);
     commits.map(|sha| Rollout::of_commit(&Commit { sha: sha.to_owned(), ..own.clone() })).collect()
 }
 

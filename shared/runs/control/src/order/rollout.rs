@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
 /// The most rollouts that a waiting run tracks if its upstream runs keep being superseded by runs of newer commits.
-pub(super) const MOST_ROLLOUTS: usize = 32;
+pub(super) const MAX_ROLLOUTS: usize = 32;
 
 /// The rollouts that a run belongs to: that of its commit and, if another run caused it, that run's rollout.
 pub(super) fn own_rollouts(state: &Run) -> BTreeSet<Rollout> {

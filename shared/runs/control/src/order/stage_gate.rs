@@ -6,7 +6,7 @@
 
 use super::Coordinator;
 use super::graph::Graph;
-use super::rollout::{Ending, Entry, MOST_ROLLOUTS, own_rollouts};
+use super::rollout::{Ending, Entry, MAX_ROLLOUTS, own_rollouts};
 use engine_model::environment::identifiers::RunId;
 use run_model::author::Author;
 use run_model::ids::derived_id;
@@ -207,7 +207,7 @@ impl Coordinator<'_> {
         let mut unread: Vec<Rollout> = own_rollouts(run).into_iter().collect();
         let mut read = BTreeSet::new();
         let mut prospect = Prospect::default();
-        while let Some(rollout) = unread.pop().filter(|_| read.len() < MOST_ROLLOUTS) {
+        while let Some(rollout) = unread.pop().filter(|_| read.len() < MAX_ROLLOUTS) {
             if !read.insert(rollout.clone()) {
                 continue;
             }

@@ -38,11 +38,11 @@ use vcs::repository::{Repositories, proposed_files};
 use vcs::webhook::Trigger;
 
 /// The most runs that a webhook starts if it lists the changed files.
-const MOST_STARTED: usize = 25;
+const MAX_STARTED: usize = 25;
 /// The most runs that it starts if it does not. Each then finds out whether it is affected, which costs about as much as comparing first.
-pub const MOST_UNCOMPARED: usize = 5;
+pub const MAX_UNCOMPARED: usize = 5;
 /// The most estates whose used paths a webhook reads one by one, because their cached copies are outdated.
-const MOST_READ: usize = 100;
+const MAX_READ: usize = 100;
 
 /// A push, a pull request, a merge group or a `plumb plan` comment. The fields are those of [`Trigger`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -166,9 +166,9 @@ impl Starter<'_> {
         E: From<RunStateError> + From<ExecutionError>,
     {
         let missed = self.note_push(request).await?;
-        let mut estates = self.touched(request, None, MOST_READ).await;
+        let mut estates = self.touched(request, None, MAX_READ).await;
         estates.retain(|estate| request.may_start(estate));
-        let most = if request.files.is_some() { MOST_STARTED } else { MOST_UNCOMPARED };
+        let most = if request.files.is_some() { MAX_STARTED } else { MAX_UNCOMPARED };
         let Some(first) = estates.first().filter(|_| estates.len() > most) else {
             self.expect::<E>(request, &estates).await?;
             let begun = self.start::<E>(request, &estates, missed).await?;

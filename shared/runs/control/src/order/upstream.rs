@@ -1,6 +1,6 @@
 //! Judges the runs of upstream estates: whether a run must wait for one, or is blocked by it.
 
-use super::rollout::{Ending, Entry, MOST_ROLLOUTS};
+use super::rollout::{Ending, Entry, MAX_ROLLOUTS};
 use super::stage_gate::is_requested;
 use super::{Coordinator, PARALLELISM};
 use futures::stream::{StreamExt, TryStreamExt, iter};
@@ -174,7 +174,7 @@ impl Coordinator<'_> {
         let mut snapshot = Snapshot::default();
         let mut unread: Vec<Rollout> = rollouts.iter().cloned().collect();
         while let Some(rollout) = unread.pop() {
-            if snapshot.rollouts.len() >= 2 * MOST_ROLLOUTS
+            if snapshot.rollouts.len() >= 2 * MAX_ROLLOUTS
                 || !snapshot.rollouts.insert(rollout.clone())
             {
                 continue;

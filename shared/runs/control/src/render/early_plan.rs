@@ -18,7 +18,7 @@ use serde_json::Value;
 use vcs::host::RepositoryHosts;
 use views::run_report::{Message, StepReport};
 
-const MOST_MESSAGES: usize = 20;
+const MAX_MESSAGES: usize = 20;
 /// The length limit of a message, in characters.
 const LONGEST_MESSAGE: usize = 4_000;
 
@@ -140,5 +140,5 @@ fn messages(part: &StepReport) -> Vec<Message> {
         error,
         text: text.chars().take(LONGEST_MESSAGE).collect(),
     };
-    all.take(MOST_MESSAGES).map(shorten).collect()
+    all.take(MAX_MESSAGES).map(shorten).collect()
 }

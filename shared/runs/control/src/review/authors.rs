@@ -14,7 +14,7 @@ use vcs::host::{Merge, RepositoryHosts, STEP_WAIT};
 
 /// The most commits whose pull requests are looked up, newest first. For older commits, the commit's authors and its pusher count as the
 /// plan's authors.
-const MOST_LOOKUPS: usize = 60;
+const MAX_LOOKUPS: usize = 60;
 
 /// Unapplied work that a plan includes: a pull request, or a change that has none.
 #[derive(Default)]
@@ -85,7 +85,7 @@ impl Contributions {
         let Some((merges, sha)) = self.merges.as_ref().zip(commit) else { return Ok(None) };
         let lists = |it: &Contribution| it.merge.iter().any(|it| it.commits.contains(sha));
         let listed = self.list.iter().position(lists);
-        if listed.is_some() || self.lookups == MOST_LOOKUPS || self.unread_authors.is_some() {
+        if listed.is_some() || self.lookups == MAX_LOOKUPS || self.unread_authors.is_some() {
             return Ok(listed);
         }
         self.lookups += 1;

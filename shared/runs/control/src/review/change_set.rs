@@ -14,7 +14,7 @@ use views::run_report::{ChangeReport, DiffRow, Mark, PlanReport, RowValue};
 
 /// The most bytes of displayed attribute lines that are stored with a plan's hashes. The lines only serve to explain how two plans
 /// differ.
-const MOST_LINE_BYTES: usize = 4 << 20;
+const MAX_LINE_BYTES: usize = 4 << 20;
 
 /// The key for a change set's hashes, so that a published digest does not let anyone test guesses of a sensitive value.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -149,7 +149,7 @@ fn output_name(name: &str) -> String {
 }
 
 fn displayed(report: PlanReport) -> BTreeMap<String, Displayed> {
-    let mut room = MOST_LINE_BYTES;
+    let mut room = MAX_LINE_BYTES;
     let mut describe = |json: serde_json::Result<Vec<u8>>, verb, rows: &[DiffRow]| {
         let lines = lines(rows);
         let left = room.checked_sub(lines.iter().map(String::len).sum());

@@ -20,7 +20,7 @@ use vcs::host::{Merge, MergedPullRequest};
 
 /// A plan may include the changes of earlier pull requests that were merged but not applied. The reviews of at most this many are
 /// considered.
-const MOST_EARLIER_MERGES: usize = 10;
+const MAX_EARLIER_MERGES: usize = 10;
 
 const NOT_MERGED: &str = "its commit is not the result of merging a pull request";
 const DECLINED: &str = "an earlier run of this commit was declined or cancelled";
@@ -208,7 +208,7 @@ impl Search<'_> {
         for (age, other) in others.into_iter().rev().enumerate().rev() {
             let authors = match &other.merge {
                 Some(merge)
-                    if age < MOST_EARLIER_MERGES && !other.is_refused && !other.is_undone =>
+                    if age < MAX_EARLIER_MERGES && !other.is_refused && !other.is_undone =>
                 {
                     self.add_merge(&mut earlier, merge).await?
                 }

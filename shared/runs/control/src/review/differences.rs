@@ -3,10 +3,10 @@
 use super::change_set::{Change, ChangeSet};
 use std::collections::BTreeSet;
 
-const MOST_CHANGES: usize = 50;
+const MAX_CHANGES: usize = 50;
 /// The most attribute lines that are shown for each side (reviewed and current) of a change that differs. Both sides must fit into the
 /// 60 lines to which a pull request comment cuts a message.
-const MOST_LINES: usize = 25;
+const MAX_LINES: usize = 25;
 const LONGEST_LINE: usize = 400;
 
 /// Describes how the `planned` changes differ from the `reviewed` ones, in one paragraph for each change. An additional planned change
@@ -30,9 +30,9 @@ pub(super) fn describe(
         })
     });
     let mut differences: Vec<String> = differences.collect();
-    let more = differences.len().saturating_sub(MOST_CHANGES);
+    let more = differences.len().saturating_sub(MAX_CHANGES);
     if more > 0 {
-        differences.truncate(MOST_CHANGES);
+        differences.truncate(MAX_CHANGES);
         differences.push(format!("{more} more differ from what was reviewed."));
     }
     differences
@@ -73,13 +73,13 @@ fn only_in(lines: &[String], other: &[String], label: &str) -> String {
     let other: BTreeSet<&String> = other.iter().collect();
     let own: Vec<&String> = lines.iter().filter(|line| !other.contains(line)).collect();
     let mut text = String::new();
-    for line in own.iter().take(MOST_LINES) {
+    for line in own.iter().take(MAX_LINES) {
         let end = line.char_indices().nth(LONGEST_LINE).map(|(end, _)| end);
         let line = end.map_or_else(|| (*line).clone(), |end| format!("{}…", &line[..end]));
         text.push_str(&format!("\n  {label} {line}"));
     }
-    if own.len() > MOST_LINES {
-        text.push_str(&format!("\n  {label} ({} more lines)", own.len() - MOST_LINES));
+    if own.len() > MAX_LINES {
+        text.push_str(&format!("\n  {label} ({} more lines)", own.len() - MAX_LINES));
     }
     text
 }

@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most commits of a change whose pull requests can be looked up, besides merge commits.
-const MOST_COMMITS: usize = 30;
+const MAX_COMMITS: usize = 30;
 /// The most paths in a list of a change. With more, directories take their place.
-pub(super) const MOST_PATHS: usize = 300;
+pub(super) const MAX_PATHS: usize = 300;
 
 /// The place of a change in the order of time.
 #[derive(
@@ -212,13 +212,13 @@ impl Change {
 
     /// Limits its size. A merge commit stays listed, because its author may only have merged.
     pub(super) fn shorten(&mut self) {
-        let newest = self.added.split_off(self.added.len().saturating_sub(MOST_COMMITS));
+        let newest = self.added.split_off(self.added.len().saturating_sub(MAX_COMMITS));
         let unlisted = self.added.extract_if(.., |it| !it.is_merge);
         self.other_authors.extend(unlisted.flat_map(|it| it.authors));
         self.added.extend(newest);
-        self.files = std::mem::take(&mut self.files).shortened(MOST_PATHS);
-        self.is_shortened |= self.other_files.len() > MOST_PATHS;
-        self.other_files = std::mem::take(&mut self.other_files).shortened(MOST_PATHS);
+        self.files = std::mem::take(&mut self.files).shortened(MAX_PATHS);
+        self.is_shortened |= self.other_files.len() > MAX_PATHS;
+        self.other_files = std::mem::take(&mut self.other_files).shortened(MAX_PATHS);
     }
 
     /// Takes over the unapplied change before it, with all that restricts a plan.

@@ -9,8 +9,8 @@ use crate::hold::HoldReason;
 use crate::run_facts::{RunFacts, Scope, Trigger};
 
 /// The most applied changes that are kept. A rollback past them examines the branch again.
-const MOST_APPLIED: usize = 30;
-const MOST_ABANDONED: usize = 10;
+const MAX_APPLIED: usize = 30;
+const MAX_ABANDONED: usize = 10;
 
 impl Ledger {
     pub(super) fn end(&mut self, run: &RunFacts, mut ending: Ending) {
@@ -93,7 +93,7 @@ impl Ledger {
             }
             if self.position.as_ref() != Some(commit) && !self.abandoned.contains(commit) {
                 self.abandoned.push(commit.clone());
-                self.abandoned.drain(..self.abandoned.len().saturating_sub(MOST_ABANDONED));
+                self.abandoned.drain(..self.abandoned.len().saturating_sub(MAX_ABANDONED));
             }
         }
     }
@@ -216,7 +216,7 @@ impl Ledger {
             }
         }
         let applied = self.changes.iter().take_while(|it| it.state == State::Applied).count();
-        self.changes.drain(..applied.saturating_sub(MOST_APPLIED));
+        self.changes.drain(..applied.saturating_sub(MAX_APPLIED));
         has_undone
     }
 

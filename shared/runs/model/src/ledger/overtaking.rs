@@ -12,9 +12,9 @@ use engine_model::environment::identifiers::RunId;
 use serde::{Deserialize, Serialize};
 
 /// The most current plans that are listed. An older one counts as overtaken.
-const MOST_PLANS: usize = 50;
+const MAX_PLANS: usize = 50;
 /// The most overtaken runs that are listed. Each is needed only until its status is stored.
-const MOST_OVERTAKEN: usize = 5;
+const MAX_OVERTAKEN: usize = 5;
 
 /// A plan that is not overtaken. It outlives its run, because another run can apply it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -32,7 +32,7 @@ impl Ledger {
         if run.scope.is_full() && run.planned_by.is_none() && !self.has_current_plan(run) {
             self.current_plans
                 .push(CurrentPlan { run: run.id.clone(), commit: run.commit.clone() });
-            self.current_plans.drain(..self.current_plans.len().saturating_sub(MOST_PLANS));
+            self.current_plans.drain(..self.current_plans.len().saturating_sub(MAX_PLANS));
         }
     }
 
@@ -52,7 +52,7 @@ impl Ledger {
 
     pub(super) fn note_overtaken(&mut self, run: &RunId) {
         self.overtaken.push(run.clone());
-        self.overtaken.drain(..self.overtaken.len().saturating_sub(MOST_OVERTAKEN));
+        self.overtaken.drain(..self.overtaken.len().saturating_sub(MAX_OVERTAKEN));
     }
 
     /// Records that a run may have changed the estate.

@@ -5,7 +5,7 @@
 //! changes, and stores which of them need an override.
 
 use super::Ledger;
-use super::change::{Change, Converted, MOST_PATHS, Reach, StageVerdict, State};
+use super::change::{Change, Converted, MAX_PATHS, Reach, StageVerdict, State};
 use super::event::{Doubt, DoubtedFiles};
 use super::open_run::OpenRun;
 use crate::branch_log::LaterHeads;
@@ -18,9 +18,9 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// The most missed pushes that are kept from earlier applies. Later stages have judged them since.
-const MOST_MISSED: usize = 20;
+const MAX_MISSED: usize = 20;
 /// The most commits that the host is asked to compare with a missed push.
-const MOST_RETRIES: usize = 4;
+const MAX_RETRIES: usize = 4;
 
 /// A push that an estate has gone past without applying it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -104,7 +104,7 @@ impl Ledger {
         let touched = self.changes.iter().filter(|it| reach.touches(it));
         let brought = pushes(touched.filter(|it| it.state != State::Applied));
         let mut missed = std::mem::take(&mut self.missed);
-        missed.drain(..missed.len().saturating_sub(MOST_MISSED));
+        missed.drain(..missed.len().saturating_sub(MAX_MISSED));
         for old in missed.iter_mut().filter(|_| !is_empty) {
             let used_again = self.uses.used_by(&open.files, &old.unused);
             old.unused = old.unused.without(&used_again);
@@ -112,7 +112,7 @@ impl Ledger {
             let is_changed = brought.iter().any(|(_, files)| files.overlaps(&old.files));
             if old.unused.is_empty() && (is_changed || !used_again.is_empty()) {
                 old.retried_at.extend(open.commit.clone());
-                old.retried_at.drain(..old.retried_at.len().saturating_sub(MOST_RETRIES));
+                old.retried_at.drain(..old.retried_at.len().saturating_sub(MAX_RETRIES));
             }
         }
         let mut note = |push: &str, files: &ChangedPaths, new: MissedPush| {
@@ -120,7 +120,7 @@ impl Ledger {
             // A push that passes is listed only to correct an earlier note.
             if old.is_some() || new.is_dropped || !new.fixes.is_empty() {
                 let push = push.to_owned();
-                let files = files.clone().shortened(MOST_PATHS);
+                let files = files.clone().shortened(MAX_PATHS);
                 let rollbacks = old.map_or(0, |old| old.rollbacks);
                 missed.push(MissedPush { push, files, rollbacks, ..new });
             }

@@ -13,7 +13,7 @@ use language::module::Configuration;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How many attributes a message names.
-const MOST_NAMED: usize = 3;
+const MAX_NAMED: usize = 3;
 
 impl Identities {
     /// A warning if the applying role reaches a change, and an error for each part of the applying identity that reaches a change
@@ -242,7 +242,7 @@ fn unknown_in_output(uses: &Uses, reason_and_remedy: &str) -> Option<Diagnostic>
 }
 
 fn list(names: &[String]) -> String {
-    match names.split_at_checked(MOST_NAMED) {
+    match names.split_at_checked(MAX_NAMED) {
         Some((named, rest @ [_, ..])) => format!("{} and {} more", named.join(", "), rest.len()),
         _ => names.join(", "),
     }

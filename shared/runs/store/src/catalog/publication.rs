@@ -26,9 +26,9 @@ use views::ShownState;
 
 /// The number of resources in a shard above which the number of shards doubles.
 const SHARD_SIZE: usize = 256;
-const MOST_SHARDS: usize = 128;
+const MAX_SHARDS: usize = 128;
 /// The most events that are kept for each resource.
-const MOST_EVENTS: usize = 20;
+const MAX_EVENTS: usize = 20;
 /// The number of shards that are read or written at once.
 const AT_ONCE: usize = 8;
 /// The attributes that name an object.
@@ -114,8 +114,8 @@ impl Publication<'_> {
                 *masked |= name.take_if(|name| secrets.finds_in(name)).is_some();
             }
             let all = events.remove(&resource.names.address).unwrap_or_default();
-            resource.earlier_events = all.len().saturating_sub(MOST_EVENTS);
-            resource.history = all.into_iter().rev().take(MOST_EVENTS).collect();
+            resource.earlier_events = all.len().saturating_sub(MAX_EVENTS);
+            resource.history = all.into_iter().rev().take(MAX_EVENTS).collect();
         }
         let (hidden, shown): (Vec<_>, Vec<_>) =
             resources.into_iter().partition(|it| secrets.finds_in(&it.names.address));
@@ -206,7 +206,7 @@ fn removed(last: &Resource) -> Resource {
 
 /// The number of shards. It never shrinks: no step can delete a shard, so an unused one would keep its old values.
 fn shard_count(resources: usize, stored: u8) -> NonZeroU8 {
-    let needed = resources.div_ceil(SHARD_SIZE).next_power_of_two().min(MOST_SHARDS);
+    let needed = resources.div_ceil(SHARD_SIZE).next_power_of_two().min(MAX_SHARDS);
     let needed = u8::try_from(needed).unwrap_or(u8::MAX);
     NonZeroU8::new(needed.max(stored)).unwrap_or(NonZeroU8::MIN)
 }

@@ -12,7 +12,7 @@ use run_model::reference::EstateReference;
 use std::collections::BTreeSet;
 
 /// The most estates whose resource lists (catalogs) one search reads.
-const MOST_CANDIDATES: usize = 50;
+const MAX_CANDIDATES: usize = 50;
 
 /// An address, an ID or an ARN, or some words that follow each other in one. Case and punctuation do not matter.
 #[derive(Clone, Debug)]
@@ -98,11 +98,11 @@ async fn read(
     let coverage = Coverage {
         unpublished: directory.unpublished,
         loading: directory.loading,
-        skipped: candidates.len().saturating_sub(MOST_CANDIDATES),
+        skipped: candidates.len().saturating_sub(MAX_CANDIDATES),
         masked: directory.estates_with(&[Term::masked()].into(), 1).len(),
     };
     let mut reads = Vec::new();
-    for estate in candidates.into_iter().take(MOST_CANDIDATES) {
+    for estate in candidates.into_iter().take(MAX_CANDIDATES) {
         reads.push(async move {
             let wanted = read_names(states, estate).await?.into_iter().filter(is_wanted);
             Ok::<Vec<_>, RunStateError>(wanted.map(|names| (estate.clone(), names)).collect())

@@ -10,7 +10,7 @@ use views::findings::{Acknowledgement, ConfigurationEdit, Finding, FindingKind};
 use views::run_report::DiffRow;
 
 /// The most findings that one check keeps. The most urgent ones come first.
-const MOST_FINDINGS: usize = 5_000;
+const MAX_FINDINGS: usize = 5_000;
 /// The most bytes of diff rows and HCL that one check keeps.
 const ROWS_ROOM: usize = 512 << 10;
 /// The number of checks whose new and resolved findings are kept, for notifications that are sent late or repeated.
@@ -35,7 +35,7 @@ pub struct Check {
 impl Check {
     /// Limits the size of a check's findings, which are sorted by urgency.
     pub fn new(at: i64, mut findings: Vec<Finding>, scope: Option<BTreeSet<String>>) -> Check {
-        findings.truncate(MOST_FINDINGS);
+        findings.truncate(MAX_FINDINGS);
         limit_rows(&mut findings, ROWS_ROOM);
         Check { at, began: None, findings, scope, overlaps_run: false }
     }

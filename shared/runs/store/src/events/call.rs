@@ -7,9 +7,9 @@ use serde_json::Value;
 use std::collections::{BTreeMap, VecDeque};
 
 /// The most strings of a request, and of a response, that are looked up. `CreateTags` accepts 1 000 resources.
-const MOST_STRINGS: usize = 2_000;
+const MAX_STRINGS: usize = 2_000;
 /// The most top-level strings of a request that are also looked up in pairs.
-const MOST_PAIRED: usize = 16;
+const MAX_PAIRED: usize = 16;
 const LONGEST_PRINCIPAL: usize = 256;
 const LONGEST_NAME: usize = 100;
 /// Older records have no `readOnly` field.
@@ -143,7 +143,7 @@ fn printable(text: &str, longest: usize) -> String {
 }
 
 fn references(record: &Value, scope: Scope<'_>) -> BTreeMap<Digest, Reference> {
-    let resources = record["resources"].as_array().into_iter().flatten().take(MOST_STRINGS);
+    let resources = record["resources"].as_array().into_iter().flatten().take(MAX_STRINGS);
     let resources = resources.filter_map(|it| Some((it["ARN"].as_str()?, Reference::Subject)));
     let mut request = Vec::new();
     let mut response = Vec::new();
@@ -165,7 +165,7 @@ fn references(record: &Value, scope: Scope<'_>) -> BTreeMap<Digest, Reference> {
 /// The digests that an index may have for an object that two of a request's top-level strings name together.
 fn pair_digests(request: &[(&str, Reference)], scope: Scope<'_>) -> impl Iterator<Item = Digest> {
     let top_level = request.iter().filter(|(_, position)| *position == Reference::Subject);
-    let names: Vec<_> = top_level.map(|(text, _)| *text).take(MOST_PAIRED).collect();
+    let names: Vec<_> = top_level.map(|(text, _)| *text).take(MAX_PAIRED).collect();
     let mut digests = Vec::new();
     for (at, first) in names.iter().enumerate() {
         for second in &names[at + 1..] {
@@ -204,7 +204,7 @@ fn collect_strings<'v>(
     found: &mut Vec<(&'v str, Reference)>,
 ) {
     let mut open = VecDeque::from([(value, position)]);
-    while let Some((value, position)) = open.pop_front().filter(|_| found.len() < MOST_STRINGS) {
+    while let Some((value, position)) = open.pop_front().filter(|_| found.len() < MAX_STRINGS) {
         match value {
             Value::String(text) => found.push((text, position)),
             Value::Array(items) => open.extend(items.iter().map(|item| (item, position))),

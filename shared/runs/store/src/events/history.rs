@@ -4,8 +4,8 @@ use super::call::{Call, Reference};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-const MOST_CALLS: usize = 6;
-const MOST_CHECKS: usize = 4;
+const MAX_CALLS: usize = 6;
+const MAX_CHECKS: usize = 4;
 /// A read may miss a change that was made up to this many seconds before it.
 const CONSISTENCY_DELAY: i64 = 5;
 /// EventBridge gives up on an event after a day. An older call was replayed, and the checks since then may be unknown.
@@ -70,7 +70,7 @@ impl History {
             return;
         }
         self.calls.insert(self.calls.partition_point(|it| *it < call), call);
-        if self.calls.len() > MOST_CALLS {
+        if self.calls.len() > MAX_CALLS {
             // Keep each principal's last call if possible, so that many calls by one cannot hide
             // another.
             let is_repeated = |at: &usize| {
@@ -85,7 +85,7 @@ impl History {
         if let Err(at) = self.checks.binary_search(&check) {
             self.checks.insert(at, check);
         }
-        self.checks.drain(..self.checks.len().saturating_sub(MOST_CHECKS));
+        self.checks.drain(..self.checks.len().saturating_sub(MAX_CHECKS));
         let calls = std::mem::take(&mut self.calls);
         self.calls = calls.into_iter().filter(|call| !self.predates_checks(call)).collect();
     }
@@ -97,7 +97,7 @@ impl History {
 
     /// Whether the call is so old that a drift check which has been dropped from this history may have seen its effect.
     fn predates_checks(&self, call: &RecordedCall) -> bool {
-        self.checks.len() == MOST_CHECKS && self.checks[0].has_seen(call)
+        self.checks.len() == MAX_CHECKS && self.checks[0].has_seen(call)
     }
 
     /// The calls that can have set a value which a check first found at the time `since`.

@@ -19,7 +19,7 @@ use values::address::ResourceMode;
 
 const PROVIDERS: [&str; 2] = ["aws", "awscc"];
 /// The most digests of one estate in the directory, which every event reads.
-const MOST_DIGESTS: usize = 100_000;
+const MAX_DIGESTS: usize = 100_000;
 
 /// The instances of an estate's AWS providers, by digests of their identifiers. It holds no values.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -120,7 +120,7 @@ impl ResourceIndex {
     /// The digests in order, without separators.
     pub(super) fn packed_digests(&self) -> String {
         let digests = self.digests.keys().map(Digest::as_str);
-        digests.filter(|digest| digest.len() == Digest::LENGTH).take(MOST_DIGESTS).collect()
+        digests.filter(|digest| digest.len() == Digest::LENGTH).take(MAX_DIGESTS).collect()
     }
 }
 

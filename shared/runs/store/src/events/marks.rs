@@ -12,13 +12,13 @@ use run_model::reference::EstateReference;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-const MOST_MARKS: usize = 1_000;
+const MAX_MARKS: usize = 1_000;
 /// For how many seconds an instance stays listed after the last CloudTrail event that named it.
 const RETENTION: i64 = 8 * 24 * 60 * 60;
 /// The most events that are remembered to recognise a repeated delivery.
 const REMEMBERED_EVENTS: usize = 2_000;
 /// The most instances that a check targets. If more are pending, the whole estate is checked.
-const MOST_TARGETS: usize = 100;
+const MAX_TARGETS: usize = 100;
 
 /// An AWS API call that CloudTrail reported, and the instances of one estate that it names.
 pub struct Hit<'a> {
@@ -85,7 +85,7 @@ impl Marks {
         let mut all = Targets::WholeEstate;
         if let (Targets::Instances(mut pending), Targets::Instances(more)) = (pending, targets) {
             pending.extend(more);
-            if pending.len() <= MOST_TARGETS {
+            if pending.len() <= MAX_TARGETS {
                 all = Targets::Instances(pending);
             }
         }
@@ -98,7 +98,7 @@ impl Marks {
             self.instances.iter().map(|(address, mark)| (mark.received, address.clone())).collect();
         by_age.sort();
         let expired = by_age.partition_point(|(received, _)| now - received > RETENTION);
-        by_age.truncate(expired.max(by_age.len().saturating_sub(MOST_MARKS)));
+        by_age.truncate(expired.max(by_age.len().saturating_sub(MAX_MARKS)));
         for (received, address) in by_age {
             self.instances.remove(&address);
             self.dropped = self.dropped.max(Some(received));

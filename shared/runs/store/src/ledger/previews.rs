@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// The most changed files that are kept for a pull request.
-const MOST_PROPOSED: usize = 100;
+const MAX_PROPOSED: usize = 100;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Previews {
@@ -44,7 +44,7 @@ impl Document for Previews {
 impl Previews {
     /// Notes the files that a pull request's commit changes, before its preview.
     pub fn expect(&mut self, commit: &str, changed: &ChangedPaths) {
-        if changed.len() <= MOST_PROPOSED {
+        if changed.len() <= MAX_PROPOSED {
             self.proposal = Some(Proposal { commit: commit.to_owned(), changed: changed.clone() });
         }
     }

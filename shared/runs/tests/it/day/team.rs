@@ -19,7 +19,7 @@ use std::time::Duration;
 /// The time between two scheduled checks, and between a person's looks at a rollout.
 const TICK: Duration = Duration::from_mins(5);
 /// Work that takes more ticks is taken to hang.
-const MOST_TICKS: usize = 48;
+const MAX_TICKS: usize = 48;
 
 const SETTINGS: &str = "
 [repositories.'github.com/acme/infra']
@@ -194,7 +194,7 @@ impl Team {
         let commit = self.stack.github.repository().head();
         let path = format!("/rollouts/{commit}");
         self.send("webhook", webhook).await;
-        for _ in 0..MOST_TICKS {
+        for _ in 0..MAX_TICKS {
             self.stack.time.sleep(TICK).await;
             let is_green = self.stack.github.repository().has_been_green(&commit);
             let rollout = self.get("rollout", &path).await;
@@ -239,7 +239,7 @@ impl Team {
     }
 
     async fn wait_until_idle(&self) {
-        for _ in 0..MOST_TICKS {
+        for _ in 0..MAX_TICKS {
             if self.stack.is_idle() {
                 return;
             }

@@ -17,7 +17,7 @@ use values::remedy::Remedy;
 /// The size limit of a response other than an archive, in bytes.
 pub(super) const MAX_RESPONSE_BYTES: u64 = 8 << 20;
 /// The most redirects that a write follows.
-const MOST_REDIRECTS: usize = 3;
+const MAX_REDIRECTS: usize = 3;
 
 /// The conventions of one host's API.
 pub(super) struct Dialect {
@@ -122,7 +122,7 @@ impl Api {
     ) -> Result<Response<Bytes>, HostError> {
         let mut url = format!("{}{path}", self.root);
         // The HTTP client follows only the redirects of reads.
-        for _ in 0..MOST_REDIRECTS {
+        for _ in 0..MAX_REDIRECTS {
             let response = self.request(method, &url, body.clone(), limit).await?;
             let Some(next) = moved_to(&url, &response) else { return Ok(response) };
             url = next.into();

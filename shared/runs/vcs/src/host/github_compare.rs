@@ -3,7 +3,7 @@
 use super::api::Api;
 use super::listed_commit::ListedCommit;
 use super::paging::PAGE;
-use crate::commits::{HistoryCommit, MOST_COMMITS, RangeCommit};
+use crate::commits::{HistoryCommit, MAX_COMMITS, RangeCommit};
 use crate::repository::{Additions, Comparison};
 use run_model::host_error::HostError;
 use serde::Deserialize;
@@ -64,7 +64,7 @@ pub(super) async fn all_commits(
     path: &str,
 ) -> Result<Option<Vec<RangeCommit>>, HostError> {
     let mut all = Vec::new();
-    for page in 1..=MOST_COMMITS / PAGE {
+    for page in 1..=MAX_COMMITS / PAGE {
         let Compared { ahead_by, commits, .. } =
             api.get(&format!("{path}?per_page={PAGE}&page={page}")).await?;
         let is_last = commits.len() < PAGE;
@@ -72,7 +72,7 @@ pub(super) async fn all_commits(
         if all.len() == ahead_by {
             return Ok(Some(all));
         }
-        if is_last || ahead_by > MOST_COMMITS {
+        if is_last || ahead_by > MAX_COMMITS {
             break;
         }
     }

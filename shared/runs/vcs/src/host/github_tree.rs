@@ -7,7 +7,7 @@ use run_model::host_error::HostError;
 use values::quote::percent_encoded;
 
 /// The most directories of one commit that are listed separately.
-const MOST_DIRECTORIES: usize = 300;
+const MAX_DIRECTORIES: usize = 300;
 
 /// Every entry of a commit's tree. A directory whose listing is truncated is listed one subdirectory at a time.
 pub(super) async fn list(
@@ -17,7 +17,7 @@ pub(super) async fn list(
 ) -> Result<Option<Vec<TreeEntry>>, HostError> {
     let mut all = Vec::new();
     let mut waiting = vec![(String::new(), sha.to_owned())];
-    for _ in 0..MOST_DIRECTORIES {
+    for _ in 0..MAX_DIRECTORIES {
         let Some((prefix, id)) = waiting.pop() else { break };
         let entries = match get(api, repository, &id, "?recursive=1").await? {
             Some(GitHubTree { tree, truncated: false }) => tree,

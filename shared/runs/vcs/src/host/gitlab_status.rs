@@ -21,7 +21,7 @@ const ALREADY_PENDING: &str = "Cannot transition status via :enqueue";
 const STATUS_ROLE: &str =
     "On a protected branch, it needs a role that may merge there: by default, Maintainer";
 /// The most merged results of a merge request that are searched for a pending status.
-const MOST_MERGED_RESULTS: usize = 5;
+const MAX_MERGED_RESULTS: usize = 5;
 
 /// A status to set on a commit of `/projects/PATH`.
 pub(super) struct Status<'a> {
@@ -102,7 +102,7 @@ impl Status<'_> {
             let mut others: Vec<Pipeline> =
                 self.read(&format!("merge_requests/{number}/pipelines")).await?;
             others.retain(|it| it.id != head.id && it.is_merged_result());
-            others.truncate(MOST_MERGED_RESULTS);
+            others.truncate(MAX_MERGED_RESULTS);
             for other in &others {
                 if self.is_tested_by(other).await? {
                     self.end_pending(&other.sha).await?;

@@ -5,7 +5,7 @@ use std::sync::Mutex;
 
 /// How many seeds are tried by default. `scripts/soak` tries many more.
 const FEWEST_SEEDS: u64 = 20;
-const MOST_SEEDS: u64 = 500;
+const MAX_SEEDS: u64 = 500;
 
 /// If the environment selects the seeds, each situation must be reached once for each this many seeds, up to five times.
 const SEEDS_PER_SITUATION: u64 = 400;
@@ -72,7 +72,7 @@ fn check(
 /// Checks the first seeds, and then more until every situation is reached.
 fn check_until_all_are_reached() -> Vec<Situation> {
     let reached = check(1..=FEWEST_SEEDS, Vec::new(), |_| false);
-    let mut more = Vec::from_iter(FEWEST_SEEDS + 1..=MOST_SEEDS);
+    let mut more = Vec::from_iter(FEWEST_SEEDS + 1..=MAX_SEEDS);
     // Every fourth seed is about names, as most situations are.
     more.sort_by_key(|seed| !seed.is_multiple_of(4));
     check(more.into_iter(), reached, |reached| Situation::ALL.iter().all(|it| reached.contains(it)))
@@ -85,7 +85,7 @@ fn what_must_always_hold_holds_for_every_seed() {
         (None, None) => (check_until_all_are_reached(), 1),
         (first, seeds) => {
             let first = first.unwrap_or(1);
-            let seeds = seeds.unwrap_or(MOST_SEEDS);
+            let seeds = seeds.unwrap_or(MAX_SEEDS);
             (
                 check(first..first + seeds, Vec::new(), |_| false),
                 (seeds / SEEDS_PER_SITUATION).min(5),

@@ -9,10 +9,10 @@ use std::time::{Duration, Instant};
 pub(crate) const TO_BE_CONTINUED: i32 = 8;
 
 /// The maximum number of invocations that one apply may take when deadlines interrupt it.
-const MOST_PARTS: usize = 200;
+const MAX_PARTS: usize = 200;
 
 /// The maximum number of consecutive invocations of an apply that may start no change.
-const MOST_IDLE_PARTS: usize = 5;
+const MAX_IDLE_PARTS: usize = 5;
 
 /// Scales the deadlines and delays of one attempt at a test, so that a slow machine can retry with longer ones.
 pub(crate) struct Pace {
@@ -90,8 +90,8 @@ impl Pace {
             assert!(ran.stdout.contains(hint), "{}", ran.said());
             idle = if changes_started(estate) == before { idle + 1 } else { 0 };
             // If invocations keep starting no change, the machine is so slow that start-up uses all the time in which calls may begin.
-            self.note_late_if(idle > MOST_IDLE_PARTS);
-            let goes_on = idle <= MOST_IDLE_PARTS && parts.len() < MOST_PARTS;
+            self.note_late_if(idle > MAX_IDLE_PARTS);
+            let goes_on = idle <= MAX_IDLE_PARTS && parts.len() < MAX_PARTS;
             assert!(goes_on, "not finished: {}", ran.said());
             parts.push(ran);
         }

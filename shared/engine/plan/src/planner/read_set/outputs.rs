@@ -17,7 +17,7 @@ use values::Value;
 use values::address::{ModuleInstance, ResourceInstance, ResourceMode};
 
 /// The searches for single outputs may together cost this many searches of the whole estate.
-const MOST_SEARCHES: usize = 32;
+const MAX_SEARCHES: usize = 32;
 
 /// The changed outputs of an estate that has records.
 fn changed(plan: &Plan) -> impl Iterator<Item = (&Arc<str>, &Value)> {
@@ -40,7 +40,7 @@ impl Search<'_> {
         mentions: &Mentions<'_>,
     ) -> BTreeMap<String, BTreeMap<AddressPrefix, Reliance>> {
         let mut budget =
-            MOST_SEARCHES * (self.logs.len() + plan.refreshed.len() + plan.changes.outputs.len());
+            MAX_SEARCHES * (self.logs.len() + plan.refreshed.len() + plan.changes.outputs.len());
         let mut all = BTreeMap::new();
         for (name, value) in changed(plan) {
             if budget == 0 {

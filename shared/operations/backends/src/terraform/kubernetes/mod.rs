@@ -49,7 +49,7 @@ const VALUE: &str = "tfstate";
 /// The maximum length of a Secret's name.
 const LONGEST_NAME: usize = 253;
 /// An upper bound on the number of Secrets for one state.
-const MOST_PARTS: usize = 1024;
+const MAX_PARTS: usize = 1024;
 /// The maximum size of a decompressed state, in bytes.
 const MOST: u64 = 1 << 30;
 
@@ -189,7 +189,7 @@ async fn read(secret: &StateSecret) -> Result<BackendState, BackendError> {
     let refused =
         |problem: &str| BackendError::Refused { place: place.clone(), problem: problem.to_owned() };
     let mut packed = Vec::new();
-    for part in 0..MOST_PARTS {
+    for part in 0..MAX_PARTS {
         let of_part = match part {
             0 => name.clone(),
             part => format!("{name}-part-{part}"),

@@ -11,7 +11,7 @@ use run_model::run_facts::{RunFacts, Scope, Trigger};
 use run_model::used_paths::{PlanUsage, UsedPaths};
 use std::path::PathBuf;
 
-const MOST_STEPS: usize = 100;
+const MAX_STEPS: usize = 100;
 
 impl Run {
     pub(super) fn is_paused(&self) -> bool {
@@ -62,7 +62,7 @@ impl Service {
     }
 
     pub(super) fn run_all(&mut self) {
-        let rests = (0..MOST_STEPS).any(|_| !self.step());
+        let rests = (0..MAX_STEPS).any(|_| !self.step());
         self.oracle.forbid(Violation::NeverRests, !rests);
     }
 

@@ -11,7 +11,7 @@ use std::task::Poll;
 use std::time::SystemTime;
 
 /// A function that needs more turns is taken to hang.
-const MOST_TURNS: usize = 100_000;
+const MAX_TURNS: usize = 100_000;
 
 /// The moment at which a function dies.
 #[derive(Clone, Copy, Debug)]
@@ -60,7 +60,7 @@ fn run_while<T>(function: impl Future<Output = T>, mut lives: impl FnMut() -> bo
     let mut function = Box::pin(function);
     runtime.block_on(async move {
         let mut pause = finish_io(None);
-        for _ in 0..MOST_TURNS {
+        for _ in 0..MAX_TURNS {
             if let Poll::Ready(output) = futures::poll!(&mut function) {
                 return Some(output);
             }

@@ -23,7 +23,7 @@ const OVERTAKEN_ROLLBACKS: [u64; 2] = [134, 189];
 const SOAK: Range<u64> = 0..200;
 const ACTIONS: usize = 5;
 /// The most scheduled checks after the last action that may still start a run.
-const MOST_CHECKS: usize = 4;
+const MAX_CHECKS: usize = 4;
 /// The situations that some seed of a soak must reach.
 const REQUIRED: &[&str] = &[
     "GitHub",
@@ -117,7 +117,7 @@ impl Team {
         self.note("the faults end".to_owned());
         self.restart();
         self.work();
-        for _ in 0..MOST_CHECKS {
+        for _ in 0..MAX_CHECKS {
             let executions = self.machine.names().len();
             self.clock.advance(5 * 60);
             self.schedule();

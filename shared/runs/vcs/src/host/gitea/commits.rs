@@ -4,7 +4,7 @@
 //! so any unrelated commit would seem to be on the branch.
 
 use super::Gitea;
-use crate::commits::{HistoryCommit, MOST_COMMITS};
+use crate::commits::{HistoryCommit, MAX_COMMITS};
 use crate::history;
 use crate::host::listed_commit::ListedCommit;
 use crate::repository::{Additions, Comparison};
@@ -53,7 +53,7 @@ impl Gitea {
         base: &str,
         head: &str,
     ) -> Result<Additions, HostError> {
-        let Some(added) = self.added(base, head, MOST_COMMITS).await? else {
+        let Some(added) = self.added(base, head, MAX_COMMITS).await? else {
             let comparison = Comparison::Ahead { files: None };
             return Ok(Additions { comparison, commits: None, contains_base: false });
         };

@@ -15,7 +15,7 @@ use std::iter::{once, successors};
 use values::quote::percent_encoded;
 
 /// The most commits after a commit that are searched for the merge of its pull request.
-const MOST_LATER_COMMITS: usize = 250;
+const MAX_LATER_COMMITS: usize = 250;
 
 #[derive(Deserialize)]
 struct PullRequest {
@@ -124,7 +124,7 @@ impl Gitea {
         head: &str,
     ) -> Result<Option<u64>, HostError> {
         let own = self.commit(sha).await?;
-        let Some(later) = self.added(sha, head, MOST_LATER_COMMITS).await? else {
+        let Some(later) = self.added(sha, head, MAX_LATER_COMMITS).await? else {
             return Ok(None);
         };
         let query =

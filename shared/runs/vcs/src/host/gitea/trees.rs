@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use values::quote::percent_encoded;
 
 /// If more subdirectories of a directory differ, it is listed whole, which takes fewer requests.
-const MOST_SUBDIRECTORIES: usize = 8;
+const MAX_SUBDIRECTORIES: usize = 8;
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Depth {
@@ -91,7 +91,7 @@ impl Gitea {
                     below.push(Directory { prefix: format!("{path}/"), ids, depth });
                 }
             }
-            if below.len() > MOST_SUBDIRECTORIES {
+            if below.len() > MAX_SUBDIRECTORIES {
                 waiting.push(Directory { depth: Depth::Recursive, ..directory });
             } else {
                 waiting.extend(below);

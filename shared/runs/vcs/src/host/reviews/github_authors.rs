@@ -1,6 +1,6 @@
 //! The commits of a pull request at GitHub, and the people who have changed something in it.
 
-use super::{MOST_ITEMS, clean_merge, list_all, too_long};
+use super::{MAX_ITEMS, clean_merge, list_all, too_long};
 use crate::host::api::Api;
 use crate::host::github_compare;
 use crate::host::listed_commit::{Identified, ListedCommit, User, login};
@@ -14,7 +14,7 @@ const GITHUB: &str = "web-flow";
 /// The committer's name on an Enterprise server, which may have no such account and signs only if it is set up to.
 const ENTERPRISE_SERVER: &str = "GitHub Enterprise";
 /// The most merge commits of one pull request that are examined, with four requests each. Any others count as changes.
-const MOST_MERGES: usize = 20;
+const MAX_MERGES: usize = 20;
 
 #[derive(Deserialize)]
 pub(super) struct PullRequest {
@@ -60,7 +60,7 @@ impl Work {
         merges.extend(merge_by_hand(api, repository, &request).await?);
         let mut authors: BTreeSet<String> = others.iter().flat_map(ListedCommit::people).collect();
         authors.extend(login(request.user.as_ref()).map(str::to_owned));
-        let mut budget = MOST_MERGES;
+        let mut budget = MAX_MERGES;
         for merge in &merges {
             if let Some(parents) = merge.merged().filter(|_| budget > 0 && !merge.is_by(&authors)) {
                 budget -= 1;
@@ -104,7 +104,7 @@ async fn commits(
         return Ok(listed);
     }
     let base = request.base.as_ref().and_then(|base| base.sha.as_deref());
-    let base = base.filter(|_| request.commits <= MOST_ITEMS);
+    let base = base.filter(|_| request.commits <= MAX_ITEMS);
     let base = base.ok_or_else(|| too_long(api, path))?;
     let comparison = github_compare::path(repository, base, &request.head.sha);
     let mut all = Vec::new();

@@ -15,7 +15,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::BTreeSet;
 
 /// The most commits, comments or reviews of a pull request that are read.
-const MOST_ITEMS: usize = 2_000;
+const MAX_ITEMS: usize = 2_000;
 
 /// A pull or merge request whose merge produced a commit. All times are the host's own.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -96,7 +96,7 @@ pub(super) async fn list_all<T: DeserializeOwned>(
     api: &Api,
     path: &str,
 ) -> Result<Vec<T>, HostError> {
-    api.list(path, MOST_ITEMS).await?.ok_or_else(|| too_long(api, path))
+    api.list(path, MAX_ITEMS).await?.ok_or_else(|| too_long(api, path))
 }
 
 fn too_long(api: &Api, path: &str) -> HostError {

@@ -14,9 +14,9 @@ use run_api::ApiRequest;
 use serde_json::{Value, json};
 
 /// The most files in a comparison. Paging shows no more, and nothing says that some are missing.
-const MOST_FILES: usize = 300;
+const MAX_FILES: usize = 300;
 /// The most commits in a comparison without paging.
-const MOST_COMMITS: usize = 250;
+const MAX_COMMITS: usize = 250;
 const DEFAULT_PAGE: usize = 30;
 const WRITES_PER_MINUTE: usize = 80;
 const BY_ID: &str = "/repositories/1/";
@@ -145,10 +145,10 @@ fn comparison(hosted: &Hosted, range: &str, query: &Query) -> Value {
     let listed = if query.get("page").or(query.get("per_page")).is_some() {
         query.page(&added, DEFAULT_PAGE).0
     } else {
-        &added[added.len().saturating_sub(MOST_COMMITS)..]
+        &added[added.len().saturating_sub(MAX_COMMITS)..]
     };
     let files = (git.diff(base, head).statuses().into_iter())
-        .take(if query.page_number() == 1 { MOST_FILES } else { 0 })
+        .take(if query.page_number() == 1 { MAX_FILES } else { 0 })
         .map(|(name, status)| json!({"filename": name, "status": status}));
     json!({
         "ahead_by": added.len(), "behind_by": removed.len(), "total_commits": added.len(),

@@ -15,9 +15,9 @@ const PAGE: &str = "https://gitlab.com/acme/infra";
 /// The notes that GitLab writes have IDs from this one on.
 const FIRST_SYSTEM_NOTE: usize = 1_000;
 /// The most files in a comparison. This instance has a low limit, because files slow down runs.
-const MOST_FILES: usize = 300;
+const MAX_FILES: usize = 300;
 /// A push's webhook lists only its newest commits.
-const MOST_PUSHED_COMMITS: usize = 20;
+const MAX_PUSHED_COMMITS: usize = 20;
 const DEFAULT_PAGE: usize = 20;
 
 pub(super) fn respond(hosted: &mut Hosted, request: &Request<Bytes>, now: i64) -> Response<Bytes> {
@@ -134,10 +134,10 @@ fn comparison(hosted: &Hosted, query: &Query) -> Value {
     let is_straight = query.get("straight") == Some("true");
     let diff = if is_straight { git.straight_diff(base, head) } else { git.diff(base, head) };
     let files = diff.statuses();
-    let diffs = files.keys().take(MOST_FILES).map(|it| json!({"old_path": it, "new_path": it}));
+    let diffs = files.keys().take(MAX_FILES).map(|it| json!({"old_path": it, "new_path": it}));
     json!({
         "commits": commits, "diffs": diffs.collect::<Value>(),
-        "compare_timeout": files.len() > MOST_FILES,
+        "compare_timeout": files.len() > MAX_FILES,
     })
 }
 
@@ -184,7 +184,7 @@ pub(super) fn webhook(hosted: &Hosted, event: &Event, id: usize) -> ApiRequest {
                 })
             };
             let added = git.added(*before, *after);
-            let listed = &added[added.len().saturating_sub(MOST_PUSHED_COMMITS)..];
+            let listed = &added[added.len().saturating_sub(MAX_PUSHED_COMMITS)..];
             let payload = json!({
                 "ref": "refs/heads/main", "before": sha(*before), "after": sha(*after),
                 "user_username": pusher, "total_commits_count": added.len(),

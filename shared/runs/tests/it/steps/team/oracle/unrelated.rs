@@ -5,7 +5,7 @@ use super::{Oracle, Run};
 use std::collections::BTreeSet;
 
 /// In a longer stretch of commits, the deployment tells only the newest apart.
-const MOST_DISTINCT_COMMITS: usize = 50;
+const MAX_DISTINCT_COMMITS: usize = 50;
 
 /// What the deployment is sure to know about an estate, because runs have reported it.
 #[derive(Default)]
@@ -91,8 +91,7 @@ impl Oracle {
             self.authors_of(&hosted, commit).contains(who)
                 || own.any(|it| git.contains(it.after, commit) && !git.contains(it.before, commit))
         };
-        let distinct =
-            Vec::from_iter(git.history(git.head).into_iter().take(MOST_DISTINCT_COMMITS));
+        let distinct = Vec::from_iter(git.history(git.head).into_iter().take(MAX_DISTINCT_COMMITS));
         let is_involved = |estate: usize, base: usize| {
             let knowledge = &self.estates[estate].knowledge;
             let counts =
