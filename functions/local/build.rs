@@ -1,5 +1,6 @@
-//! Links debug builds at a fixed address. Tests start `plumb` thousands of times, and each start would otherwise relocate
-//! hundreds of thousands of pointers. Release builds stay position-independent.
+//! Links debug builds at a fixed address. Tests start `plumb` thousands of times, and each start
+//! would otherwise relocate hundreds of thousands of pointers. Release builds stay
+//! position-independent.
 
 fn main() {
     let is = |name: &str, value: &str| std::env::var(name).is_ok_and(|it| it == value);

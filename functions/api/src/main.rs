@@ -1,4 +1,5 @@
-//! The API function: handles webhooks, requests, schedules and CloudTrail events, and starts executions.
+//! The API function: handles webhooks, requests, schedules and CloudTrail events, and starts
+//! executions.
 
 use aws_lambda_events::apigw::{ApiGatewayV2httpRequest, ApiGatewayV2httpResponse};
 use aws_lambda_events::encodings::Body;
@@ -70,7 +71,8 @@ async fn start_scans(api: Result<Api<'_>, ApiError>, payload: &Value) -> Result<
             tracing::info!(runs = runs.len(), "drift scan started");
             Ok(Value::Null)
         }
-        // A rate schedule first fires when the stack is created, before its settings can be uploaded.
+        // A rate schedule first fires when the stack is created, before its settings can be
+        // uploaded.
         Err(ApiError::Environment(error))
             if matches!(*error, FunctionEnvironmentError::NoDeployment { .. }) =>
         {

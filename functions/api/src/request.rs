@@ -47,7 +47,8 @@ pub(crate) fn of(event: ApiGatewayV2httpRequest) -> ApiRequest {
     ApiRequest {
         method: context.http.method.to_string(),
         path,
-        // In `queryStringParameters`, a comma in a value cannot be told from one that joins repeated parameters.
+        // In `queryStringParameters`, a comma in a value cannot be told from one that joins
+        // repeated parameters.
         query: run_api::parse_query(event.raw_query_string.as_deref().unwrap_or_default()),
         headers,
         body: body.into(),

@@ -15,7 +15,8 @@ impl Trigger {
         if let Some(messages) = payload["Records"].as_array() {
             return Trigger::CloudTrail(messages.iter().map(event_in).collect());
         }
-        // CloudTrail's events about EventBridge and its scheduler have the same sources as a schedule.
+        // CloudTrail's events about EventBridge and its scheduler have the same sources as a
+        // schedule.
         if payload["detail-type"].as_str().is_some_and(|kind| kind.ends_with("via CloudTrail")) {
             return Trigger::CloudTrail(vec![payload]);
         }

@@ -1,4 +1,5 @@
-//! Code that every invocation shares: its deadline, its log lines, and the errors that the state machine sees.
+//! Code that every invocation shares: its deadline, its log lines, and the errors that the state
+//! machine sees.
 
 use crate::metrics::StepMetrics;
 use engine_model::environment::clock::Clock;
@@ -16,11 +17,12 @@ use tracing::Instrument;
 /// The time that is reserved at the end of an invocation for sending the response.
 const RESERVE: SignedDuration = SignedDuration::from_secs(2);
 
-/// An error that is returned to the state machine. Details go only to the log, because more people can read execution
-/// histories.
+/// An error that is returned to the state machine. Details go only to the log, because more people
+/// can read execution histories.
 #[derive(Debug)]
 pub enum Failure {
-    /// A service did not respond, or a write conflicted with another. The state machine retries the step.
+    /// A service did not respond, or a write conflicted with another. The state machine retries the
+    /// step.
     Unavailable,
     /// A user cancelled the run. The state machine catches this error by name and does not retry.
     Cancelled,
@@ -64,7 +66,8 @@ impl<'a> From<&'a Context> for Origin<'a> {
     }
 }
 
-/// The deadline of an invocation. A short invocation starts new work only in the first half of its time.
+/// The deadline of an invocation. A short invocation starts new work only in the first half of its
+/// time.
 pub fn deadline(context: &Context, clock: &dyn Clock) -> Deadline {
     let now = clock.now();
     let given = i64::try_from(context.deadline).ok();

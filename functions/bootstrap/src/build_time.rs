@@ -1,10 +1,12 @@
-//! The time that a step has in a build. CodeBuild gives the builds of a new account 45 minutes, whatever their project says.
+//! The time that a step has in a build. CodeBuild gives the builds of a new account 45 minutes,
+//! whatever their project says.
 
 use run_model::runner::BuildTimeout;
 use serde::Deserialize;
 use std::time::Duration;
 
-/// The part of a build's timeout that is reserved for provisioning, downloading the function, and reporting the result.
+/// The part of a build's timeout that is reserved for provisioning, downloading the function, and
+/// reporting the result.
 const OVERHEAD: Duration = Duration::from_secs(5 * 60);
 /// The part of [`OVERHEAD`] that is still needed after the step has started.
 const RESERVE: Duration = Duration::from_secs(2 * 60);

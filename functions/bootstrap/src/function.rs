@@ -1,4 +1,5 @@
-//! The process-wide state of a Lambda function: its environment, scratch directory and AWS credentials.
+//! The process-wide state of a Lambda function: its environment, scratch directory and AWS
+//! credentials.
 
 use crate::WATCHDOG;
 use async_trait::async_trait;
@@ -23,12 +24,14 @@ use tokio::sync::OnceCell;
 
 /// The name of the function's scratch directory.
 const SCRATCH: &str = "plumbline";
-/// The default disk budget for provider packages, in bytes: half of Lambda's smallest ephemeral storage.
+/// The default disk budget for provider packages, in bytes: half of Lambda's smallest ephemeral
+/// storage.
 const PACKAGE_ROOM: u64 = 256 << 20;
 /// Overrides the disk budget for provider packages, in megabytes.
 const PACKAGE_ROOM_VARIABLE: &str = "PLUMB_PROVIDER_STORAGE_MB";
 
-/// The state that a function keeps between invocations: only clients, and caches that are keyed by digest.
+/// The state that a function keeps between invocations: only clients, and caches that are keyed by
+/// digest.
 pub struct Function {
     /// The settings and clients that handlers use.
     pub environment: FunctionEnvironment,
@@ -65,7 +68,8 @@ impl Function {
         Function { environment, store_environment, _scratch_lock: scratch_lock }
     }
 
-    /// Empties `HOME` and `TMPDIR`, so that no run finds the files of an earlier one in a warm sandbox.
+    /// Empties `HOME` and `TMPDIR`, so that no run finds the files of an earlier one in a warm
+    /// sandbox.
     pub(crate) fn begin_invocation(&self) -> Result<(), String> {
         let emptied = StepFolder::in_scratch(&self.environment.scratch).reset();
         emptied.map_err(|error| format!("cannot empty the step's temporary directory: {error}"))
@@ -82,7 +86,8 @@ impl Function {
     }
 }
 
-/// Runs a program that a step has put on its `PATH`. The process has the environment of the provider that started it.
+/// Runs a program that a step has put on its `PATH`. The process has the environment of the
+/// provider that started it.
 pub(crate) fn run_built_in(arguments: &[OsString]) -> ExitCode {
     let environment: Vec<(OsString, OsString)> = std::env::vars_os().collect();
     let call = Call::new(std::env::current_dir().unwrap_or_default(), arguments, &environment);
@@ -90,8 +95,9 @@ pub(crate) fn run_built_in(arguments: &[OsString]) -> ExitCode {
     built_in::print(reply, std::io::stdout(), std::io::stderr())
 }
 
-/// Locks the first scratch directory that no other process holds. In Lambda every function gets the same path, which
-/// plans rely on. Lambda emulators run several functions on one machine, and each needs its own directory.
+/// Locks the first scratch directory that no other process holds. In Lambda every function gets the
+/// same path, which plans rely on. Lambda emulators run several functions on one machine, and each
+/// needs its own directory.
 fn take_scratch() -> (PathBuf, Option<File>) {
     let mut number = 0;
     loop {

@@ -1,5 +1,5 @@
-//! The entry point of every Lambda function: sets up logging and the runtime, and serves invocations. No other function
-//! code reads the process's environment.
+//! The entry point of every Lambda function: sets up logging and the runtime, and serves
+//! invocations. No other function code reads the process's environment.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 
@@ -37,8 +37,8 @@ use tracing_subscriber::util::SubscriberInitExt;
 /// The hidden argument that runs this program as the watchdog of its provider processes.
 const WATCHDOG: &str = "__watchdog";
 
-/// The log target of providers' own output. It is not logged, because it may contain secrets. A provider's error
-/// includes the last lines of it.
+/// The log target of providers' own output. It is not logged, because it may contain secrets. A
+/// provider's error includes the last lines of it.
 const PROVIDER_LOG_TARGET: &str = "provider";
 
 /// Sets up logging to standard output, with one line of JSON for each event.
@@ -50,8 +50,8 @@ fn log() {
     tracing_subscriber::registry().with(lines.with_filter(log_filter)).init();
 }
 
-/// Serves a step either as a Lambda function or, if the CodeBuild buildspec has started this program, once in that
-/// build.
+/// Serves a step either as a Lambda function or, if the CodeBuild buildspec has started this
+/// program, once in that build.
 pub fn serve_step<I, A>(
     step: impl AsyncFn(&FunctionEnvironment, I, &Runner) -> Result<A, StepError>,
 ) -> ExitCode

@@ -1,5 +1,6 @@
-//! Runs one step in a CodeBuild build instead of a Lambda invocation. The buildspec in `template.yaml` downloads the function and
-//! starts it as `bootstrap long-runner CONFIGURATION ANSWER`.
+//! Runs one step in a CodeBuild build instead of a Lambda invocation. The buildspec in
+//! `template.yaml` downloads the function and starts it as
+//! `bootstrap long-runner CONFIGURATION ANSWER`.
 
 use crate::answering::{Origin, observed_step};
 use crate::{Function, build_time};
@@ -18,8 +19,8 @@ use std::time::Duration;
 
 /// The argument with which the buildspec starts a function.
 pub(crate) const START: &str = "long-runner";
-/// The hidden argument with which the program then re-executes itself, with the Lambda function's environment
-/// variables.
+/// The hidden argument with which the program then re-executes itself, with the Lambda function's
+/// environment variables.
 pub(crate) const RUN_STEP: &str = "__long-step";
 
 /// The timeout of a build in minutes. It is empty if the stack has no long runner.
@@ -40,8 +41,9 @@ fn requested_minutes(environment: &FunctionEnvironment) -> Option<u16> {
     environment.variables.get(TIMEOUT_VARIABLE)?.parse().ok()
 }
 
-/// Replaces this process with one that has the environment variables of the Lambda function. `configuration` is the file with
-/// the function's `Configuration` as `GetFunction` returns it. Returns only on failure.
+/// Replaces this process with one that has the environment variables of the Lambda function.
+/// `configuration` is the file with the function's `Configuration` as `GetFunction` returns it.
+/// Returns only on failure.
 pub(crate) fn start(configuration: &Path, answer: &OsStr) -> Result<(), String> {
     let variables = function_variables(configuration)
         .map_err(|error| format!("cannot read {}: {error}", configuration.display()))?;
@@ -61,7 +63,8 @@ fn function_variables(configuration: &Path) -> Result<BTreeMap<String, String>, 
         .map_err(|_| "Environment.Variables is missing".to_owned())
 }
 
-/// Runs the step and writes its answer to a file. An error fails the build, which the state machine then retries.
+/// Runs the step and writes its answer to a file. An error fails the build, which the state machine
+/// then retries.
 pub(crate) async fn run_step<A: Borrow<StepAnswer> + serde::Serialize>(
     function: &Function,
     answer_file: &Path,

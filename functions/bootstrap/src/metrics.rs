@@ -1,8 +1,8 @@
-//! Step metrics in CloudWatch's embedded metric format: CloudWatch extracts them from a log line, so they need no API
-//! call.
+//! Step metrics in CloudWatch's embedded metric format: CloudWatch extracts them from a log line,
+//! so they need no API call.
 //!
-//! They have no dimensions, because each dimension value is billed as a separate metric. The log line still names the
-//! function and the estate.
+//! They have no dimensions, because each dimension value is billed as a separate metric. The log
+//! line still names the function and the estate.
 
 use run_step::workload::Workload;
 use serde_json::{Value, json};

@@ -98,7 +98,8 @@ pub(crate) fn without_repeated_offer(verdict: &Verdict) -> Verdict {
 }
 
 impl PlanAdvice {
-    /// Runs the checks of the plan with this advice. Pass their verdicts to [`PlanAdvice::combine_offers`].
+    /// Runs the checks of the plan with this advice. Pass their verdicts to
+    /// [`PlanAdvice::combine_offers`].
     pub(crate) fn scope<F: Future>(&self, checks: F) -> impl Future<Output = F::Output> + use<F> {
         remedy::scope(Some(Arc::new(self.clone())), checks)
     }
@@ -129,7 +130,8 @@ impl PlanAdvice {
         (verdict.remedy == Some(offer)).then_some(finding)
     }
 
-    /// The command that applies the plan, accepting `findings` in addition to those of this invocation.
+    /// The command that applies the plan, accepting `findings` in addition to those of this
+    /// invocation.
     fn apply(&self, findings: &[String]) -> String {
         let mut seen = HashSet::new();
         let accepted = self.accepted.iter().chain(findings).filter(|finding| seen.insert(*finding));

@@ -1,4 +1,5 @@
-//! Starts the locked providers in the background, while a plan loads its configuration and opens its store.
+//! Starts the locked providers in the background, while a plan loads its configuration and opens
+//! its store.
 
 use crate::session::Session;
 use engine_model::saved_plan::LockedProvider;
@@ -17,7 +18,8 @@ pub(crate) struct EarlyProviders {
 }
 
 impl EarlyProviders {
-    /// Returns `None` if the lock file or the CLI configuration is invalid. Loading the configuration reports that.
+    /// Returns `None` if the lock file or the CLI configuration is invalid. Loading the
+    /// configuration reports that.
     pub(crate) fn start(session: &Session) -> Option<EarlyProviders> {
         let locks = session.directory.locks().ok()?;
         let providers = session.providers(&locks).ok()?;

@@ -1,4 +1,5 @@
-//! Lets tests kill the process at a chosen write, and skip the waits of schedules. Release builds do not contain this code.
+//! Lets tests kill the process at a chosen write, and skip the waits of schedules. Release builds
+//! do not contain this code.
 
 use crate::environment::ProcessEnvironment;
 use engine_model::environment::clock::Clock;
@@ -37,7 +38,8 @@ pub(crate) fn with_kill_point(
     store
 }
 
-/// The clock of schedules. If `PLUMB_TEST_FAST_SCHEDULES` is set, its time passes only in sleeps, and five minutes take a second.
+/// The clock of schedules. If `PLUMB_TEST_FAST_SCHEDULES` is set, its time passes only in sleeps,
+/// and five minutes take a second.
 #[cfg(debug_assertions)]
 pub(crate) fn clock_of_schedules(
     clock: Arc<dyn Clock>,

@@ -120,7 +120,8 @@ pub(crate) async fn leave_pointer(
     Ok(Box::pin(handover::leave_pointer(backend, held, estate, &store, mirrored)).await)
 }
 
-/// Names the records' new store in the pointer, if Terraform's state has one to them. An outdated pointer still protects the records.
+/// Names the records' new store in the pointer, if Terraform's state has one to them. An outdated
+/// pointer still protects the records.
 pub(crate) async fn update_pointer(session: &Session, estate: &Estate) -> Result<(), Failure> {
     let settings = session.estate_backend()?;
     let pointer = content(session, &settings).await.and_then(|file| Pointer::find(&file));

@@ -1,4 +1,5 @@
-//! Loads the working directory's configuration, with the variable values that its module sources depend on.
+//! Loads the working directory's configuration, with the variable values that its module sources
+//! depend on.
 
 use crate::failure::Failure;
 use crate::project;
@@ -13,8 +14,8 @@ use std::path::Path;
 use values::remedy::PLUMB;
 
 impl Session {
-    /// The inputs for loading and installing modules. A module can be validated outside any estate, so a problem with
-    /// `plumb.toml` is left to the commands that need an estate.
+    /// The inputs for loading and installing modules. A module can be validated outside any estate,
+    /// so a problem with `plumb.toml` is left to the commands that need an estate.
     pub(crate) fn load_inputs(&self) -> LoadInputs<'_> {
         let mut inputs = LoadInputs::new(&*self.directory.files);
         inputs.variables = VariableInputs {

@@ -1,7 +1,8 @@
 //! Lets commands find the `plumb serve` that is running for their repository.
 //!
-//! The server writes its address to a file and keeps that file locked. A file that is not locked is ignored, so a token never
-//! goes to an address that a killed server left behind or that somebody committed.
+//! The server writes its address to a file and keeps that file locked. A file that is not locked is
+//! ignored, so a token never goes to an address that a killed server left behind or that somebody
+//! committed.
 
 use crate::failure::Failure;
 use crate::project;
@@ -32,8 +33,8 @@ pub(crate) fn is_set_up(session: &Session) -> bool {
     })
 }
 
-/// Whether a project with records in S3 is used with `plumb serve`, and not with a stack: it has the prefix that `plumb setup` gives
-/// a server, or this clone has only a server's settings.
+/// Whether a project with records in S3 is used with `plumb serve`, and not with a stack: it has
+/// the prefix that `plumb setup` gives a server, or this clone has only a server's settings.
 pub(crate) fn is_chosen(root: &Path, project: &Project) -> bool {
     matches!(&project.store, StoreTable::S3(table) if table.prefix.starts_with(RECORDS_PREFIX))
         || folder(root).join(OBJECT).exists() && !root.join(STORE).join(OBJECT).exists()

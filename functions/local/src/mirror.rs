@@ -34,7 +34,8 @@ const CHANGING: [&str; 14] = [
     "untaint",
 ];
 
-/// The estate and its mirror, if it has both and the command may change records. The command reports any other problem.
+/// The estate and its mirror, if it has both and the command may change records. The command
+/// reports any other problem.
 async fn mirrored(session: &Session, command: &str) -> Option<(Estate, MirrorTable)> {
     if !CHANGING.contains(&command) {
         return None;
@@ -44,7 +45,8 @@ async fn mirrored(session: &Session, command: &str) -> Option<(Estate, MirrorTab
     Some((estate, table))
 }
 
-/// Recognizes a mirror that an earlier version wrote, while it still matches the records. [`keep_after`] reports failures.
+/// Recognizes a mirror that an earlier version wrote, while it still matches the records.
+/// [`keep_after`] reports failures.
 pub(crate) async fn recognize_before(session: &Session, command: &str) {
     if let Some((estate, table)) = mirrored(session, command).await
         && !table.is_backend()
@@ -55,7 +57,8 @@ pub(crate) async fn recognize_before(session: &Session, command: &str) {
     }
 }
 
-/// Updates the mirror after a command. A failure is only a warning, because the command's changes are recorded.
+/// Updates the mirror after a command. A failure is only a warning, because the command's changes
+/// are recorded.
 pub(crate) async fn keep_after(session: &Session, command: &str) {
     let Some((estate, table)) = mirrored(session, command).await else { return };
     let Ok(terraform) = session.terraform_state() else { return };

@@ -77,7 +77,8 @@ impl LocatedProject {
         self.estate.settings.clone().unwrap_or_default()
     }
 
-    /// The backend settings that `plumb.toml` gives the estate. `kind` is the type of its backend block, if it has one.
+    /// The backend settings that `plumb.toml` gives the estate. `kind` is the type of its backend
+    /// block, if it has one.
     ///
     /// # Errors
     /// If a backend file is unreadable or invalid, or there are settings and no block.

@@ -202,7 +202,8 @@ impl Reporter {
         let _ = write(&mut out).and_then(|()| out.flush());
     }
 
-    /// Prints errors to standard error and warnings with the other messages, or all of them to the JSON stream.
+    /// Prints errors to standard error and warnings with the other messages, or all of them to the
+    /// JSON stream.
     pub(crate) fn diagnostics(&self, diagnostics: &Diagnostics, sources: &Sources) {
         if diagnostics.is_empty() {
             return;

@@ -1,5 +1,6 @@
-//! SIGINT and SIGTERM: the first lets changes in flight finish, and the second cancels them. SIGTERM announces a kill, so it
-//! also cancels them by itself after a few seconds. SIGHUP counts as SIGTERM, unless it is ignored.
+//! SIGINT and SIGTERM: the first lets changes in flight finish, and the second cancels them.
+//! SIGTERM announces a kill, so it also cancels them by itself after a few seconds. SIGHUP counts
+//! as SIGTERM, unless it is ignored.
 
 use crate::reporter::{Reporter, to_stderr};
 use crate::terminal;
@@ -8,7 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::signal::unix::{Signal as Listener, SignalKind, signal};
 
-/// How long changes in flight may go on after SIGTERM. Docker kills a process after 10 seconds, and Kubernetes after 30.
+/// How long changes in flight may go on after SIGTERM. Docker kills a process after 10 seconds, and
+/// Kubernetes after 30.
 const GRACE: Duration = Duration::from_secs(5);
 
 /// How long cancelled calls may go on after SIGHUP, which no kill or second signal follows. It is
@@ -136,7 +138,8 @@ pub(crate) fn listen(stop: Stop, reporter: Arc<Reporter>, words: Words) {
     });
 }
 
-/// Lets a command that holds Terraform's lock finish after one signal, so that it releases the lock. The second ends the process.
+/// Lets a command that holds Terraform's lock finish after one signal, so that it releases the
+/// lock. The second ends the process.
 pub(crate) fn defer() {
     exit_at_second(
         Stop::new(),

@@ -41,7 +41,8 @@ impl WorkingCopy {
         Some(WorkingCopy { cache, unit })
     }
 
-    /// Makes sure that records can be kept outside the cache, and moves out those that an earlier version left there.
+    /// Makes sure that records can be kept outside the cache, and moves out those that an earlier
+    /// version left there.
     ///
     /// # Errors
     /// If the unit is not known, or the records cannot be moved.
@@ -71,8 +72,9 @@ impl WorkingCopy {
     }
 }
 
-/// The unit that a copy was made from: the parent of the cache, if the copy is named after it or has the same Terragrunt
-/// configuration. Several units can share a cache, and confusing them would mix their records.
+/// The unit that a copy was made from: the parent of the cache, if the copy is named after it or
+/// has the same Terragrunt configuration. Several units can share a cache, and confusing them would
+/// mix their records.
 fn unit_of(directory: &Path, cache: &Path) -> Option<PathBuf> {
     let unit = cache.parent()?;
     // This also holds for the outdated copy in which Terragrunt reads a dependency's outputs.
@@ -80,7 +82,8 @@ fn unit_of(directory: &Path, cache: &Path) -> Option<PathBuf> {
     if directory.starts_with(cache.join(name)) {
         return Some(unit.to_owned());
     }
-    // To read a dependency's outputs, Terragrunt puts only the backend into a folder directly in the cache.
+    // To read a dependency's outputs, Terragrunt puts only the backend into a folder directly in
+    // the cache.
     let is_for_outputs = directory.parent() == Some(cache);
     let is_copy = |name: &&str| {
         std::fs::read(unit.join(name)).is_ok_and(|original| {
@@ -90,7 +93,8 @@ fn unit_of(directory: &Path, cache: &Path) -> Option<PathBuf> {
     CONFIGURATIONS.iter().any(is_copy).then(|| unit.to_owned())
 }
 
-/// Whether Terragrunt may have started this process. It sets no variable, and asks for the version in the unit's directory.
+/// Whether Terragrunt may have started this process. It sets no variable, and asks for the version
+/// in the unit's directory.
 pub(crate) fn may_be_caller(directory: &Path) -> bool {
     let parent = std::os::unix::process::parent_id();
     CONFIGURATIONS.iter().any(|name| directory.join(name).is_file())

@@ -51,7 +51,8 @@ pub(crate) async fn values(
     values_for(session, source, arguments, input, |_| true).await
 }
 
-/// Like [`values`], but only the variables that `is_needed` selects are prompted for or reported as missing.
+/// Like [`values`], but only the variables that `is_needed` selects are prompted for or reported as
+/// missing.
 ///
 /// # Errors
 /// As [`values`].

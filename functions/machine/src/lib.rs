@@ -5,7 +5,8 @@ use engine_model::environment::random::Random;
 use jiff::Timestamp;
 use std::time::Duration;
 
-/// The system's wall clock, and a monotonic clock that keeps counting while the machine is suspended.
+/// The system's wall clock, and a monotonic clock that keeps counting while the machine is
+/// suspended.
 pub struct WallClock;
 
 impl Clock for WallClock {

@@ -1,5 +1,5 @@
-//! The report function: orders runs across estates, renders their plans, starts drift checks for CloudTrail events, and
-//! sends notifications.
+//! The report function: orders runs across estates, renders their plans, starts drift checks for
+//! CloudTrail events, and sends notifications.
 
 use bootstrap::{Failure, Function, observed_response};
 use lambda_runtime::LambdaEvent;

@@ -1,7 +1,8 @@
-//! The engine, under the Rust paths that releases have offered: from configuration, records and providers to a plan, and from a
-//! plan to changes.
+//! The engine, under the Rust paths that releases have offered: from configuration, records and
+//! providers to a plan, and from a plan to changes.
 //!
-//! The code is in the internal crates `engine_model`, `engine_transaction`, `engine_evaluate`, `engine_plan` and `engine_apply`.
+//! The code is in the internal crates `engine_model`, `engine_transaction`, `engine_evaluate`,
+//! `engine_plan` and `engine_apply`.
 
 mod compat;
 
@@ -50,7 +51,8 @@ pub mod editing {
     };
 }
 
-/// The engine's dependencies: clock, randomness, files, hooks and the stop signal. It accesses none of them directly.
+/// The engine's dependencies: clock, randomness, files, hooks and the stop signal. It accesses none
+/// of them directly.
 pub mod environment {
     pub use engine_model::environment::Environment;
 
@@ -129,7 +131,8 @@ pub mod object {
 pub mod plan {
     pub use engine_model::plan::{ImportKey, Plan, PlanMode, RefreshedInstance, Schemas, Seen};
 
-    /// The action invocations of a plan. An action is a provider operation that changes no resource.
+    /// The action invocations of a plan. An action is a provider operation that changes no
+    /// resource.
     pub mod actions {
         pub use engine_model::plan::actions::{
             ActionInvocation, ActionInvocations, InvocationTrigger, LifecycleTrigger,
@@ -144,15 +147,15 @@ pub mod plan {
         };
     }
 
-    /// Records which instances were *clean* in their last plan (no drift and no change), and with which inputs. A plan with
-    /// `-refresh=changed` skips those whose inputs are the same.
+    /// Records which instances were *clean* in their last plan (no drift and no change), and with
+    /// which inputs. A plan with `-refresh=changed` skips those whose inputs are the same.
     pub mod clean {
         pub use engine_apply::context::observing::{ObservedPlan, Skipped};
         pub use engine_model::plan::clean::{CleanIndex, RefreshScope};
     }
 
-    /// Deferral, which leaves changes that cannot be planned yet to a later plan, together with their
-    /// dependents.
+    /// Deferral, which leaves changes that cannot be planned yet to a later plan, together with
+    /// their dependents.
     pub mod deferral {
         pub use engine_model::plan::deferral::{
             Deferral, DeferralReason, Deferred, DeferredChanges, reason_of,

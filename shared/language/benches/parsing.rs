@@ -1,4 +1,5 @@
-//! Measures parsing 10 MB of configuration in 100 000 blocks. The target is below 0.5 s of CPU and 150 MB.
+//! Measures parsing 10 MB of configuration in 100 000 blocks. The target is below 0.5 s of CPU and
+//! 150 MB.
 //!
 //! `cargo bench -p language --bench parsing`
 
@@ -40,7 +41,8 @@ fn main() {
 /// This process's CPU time in seconds, accurate to a hundredth, if the system reports it.
 fn cpu_time() -> Option<f64> {
     let status = std::fs::read_to_string("/proc/self/stat").ok()?;
-    // Field 3 is the first after the name in parentheses. Fields 14 and 15 are the user and system times.
+    // Field 3 is the first after the name in parentheses. Fields 14 and 15 are the user and system
+    // times.
     let fields: Vec<&str> = status.rsplit_once(')')?.1.split_whitespace().collect();
     let ticks = |at: usize| fields.get(at)?.parse::<f64>().ok();
     Some((ticks(11)? + ticks(12)?) / 100.0)

@@ -180,7 +180,8 @@ impl Diagnostic {
         self
     }
 
-    /// Adds the values that the failed expression referred to, as pairs such as `var.x` and `is "abc"`.
+    /// Adds the values that the failed expression referred to, as pairs such as `var.x` and
+    /// `is "abc"`.
     #[must_use]
     pub fn with_values(mut self, values: Vec<(String, String)>) -> Self {
         self.expression.get_or_insert_default().values.extend(values);
@@ -201,7 +202,8 @@ impl Diagnostic {
         self
     }
 
-    /// Marks the diagnostic as a failed custom condition of `object`, and records its current severity.
+    /// Marks the diagnostic as a failed custom condition of `object`, and records its current
+    /// severity.
     #[must_use]
     pub fn of_condition(mut self, module: &ModuleInstance, object: Checkable) -> Self {
         let found = self.severity;
@@ -259,8 +261,8 @@ impl Diagnostics {
         self.0.len()
     }
 
-    /// Moves the diagnostics from index `from` onwards to index `to`. The parser finds an outer error last but reports
-    /// it first.
+    /// Moves the diagnostics from index `from` onwards to index `to`. The parser finds an outer
+    /// error last but reports it first.
     pub(crate) fn move_to(&mut self, from: usize, to: usize) {
         if to < from && from < self.0.len() {
             let length = self.0.len() - from;
@@ -278,8 +280,8 @@ impl Diagnostics {
         self.0.iter_mut()
     }
 
-    /// Sorts for display: warnings before errors, then those without a location first, then by the file's directory
-    /// depth, its name and the position in it. Ties keep their order.
+    /// Sorts for display: warnings before errors, then those without a location first, then by the
+    /// file's directory depth, its name and the position in it. Ties keep their order.
     #[must_use]
     pub fn sorted(mut self, sources: &Sources) -> Self {
         self.0.sort_by_cached_key(|diagnostic| {

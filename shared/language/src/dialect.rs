@@ -8,7 +8,8 @@ use values::address::ProviderAddress;
 
 use crate::files::{FileKind, FileSystem};
 
-/// The program whose rules a configuration follows. All modules of a configuration have the same dialect.
+/// The program whose rules a configuration follows. All modules of a configuration have the same
+/// dialect.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 #[allow(missing_docs, reason = "some names need no comment")]
@@ -18,7 +19,8 @@ pub enum Dialect {
     OpenTofu,
 }
 
-/// The suffixes of one kind of file: Terraform's, and the OpenTofu suffix that takes precedence over it.
+/// The suffixes of one kind of file: Terraform's, and the OpenTofu suffix that takes precedence
+/// over it.
 pub(crate) type Suffixes = [(&'static str, &'static str); 2];
 
 pub(crate) const MODULE_FILES: Suffixes = [(".tf", ".tofu"), (".tf.json", ".tofu.json")];
@@ -31,8 +33,8 @@ const LOCK_FILE: &str = ".terraform.lock.hcl";
 pub(crate) const HOW_TO_SELECT_OPENTOFU: &str = "If this configuration is for OpenTofu, set dialect = \"opentofu\" under [language] in plumb.toml.";
 
 impl Dialect {
-    /// Detects the dialect of the root module in `files`: OpenTofu if it has a `.tofu` file, or if its lock file has a provider
-    /// from OpenTofu's registry.
+    /// Detects the dialect of the root module in `files`: OpenTofu if it has a `.tofu` file, or if
+    /// its lock file has a provider from OpenTofu's registry.
     pub fn detect(files: &dyn FileSystem) -> Dialect {
         let entries = files.read_directory(Path::new(".")).unwrap_or_default();
         let has_tofu_file = entries.iter().any(|entry| {
@@ -92,7 +94,8 @@ impl Dialect {
             })
     }
 
-    /// The names in a directory that are read as files of one kind. In OpenTofu, `main.tofu` replaces `main.tf`.
+    /// The names in a directory that are read as files of one kind. In OpenTofu, `main.tofu`
+    /// replaces `main.tf`.
     pub(crate) fn select_files(self, names: &[String], suffixes: &Suffixes) -> Vec<String> {
         let present: HashSet<&str> = names.iter().map(String::as_str).collect();
         let is_replaced = |name: &str| {

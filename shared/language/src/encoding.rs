@@ -1,7 +1,7 @@
 //! The character encodings that editors and shells save files in.
 //!
-//! UTF-8 and UTF-16 can be recognized from a file's first bytes. Single-byte encodings such as Windows-1252 cannot be
-//! distinguished from each other, so they are rejected instead of guessed.
+//! UTF-8 and UTF-16 can be recognized from a file's first bytes. Single-byte encodings such as
+//! Windows-1252 cannot be distinguished from each other, so they are rejected instead of guessed.
 
 use crate::diagnostics::Diagnostic;
 use crate::source::{BYTE_ORDER_MARK, FileId, Sources, Span};
@@ -36,8 +36,8 @@ enum Encoding {
     Utf32,
 }
 
-/// Without a byte-order mark, the zero bytes of the first character give the encoding away: every format that is read starts
-/// with an ASCII character.
+/// Without a byte-order mark, the zero bytes of the first character give the encoding away: every
+/// format that is read starts with an ASCII character.
 fn detect(bytes: &[u8]) -> Encoding {
     match bytes {
         [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => Encoding::Utf32,
@@ -85,8 +85,9 @@ pub fn read_to_string(path: &Path) -> io::Result<String> {
 
 const SUMMARY: &str = "Invalid character encoding";
 
-/// The error for a source file in UTF-16 or UTF-32, which Terraform rejects too. Its text is withheld from diagnostics, because
-/// it would be garbled and secrets in it would not be recognized.
+/// The error for a source file in UTF-16 or UTF-32, which Terraform rejects too. Its text is
+/// withheld from diagnostics, because it would be garbled and secrets in it would not be
+/// recognized.
 pub(crate) fn wide_source_error(sources: &Sources, file: FileId) -> Option<Diagnostic> {
     let name = match detect(&sources.text(file)) {
         Encoding::Utf8 => return None,

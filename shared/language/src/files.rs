@@ -1,5 +1,5 @@
-//! The file system that configuration is read from. It is a trait, so that files can come from a disk, a source archive
-//! or memory.
+//! The file system that configuration is read from. It is a trait, so that files can come from a
+//! disk, a source archive or memory.
 
 mod confined;
 #[doc(hidden)]
@@ -73,7 +73,8 @@ pub fn starting_directory<'a>(files: &'a dyn FileSystem, working: &'a Path) -> &
 pub struct DirectoryEntry {
     /// The file name, without the directory.
     pub name: OsString,
-    /// The kind of file. A symbolic link has the kind of its target, or [`FileKind::Other`] if it is broken.
+    /// The kind of file. A symbolic link has the kind of its target, or [`FileKind::Other`] if it
+    /// is broken.
     pub kind: FileKind,
 }
 
@@ -161,7 +162,8 @@ impl FileSystem for Disk {
 
 /// An in-memory file system, for tests and for unpacked source archives.
 ///
-/// `.` and `..` are resolved lexically before paths are compared. A directory exists if there is a file below it.
+/// `.` and `..` are resolved lexically before paths are compared. A directory exists if there is a
+/// file below it.
 #[derive(Debug, Clone, Default)]
 pub struct Memory {
     files: BTreeMap<PathBuf, Vec<u8>>,

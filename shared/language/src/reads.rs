@@ -14,8 +14,9 @@ use crate::syntax::is_identifier;
 pub struct Read {
     /// The referenced object.
     pub subject: Subject,
-    /// The path to the part that was read: attributes, and indexes as far as they were known. Empty for the whole
-    /// object. For a resource or module call it starts with the instance key, if one was used.
+    /// The path to the part that was read: attributes, and indexes as far as they were known. Empty
+    /// for the whole object. For a resource or module call it starts with the instance key, if one
+    /// was used.
     pub path: Vec<ReadStep>,
     /// Whether that part's value was read, or only its keys.
     pub extent: Extent,
@@ -42,7 +43,8 @@ pub enum ReadStep {
 }
 
 impl ReadStep {
-    /// Makes the next step of a path stand for every element, because its position does not say which one was read.
+    /// Makes the next step of a path stand for every element, because its position does not say
+    /// which one was read.
     pub(crate) const ANY: ReadStep = ReadStep::Index(u64::MAX);
 
     /// If a path starts at every element of a collection, the steps within those elements.
@@ -55,16 +57,17 @@ impl ReadStep {
 
 /// The reads of an evaluation, in order.
 ///
-/// For a conditional, only the reads of the branch taken are kept, or those of both if the condition is unknown. The
-/// reads of failed `try` and `can` attempts are kept, because the failure affects the result too.
+/// For a conditional, only the reads of the branch taken are kept, or those of both if the
+/// condition is unknown. The reads of failed `try` and `can` attempts are kept, because the failure
+/// affects the result too.
 #[derive(Clone, Debug, Default)]
 pub struct ReadLog {
     reads: Vec<Read>,
     sensitive: SensitiveReads,
 }
 
-/// The objects and paths whose values an evaluation passed to `sensitive`, or to an argument that a schema declares
-/// sensitive or write-only. They need not be sensitive themselves.
+/// The objects and paths whose values an evaluation passed to `sensitive`, or to an argument that a
+/// schema declares sensitive or write-only. They need not be sensitive themselves.
 pub type SensitiveReads = HashSet<(Subject, Vec<ReadStep>)>;
 
 /// A position in a [`ReadLog`].
@@ -75,14 +78,15 @@ pub(crate) struct ReadMark(usize);
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct OpenRead(usize);
 
-/// The reads of an expression, grouped by the part of its value that they affect. Code that uses only one attribute of
-/// the value then depends only on that attribute's reads and the common ones.
+/// The reads of an expression, grouped by the part of its value that they affect. Code that uses
+/// only one attribute of the value then depends only on that attribute's reads and the common ones.
 #[derive(Clone, Debug, Default)]
 pub struct PartReads {
-    /// The reads that affect every part. For an object constructor, those of its computed keys; for any other
-    /// expression, all reads.
+    /// The reads that affect every part. For an object constructor, those of its computed keys; for
+    /// any other expression, all reads.
     pub common: PartLog,
-    /// The additional reads of each attribute of an object constructor. `None` for any other expression.
+    /// The additional reads of each attribute of an object constructor. `None` for any other
+    /// expression.
     pub attributes: Option<BTreeMap<Arc<str>, PartLog>>,
     /// The reads, of any part, whose values ended up in a sensitive value or argument.
     pub sensitive: SensitiveReads,
@@ -93,8 +97,8 @@ pub struct PartReads {
 pub struct PartLog {
     /// The reads, in order.
     pub reads: Vec<Read>,
-    /// The index in `reads` of the read that this part is an unchanged copy of, if any. A path into this part is then
-    /// the same path into that read.
+    /// The index in `reads` of the read that this part is an unchanged copy of, if any. A path into
+    /// this part is then the same path into that read.
     pub alias: Option<usize>,
 }
 
@@ -105,8 +109,8 @@ impl PartReads {
         std::iter::once(&self.common).chain(attributes).flat_map(|part| &part.reads)
     }
 
-    /// Moves all reads into `common`. Use it for a value that is derived from this one as a whole, so that their parts
-    /// no longer correspond.
+    /// Moves all reads into `common`. Use it for a value that is derived from this one as a whole,
+    /// so that their parts no longer correspond.
     #[must_use]
     pub fn merged(self) -> PartReads {
         let mut reads = self.common.reads;
@@ -165,13 +169,14 @@ impl ReadLog {
         self.sensitive.extend(other.sensitive);
     }
 
-    /// Removes and returns the set of reads whose values ended up in a sensitive value or argument. They stay in the
-    /// log as ordinary reads.
+    /// Removes and returns the set of reads whose values ended up in a sensitive value or argument.
+    /// They stay in the log as ordinary reads.
     pub fn take_sensitive(&mut self) -> SensitiveReads {
         std::mem::take(&mut self.sensitive)
     }
 
-    /// Records that the values read between two log positions ended up in a sensitive value or argument.
+    /// Records that the values read between two log positions ended up in a sensitive value or
+    /// argument.
     pub(crate) fn mark_sensitive(&mut self, from: ReadMark, to: ReadMark) {
         let reads = self.reads.get(from.0..to.0).unwrap_or_default();
         self.sensitive.extend(reads.iter().map(|read| (read.subject.clone(), read.path.clone())));
@@ -193,8 +198,8 @@ impl ReadLog {
         }
     }
 
-    /// Marks a read as depending only on the collection's keys, not its elements. Returns it, so that the reads of
-    /// elements can extend its path.
+    /// Marks a read as depending only on the collection's keys, not its elements. Returns it, so
+    /// that the reads of elements can extend its path.
     pub(crate) fn narrow_to_keys(&mut self, open: OpenRead) -> Option<&Read> {
         let read = self.reads.get_mut(open.0)?;
         read.extent = Extent::Keys;
@@ -209,8 +214,8 @@ impl ReadLog {
         ReadMark(self.reads.len())
     }
 
-    /// Removes duplicates after a mark if there are more than `limit` reads there. Returns the next limit, at least
-    /// twice the number that remain, which keeps the total work linear.
+    /// Removes duplicates after a mark if there are more than `limit` reads there. Returns the next
+    /// limit, at least twice the number that remain, which keeps the total work linear.
     pub(crate) fn distinct_since(&mut self, from: ReadMark, limit: usize) -> usize {
         if self.reads.len() <= from.0 + limit {
             return limit;
@@ -225,7 +230,8 @@ impl ReadLog {
         limit.max(2 * (self.reads.len() - from.0))
     }
 
-    /// Groups the reads by the attributes of an object constructor. Without `attributes`, all reads are common.
+    /// Groups the reads by the attributes of an object constructor. Without `attributes`, all reads
+    /// are common.
     pub(crate) fn into_parts(
         self,
         attributes: Option<Vec<AttributeReads>>,
@@ -282,7 +288,8 @@ impl<'l> IntoIterator for &'l ReadLog {
     }
 }
 
-/// Formats the read as it is written in configuration. A string key is in brackets only if it is not an identifier.
+/// Formats the read as it is written in configuration. A string key is in brackets only if it is
+/// not an identifier.
 impl fmt::Display for Read {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.extent == Extent::Keys {

@@ -209,8 +209,8 @@ impl Reference {
         }
     }
 
-    /// After reporting `var`, `path` or similar without an attribute, Terraform continues with an empty attribute name,
-    /// which causes a second error. This parses that second reference.
+    /// After reporting `var`, `path` or similar without an attribute, Terraform continues with an
+    /// empty attribute name, which causes a second error. This parses that second reference.
     pub(crate) fn with_empty_name(traversal: &Traversal) -> Option<Parsed> {
         let has_attributes =
             matches!(&*traversal.root, "count" | "each" | "local" | "path" | "terraform" | "var");
@@ -224,8 +224,8 @@ impl Reference {
         Some(Reference::parse(&Arc::new(Traversal { steps, ..traversal.clone() })))
     }
 
-    /// The static steps after the subject. For a resource or module call they start with the instance key, if there is
-    /// one.
+    /// The static steps after the subject. For a resource or module call they start with the
+    /// instance key, if there is one.
     pub fn remaining(&self) -> &[TraversalStep] {
         self.traversal.steps.get(self.consumed..).unwrap_or_default()
     }

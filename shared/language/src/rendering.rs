@@ -16,7 +16,8 @@ pub use expression::{arguments_text, expression_text, string_literal};
 pub use text::{Layout, render, render_text};
 pub use wrapping::wrap;
 
-/// A diagnostic with its location and source code, ready to be shown. It serializes to the format of `validate -json`.
+/// A diagnostic with its location and source code, ready to be shown. It serializes to the format
+/// of `validate -json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[allow(missing_docs, reason = "some names need no comment")]
 pub struct DiagnosticView {
@@ -174,8 +175,8 @@ fn snippet(diagnostic: &Diagnostic, subject: Span, sources: &Sources) -> Option<
     })
 }
 
-/// The offset of the first line that `shown` covers, and all such lines. Empty lines are left out, because no range
-/// overlaps them.
+/// The offset of the first line that `shown` covers, and all such lines. Empty lines are left out,
+/// because no range overlaps them.
 fn lines_touching<'t>(
     text: &'t [u8],
     start_line: u32,

@@ -14,8 +14,8 @@ use crate::reference::Reference;
 use crate::source::{Sources, Span};
 use crate::syntax::ast::Traversal;
 
-/// Resolves references and function calls. The engine implements it for a module instance, and tests for a map of
-/// constants.
+/// Resolves references and function calls. The engine implements it for a module instance, and
+/// tests for a map of constants.
 pub trait Scope {
     /// Parses a traversal into a reference in this scope.
     ///
@@ -25,15 +25,15 @@ pub trait Scope {
         Reference::parse(traversal)
     }
 
-    /// Checks that a reference's subject is declared, is available here and may have these attributes. It is called
-    /// before evaluation, even for branches that will not be taken.
+    /// Checks that a reference's subject is declared, is available here and may have these
+    /// attributes. It is called before evaluation, even for branches that will not be taken.
     fn check(&self, reference: &Reference) -> Diagnostics {
         let _ = reference;
         Diagnostics::new()
     }
 
-    /// Like [`Scope::check`], for the content of a `dynamic` block. That content is checked only when blocks are
-    /// generated from it, so this may be the first check of the reference.
+    /// Like [`Scope::check`], for the content of a `dynamic` block. That content is checked only
+    /// when blocks are generated from it, so this may be the first check of the reference.
     fn check_generated(&self, reference: &Reference) -> Diagnostics {
         self.check(reference)
     }
@@ -43,14 +43,15 @@ pub trait Scope {
         true
     }
 
-    /// Whether reads are also logged for expressions that an unknown value keeps from being evaluated.
+    /// Whether reads are also logged for expressions that an unknown value keeps from being
+    /// evaluated.
     #[doc(hidden)]
     fn logs_postponed_reads(&self) -> bool {
         false
     }
 
-    /// The whole value of the reference's subject, including all instances of a resource or module call. The evaluator
-    /// applies the remaining steps.
+    /// The whole value of the reference's subject, including all instances of a resource or module
+    /// call. The evaluator applies the remaining steps.
     ///
     /// # Errors
     /// If there is no such object here. Such errors are reported even inside `try` and `can`.
@@ -63,7 +64,8 @@ pub trait Scope {
         self.function_context()
     }
 
-    /// The file system for the function call at `site`, or `None` to use that of the function context.
+    /// The file system for the function call at `site`, or `None` to use that of the function
+    /// context.
     #[doc(hidden)]
     fn files_of_call(&self, site: Span) -> Option<Box<dyn FileSystem + '_>> {
         let _ = site;
@@ -81,12 +83,14 @@ pub trait Scope {
         let _ = reads;
     }
 
-    /// Keeps the results of costly subexpressions for later evaluations. By default nothing is kept.
+    /// Keeps the results of costly subexpressions for later evaluations. By default nothing is
+    /// kept.
     fn memo(&self) -> Option<&Memo> {
         None
     }
 
-    /// Whether the scope defines a function of this name itself, which is then called like a provider's.
+    /// Whether the scope defines a function of this name itself, which is then called like a
+    /// provider's.
     #[doc(hidden)]
     fn defines_function(&self, name: &str) -> bool {
         let _ = name;
@@ -107,8 +111,8 @@ pub trait Scope {
         )))
     }
 
-    /// Calls a function that [`Scope::provider_function`] has described. The arguments have the parameters' types and
-    /// no marks. They are null or unknown only if the parameter allows it.
+    /// Calls a function that [`Scope::provider_function`] has described. The arguments have the
+    /// parameters' types and no marks. They are null or unknown only if the parameter allows it.
     ///
     /// # Errors
     /// If the function rejects the arguments, or its provider cannot be reached.
@@ -186,12 +190,14 @@ pub struct ProviderParameter {
     pub ty: Type,
     /// Whether null is accepted. Otherwise it is an error.
     pub allow_null: bool,
-    /// Whether the function receives arguments that are not wholly known. Otherwise they make the result unknown.
+    /// Whether the function receives arguments that are not wholly known. Otherwise they make the
+    /// result unknown.
     pub allow_unknown: bool,
 }
 
 impl ProviderFunction {
-    /// The parameter for the argument at `index`, or `None` if the function does not take that many.
+    /// The parameter for the argument at `index`, or `None` if the function does not take that
+    /// many.
     pub fn parameter(&self, index: usize) -> Option<&ProviderParameter> {
         self.parameters.get(index).or(self.variadic.as_ref())
     }

@@ -1,6 +1,7 @@
 //! Source files and positions in them.
 //!
-//! A [`Span`] is a pair of byte offsets. Lines and columns are computed only when they are displayed.
+//! A [`Span`] is a pair of byte offsets. Lines and columns are computed only when they are
+//! displayed.
 
 use std::any::Any;
 use std::collections::{HashMap, HashSet};
@@ -130,7 +131,8 @@ impl SourceFile {
         }
         let end = (byte as usize).min(self.text.len());
         let before = self.text.get(start..end).unwrap_or_default();
-        // An offset past the end, which a span relative to escaped text can have, still gets a plausible column.
+        // An offset past the end, which a span relative to escaped text can have, still gets a
+        // plausible column.
         let beyond = (byte as usize).saturating_sub(self.text.len());
         // In a JSON file, Terraform counts a tab as two columns. Tabs can only be whitespace there.
         let tabs = if self.name.ends_with(".json") {
@@ -283,7 +285,8 @@ impl Sources {
         String::from_utf8_lossy(text.get(span.start as usize..end).unwrap_or_default()).into_owned()
     }
 
-    /// The file's outermost block headers in source order. `compute` is called on first use, and its result is cached.
+    /// The file's outermost block headers in source order. `compute` is called on first use, and
+    /// its result is cached.
     pub fn outline(
         &self,
         id: FileId,

@@ -1,7 +1,7 @@
 //! Lexers, parsers and the syntax tree, for both the native syntax and JSON.
 //!
-//! A parser always returns a tree. It reports errors, recovers if it can, and puts [`ast::ExpressionKind::Invalid`] in
-//! place of an expression that it cannot parse.
+//! A parser always returns a tree. It reports errors, recovers if it can, and puts
+//! [`ast::ExpressionKind::Invalid`] in place of an expression that it cannot parse.
 
 pub mod ast;
 mod display;

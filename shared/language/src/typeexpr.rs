@@ -1,4 +1,5 @@
-//! Type constraints as variables declare them: `list(string)`, `object({a = optional(string, "x")})`.
+//! Type constraints as variables declare them: `list(string)`,
+//! `object({a = optional(string, "x")})`.
 
 mod defaults;
 

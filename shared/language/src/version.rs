@@ -4,14 +4,16 @@ use std::cmp::Ordering;
 use std::fmt;
 use std::str::FromStr;
 
-/// The newest Terraform release whose language is implemented. Plans, states and providers are given this version.
+/// The newest Terraform release whose language is implemented. Plans, states and providers are
+/// given this version.
 pub const COMPATIBLE_TERRAFORM_VERSION: &str = "1.15.5";
 
 /// The last patch release of each earlier minor version, starting with 1.0.
 const LAST_PATCHES: [u64; 15] = [11, 9, 9, 10, 7, 7, 6, 5, 5, 8, 5, 4, 2, 5, 9];
 
-/// Every Terraform release from 1.0.0 to [`COMPATIBLE_TERRAFORM_VERSION`], newest first. Terraform 1.x keeps the configurations
-/// of earlier 1.x releases working, so a module written for any of them is accepted.
+/// Every Terraform release from 1.0.0 to [`COMPATIBLE_TERRAFORM_VERSION`], newest first. Terraform
+/// 1.x keeps the configurations of earlier 1.x releases working, so a module written for any of
+/// them is accepted.
 pub(crate) fn compatible_releases() -> impl Iterator<Item = Version> {
     let newest = parse_version(COMPATIBLE_TERRAFORM_VERSION).map_or(0, |newest| newest.segment(2));
     let minors: Vec<(u64, u64)> = (0..).zip(LAST_PATCHES.into_iter().chain([newest])).collect();
@@ -24,9 +26,11 @@ pub(crate) fn compatible_releases() -> impl Iterator<Item = Version> {
     })
 }
 
-/// The newest minor version of Terraform whose additions to the language are all either implemented or refused by name.
+/// The newest minor version of Terraform whose additions to the language are all either implemented
+/// or refused by name.
 pub(crate) const NEWEST_KNOWN_MINOR: u64 = 16;
-/// Patch releases add no syntax, so any patch number up to this one is accepted for the newer versions.
+/// Patch releases add no syntax, so any patch number up to this one is accepted for the newer
+/// versions.
 const HIGHEST_PATCH: u64 = 99;
 
 /// The releases after [`COMPATIBLE_TERRAFORM_VERSION`] that a module may require, with a warning.
@@ -135,8 +139,8 @@ impl Ord for Version {
     }
 }
 
-/// Compares two pre-release parts identifier by identifier, with numbers before words. An empty part is a release, and
-/// sorts last.
+/// Compares two pre-release parts identifier by identifier, with numbers before words. An empty
+/// part is a release, and sorts last.
 pub fn compare_prereleases(left: &str, right: &str) -> Ordering {
     match (left.is_empty(), right.is_empty()) {
         (true, true) => return Ordering::Equal,
@@ -216,8 +220,8 @@ const OPERATORS: [(&str, Operator); 7] = [
 ];
 
 impl VersionConstraints {
-    /// Whether a version satisfies all constraints. Except with `!=`, a pre-release satisfies only a constraint that
-    /// names a pre-release of the same numbers.
+    /// Whether a version satisfies all constraints. Except with `!=`, a pre-release satisfies only
+    /// a constraint that names a pre-release of the same numbers.
     pub fn matches(&self, version: &Version) -> bool {
         self.0.iter().all(|constraint| constraint.matches(version))
     }

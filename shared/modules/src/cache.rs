@@ -44,7 +44,8 @@ pub struct PackageCache {
 }
 
 impl PackageCache {
-    /// A cache that keeps packages in `folder`, an absolute path. Installed modules are links into it, so they must only be read.
+    /// A cache that keeps packages in `folder`, an absolute path. Installed modules are links into
+    /// it, so they must only be read.
     pub fn in_folder(folder: PathBuf) -> PackageCache {
         PackageCache { folder: Some(folder), ..PackageCache::default() }
     }

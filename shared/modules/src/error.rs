@@ -156,7 +156,8 @@ pub enum PackageError {
 }
 
 impl PackageError {
-    /// Whether a retry may succeed. Git failures never count, because git's output does not reliably give their cause.
+    /// Whether a retry may succeed. Git failures never count, because git's output does not
+    /// reliably give their cause.
     pub fn may_pass(&self) -> bool {
         match self {
             PackageError::Folder { source, .. } => source.may_pass(),

@@ -57,7 +57,8 @@ impl Count {
     }
 }
 
-/// Calls `found` with the relative path and metadata of everything below a folder, in no particular order.
+/// Calls `found` with the relative path and metadata of everything below a folder, in no particular
+/// order.
 fn entries(
     root: &Path,
     without: Exclude,
@@ -93,7 +94,8 @@ pub(super) fn copy(from: &Path, to: &Path, bounds: Bounds) -> Result<LeftOut, Pa
     copy_without(Exclude::Repository, from, to, bounds)
 }
 
-/// Copies a folder without its hidden files, which can hold state and keys. The destination must have no visible files.
+/// Copies a folder without its hidden files, which can hold state and keys. The destination must
+/// have no visible files.
 pub(super) fn copy_visible(
     from: &Path,
     to: &Path,

@@ -14,8 +14,8 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use tokio::process::Command;
 
-/// The transports allowed for submodules. `file` is excluded, so that a remote repository cannot choose a path on this
-/// machine.
+/// The transports allowed for submodules. `file` is excluded, so that a remote repository cannot
+/// choose a path on this machine.
 const TRANSPORTS_OF_SUBMODULES: &str = "https:http:ssh:git";
 /// The transports allowed, also in redirects, if only remote addresses may be used.
 const TRANSPORTS_OF_NETWORKS: &str = "https:ssh";
@@ -45,8 +45,8 @@ pub struct GitLogin {
 const SHORTEST_TOKEN: usize = 16;
 
 impl GitProgram {
-    /// Finds git in the environment's `PATH`, or returns `None`. Git inherits that environment, and prompts for
-    /// credentials only if `questions` is set.
+    /// Finds git in the environment's `PATH`, or returns `None`. Git inherits that environment, and
+    /// prompts for credentials only if `questions` is set.
     pub fn find(environment: Vec<(OsString, OsString)>, questions: bool) -> Option<GitProgram> {
         let path = environment.iter().find(|(name, _)| name == "PATH").map(|(_, value)| value);
         let program =
@@ -81,7 +81,8 @@ impl GitProgram {
     fn command(&self, key: Option<&Path>) -> Command {
         let mut command = Command::new(&self.program);
         command.env_clear().envs(self.environment.iter().map(|(name, value)| (name, value)));
-        // If inherited from an enclosing repository, these variables would point git at that repository.
+        // If inherited from an enclosing repository, these variables would point git at that
+        // repository.
         for name in ["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_OBJECT_DIRECTORY"] {
             command.env_remove(name);
         }
@@ -129,8 +130,8 @@ impl GitProgram {
         Err(failed(code, text))
     }
 
-    /// Clones a repository with its submodules, and checks out the address's ref. `to` must be an absolute path that does
-    /// not exist yet.
+    /// Clones a repository with its submodules, and checks out the address's ref. `to` must be an
+    /// absolute path that does not exist yet.
     ///
     /// # Errors
     /// If git fails, or the address would inject an option.

@@ -1,7 +1,8 @@
-//! Installs modules from registries, archives, git repositories, S3 and folders, and writes Terraform's module manifest.
+//! Installs modules from registries, archives, git repositories, S3 and folders, and writes
+//! Terraform's module manifest.
 //!
-//! Packages are untrusted: sizes and counts are limited, paths and links cannot leave a package, git never gets user input as
-//! an option or command, and messages contain no credentials.
+//! Packages are untrusted: sizes and counts are limited, paths and links cannot leave a package,
+//! git never gets user input as an option or command, and messages contain no credentials.
 
 mod address;
 pub mod bundle;
@@ -58,8 +59,8 @@ pub struct ModuleInstaller<'a> {
 pub trait ModuleInstallObserver: Send {
     /// Called before a module's package is downloaded.
     fn downloading(&mut self, key: &str, package: &str, version: Option<&Version>);
-    /// An installed module is about to be replaced. The observer must save this manifest, which omits it. Otherwise a
-    /// crash could leave the new files recorded under the old version.
+    /// An installed module is about to be replaced. The observer must save this manifest, which
+    /// omits it. Otherwise a crash could leave the new files recorded under the old version.
     ///
     /// # Errors
     /// If the manifest cannot be saved. The module is then not replaced.
@@ -84,8 +85,8 @@ pub struct ModuleInstallation {
 }
 
 impl ModuleInstaller<'_> {
-    /// Recursively installs the modules that a root module calls, unless `manifest` shows them as installed. The spans
-    /// of diagnostics refer to `sources`.
+    /// Recursively installs the modules that a root module calls, unless `manifest` shows them as
+    /// installed. The spans of diagnostics refer to `sources`.
     pub async fn install(
         &self,
         root: Arc<Module>,
@@ -96,7 +97,8 @@ impl ModuleInstaller<'_> {
         self.install_with(root, sources, &LoadInputs::new(self.files), manifest, observer).await
     }
 
-    /// Like [`ModuleInstaller::install`], with values for the variables that module sources depend on.
+    /// Like [`ModuleInstaller::install`], with values for the variables that module sources depend
+    /// on.
     pub async fn install_with(
         &self,
         root: Arc<Module>,

@@ -54,8 +54,8 @@ pub trait ModuleObjects: Send + Sync {
 }
 
 impl ObjectLocation {
-    /// Reads an address: `s3::https://s3-REGION.amazonaws.com/BUCKET/KEY` and AWS's other spellings, or another server's
-    /// `s3::https://HOST/BUCKET/KEY?region=REGION`.
+    /// Reads an address: `s3::https://s3-REGION.amazonaws.com/BUCKET/KEY` and AWS's other
+    /// spellings, or another server's `s3::https://HOST/BUCKET/KEY?region=REGION`.
     ///
     /// # Errors
     /// If the URL does not name a bucket and key.

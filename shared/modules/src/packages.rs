@@ -34,8 +34,8 @@ const XZ_MEMORY: u32 = 96 << 10;
 /// The maximum number of `X-Terraform-Get` redirects.
 const MAX_REDIRECTS: usize = 10;
 
-/// Network clients. They are requested when a package first needs them, so a configuration with only local modules
-/// needs none.
+/// Network clients. They are requested when a package first needs them, so a configuration with
+/// only local modules needs none.
 pub trait PackageClients: Send + Sync {
     /// The client for registry hosts.
     ///
@@ -108,7 +108,8 @@ const FORMATS: [(&str, Result<ArchiveFormat, SingleFile>); 11] = [
 /// A format that compresses a single file, and so cannot hold a package.
 struct SingleFile(&'static str);
 
-/// Determines the archive format from the extension, or from the `archive` parameter, which is removed from the URL.
+/// Determines the archive format from the extension, or from the `archive` parameter, which is
+/// removed from the URL.
 ///
 /// # Errors
 /// If the format holds only a single file.
@@ -206,8 +207,9 @@ impl PackageSources<'_> {
 
     fn check_reach(&self, address: &PackageAddress, reach: Reach) -> Result<(), PackageError> {
         let is_file = address.way == DownloadMethod::File || address.url.scheme == "file";
-        // Loopback is checked against the caller's own setting, not the stricter `reach` of a redirect. On a user's own machine, a server
-        // may redirect to a loopback address, such as that of a test server or mirror.
+        // Loopback is checked against the caller's own setting, not the stricter `reach` of a
+        // redirect. On a user's own machine, a server may redirect to a loopback address, such as
+        // that of a test server or mirror.
         let is_loopback = self.reach == Reach::Networks && address.url.is_loopback();
         if reach == Reach::Networks && (is_file || is_loopback) {
             return Err(PackageError::ThisMachine { address: address.url.to_string() });
@@ -348,7 +350,8 @@ impl PackageSources<'_> {
 
     /// Replaces the package with the subdirectory that the redirects named.
     fn narrow(&self, to: &Path, inside: &[String]) -> Result<LeftOut, PackageError> {
-        // Remove escaping links first, because the subdirectory could itself link to anywhere on this machine.
+        // Remove escaping links first, because the subdirectory could itself link to anywhere on
+        // this machine.
         let mut left_out = folder::remove_links_out(to, self.bounds)?;
         for path in inside.iter().rev() {
             let found = folder::subdirectory(to, path)?;

@@ -9,7 +9,8 @@ pub(super) fn clean_join(folder: &Path, relative: &str) -> PathBuf {
     normal(&folder.join(relative))
 }
 
-/// Resolves the links in a path relative to `root`. The result stays relative unless the path or a link is absolute.
+/// Resolves the links in a path relative to `root`. The result stays relative unless the path or a
+/// link is absolute.
 ///
 /// # Errors
 /// If the path does not exist, or its links form a cycle.

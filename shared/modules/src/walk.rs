@@ -142,7 +142,8 @@ impl<'a> Walk<'a> {
         Arc::new(caller)
     }
 
-    /// Installs one module, but not the modules that it calls. Returns its folder, or `None` after an error.
+    /// Installs one module, but not the modules that it calls. Returns its folder, or `None` after
+    /// an error.
     pub(super) async fn install_one(mut self, call: &ModuleCall) -> (Option<PathBuf>, Diagnostics) {
         let called = self.call(&Caller::outside(ModulePath::root(), []), call).await;
         (called.map(|called| called.module.directory.clone()), self.diagnostics)
@@ -424,7 +425,8 @@ impl<'a> Walk<'a> {
         Ok((directory, version, identity))
     }
 
-    /// Fetches a package into a folder, or copies an earlier download of it. The folder is never left partly written.
+    /// Fetches a package into a folder, or copies an earlier download of it. The folder is never
+    /// left partly written.
     async fn fetch(&mut self, package: &Arc<str>, to: &Path) -> Result<Vec<String>, PackageError> {
         let failed =
             |path: &Path, source| PackageError::Files { path: path.display().to_string(), source };
@@ -535,7 +537,8 @@ fn escapes_package(
             steps.push(path.to_string());
             continue;
         }
-        // Measure the depth from the module's folder: a registry may have named a subdirectory that the `source` argument does not.
+        // Measure the depth from the module's folder: a registry may have named a subdirectory that
+        // the `source` argument does not.
         let package = clean_join(packages, &module_key(&caller.path));
         let inside = clean_join(&caller.module.directory, "");
         let mut depth = inside.strip_prefix(package).map_or(0, |path| path.components().count());

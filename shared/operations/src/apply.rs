@@ -66,8 +66,8 @@ pub async fn apply(
     handlers::apply::apply(context, request.with_timing(None)).await
 }
 
-/// Like [`apply`], but a provider call starts only if it can finish before the deadline. If one cannot, nothing is written, and
-/// the outcome names it in [`ApplyOutcome::long_calls`].
+/// Like [`apply`], but a provider call starts only if it can finish before the deadline. If one
+/// cannot, nothing is written, and the outcome names it in [`ApplyOutcome::long_calls`].
 ///
 /// # Errors
 /// As [`apply`].

@@ -1,7 +1,9 @@
-//! The operations that both the CLI and the Lambda functions perform on one estate, under their released Rust paths.
+//! The operations that both the CLI and the Lambda functions perform on one estate, under their
+//! released Rust paths.
 //!
-//! The working code is in the internal crates `project_settings`, `backends` and `handlers`. This crate re-exports their stable items.
-//! If a working type differs from the released one, it has a frozen copy and a conversion.
+//! The working code is in the internal crates `project_settings`, `backends` and `handlers`. This
+//! crate re-exports their stable items. If a working type differs from the released one, it has a
+//! frozen copy and a conversion.
 
 pub mod apply;
 pub mod backends;

@@ -63,10 +63,10 @@ pub type ShowLine<'a> = &'a (dyn Fn(&str) + Send + Sync + 'a);
 /// Runs commands.
 #[async_trait]
 pub trait Commands: Send + Sync {
-    /// Runs a command to completion, with no input. Each line of its standard output and error goes to `output` as it
-    /// arrives, and an unfinished line follows after a short delay. As in a shell, background processes survive a
-    /// normal exit. The command and its descendants are killed if `stop` completes, this future is
-    /// dropped, or this process dies.
+    /// Runs a command to completion, with no input. Each line of its standard output and error goes
+    /// to `output` as it arrives, and an unfinished line follows after a short delay. As in a
+    /// shell, background processes survive a normal exit. The command and its descendants are
+    /// killed if `stop` completes, this future is dropped, or this process dies.
     ///
     /// # Errors
     /// If the command could not be started, in which case it had no effect.

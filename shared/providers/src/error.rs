@@ -1,8 +1,8 @@
 use values::address::ProviderAddress;
 use values::remedy::PLUMB;
 
-/// A provider could not be called, or violated its protocol. Errors that the provider itself reports are diagnostics in
-/// a [`Response`](crate::Response).
+/// A provider could not be called, or violated its protocol. Errors that the provider itself
+/// reports are diagnostics in a [`Response`](crate::Response).
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 #[allow(missing_docs, reason = "some names need no comment")]
@@ -29,7 +29,8 @@ pub enum ProviderError {
         call: &'static str,
         /// How the process ended.
         detail: String,
-        /// The start of the plugin's crash report, or its last line of standard error if it chose to exit.
+        /// The start of the plugin's crash report, or its last line of standard error if it chose
+        /// to exit.
         stderr: String,
     },
     /// The response violates the plugin protocol, which is a bug in the provider.
@@ -155,7 +156,8 @@ impl ProviderError {
 }
 
 impl StartFailure {
-    /// Attaches the last lines of the plugin's standard error, if this variant has a field for them.
+    /// Attaches the last lines of the plugin's standard error, if this variant has a field for
+    /// them.
     pub(crate) fn with_stderr(mut self, text: &str) -> StartFailure {
         match &mut self {
             StartFailure::ExitedEarly { stderr, .. }

@@ -51,14 +51,15 @@ impl InstalledProviders {
         }
     }
 
-    /// Caches provider schemas in `store`. A provider that allows it is then not asked for its schema again.
+    /// Caches provider schemas in `store`. A provider that allows it is then not asked for its
+    /// schema again.
     #[must_use]
     pub fn with_schema_store(self, store: Arc<dyn CacheStore>) -> InstalledProviders {
         InstalledProviders { schema_store: Some(store), ..self }
     }
 
-    /// Caches package checksums in `store`, so that a package is hashed again only if its files have changed. The store
-    /// must be local to this machine.
+    /// Caches package checksums in `store`, so that a package is hashed again only if its files
+    /// have changed. The store must be local to this machine.
     #[must_use]
     pub fn with_checksum_store(
         self,
@@ -101,8 +102,8 @@ impl InstalledProviders {
         verified.await.map_err(std::io::Error::from)?
     }
 
-    /// A cache key that covers everything a package's schema depends on. `None` for a provider under development, which
-    /// may change at any time.
+    /// A cache key that covers everything a package's schema depends on. `None` for a provider
+    /// under development, which may change at any time.
     fn schema_key(&self, address: &ProviderAddress, package: &Package) -> Option<String> {
         let (version, hash) = package.verified.as_ref()?;
         Some(format!("{address} {version} {hash} {}", self.host.feature_switches()))

@@ -15,26 +15,27 @@ use values::address::ProviderAddress;
 
 /// One instance of a provider: unconfigured at first, then configured once.
 ///
-/// A call that an implementation does not override is forwarded to the provider [beneath](Provider::beneath) it, or is
-/// unsupported if there is none.
+/// A call that an implementation does not override is forwarded to the provider
+/// [beneath](Provider::beneath) it, or is unsupported if there is none.
 ///
-/// Calls may run concurrently. Marks on request values are dropped. Every value in a response has its schema's type.
+/// Calls may run concurrently. Marks on request values are dropped. Every value in a response has
+/// its schema's type.
 ///
-/// A call fails with a [`ProviderError`] if the provider could not be reached or violated its protocol. Errors that the
-/// provider reports are in the [`Response`].
+/// A call fails with a [`ProviderError`] if the provider could not be reached or violated its
+/// protocol. Errors that the provider reports are in the [`Response`].
 #[async_trait]
 pub trait Provider: Send + Sync {
     /// The provider's address.
     fn address(&self) -> &ProviderAddress;
 
-    /// The provider that this one wraps, which handles the calls that this one does not override. Most providers have
-    /// none.
+    /// The provider that this one wraps, which handles the calls that this one does not override.
+    /// Most providers have none.
     fn beneath(&self) -> Option<&dyn Provider> {
         None
     }
 
-    /// Whether an apply may change anything besides the stored state. If not, a call whose outcome is unknown can
-    /// simply be repeated.
+    /// Whether an apply may change anything besides the stored state. If not, a call whose outcome
+    /// is unknown can simply be repeated.
     fn reaches_outside(&self) -> bool {
         self.beneath().is_none_or(Provider::reaches_outside)
     }
@@ -183,7 +184,8 @@ pub trait Provider: Send + Sync {
         delegate_of(self, "ValidateListResourceConfig")?.validate_list_config(request).await
     }
 
-    /// Lists the remote objects of a resource type, passing each to `take` until that returns `Break`.
+    /// Lists the remote objects of a resource type, passing each to `take` until that returns
+    /// `Break`.
     async fn list(
         &self,
         request: ListRequest,
@@ -235,11 +237,12 @@ pub trait Provider: Send + Sync {
         delegate_of(self, "InvokeAction")?.invoke_action(request, progress).await
     }
 
-    /// Asks the provider to end running calls as soon as it safely can. Those calls still return a response.
+    /// Asks the provider to end running calls as soon as it safely can. Those calls still return a
+    /// response.
     async fn stop(&self) -> Result<(), ProviderError>;
 
-    /// Shuts down this instance and waits for its process, if it has one, to end. Running calls fail. Closing twice is
-    /// harmless.
+    /// Shuts down this instance and waits for its process, if it has one, to end. Running calls
+    /// fail. Closing twice is harmless.
     async fn close(&self);
 }
 

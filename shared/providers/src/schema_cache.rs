@@ -22,8 +22,8 @@ impl SharedSchema {
         self.schema.get_or_init(|| schema).clone()
     }
 
-    /// Loads the schema from a cache entry. If the entry is missing, remembers it, so that the schema is written there
-    /// once it has been fetched.
+    /// Loads the schema from a cache entry. If the entry is missing, remembers it, so that the
+    /// schema is written there once it has been fetched.
     pub(crate) async fn load(&self, entry: CacheEntry) {
         if self.get().is_some() {
             return;

@@ -6,9 +6,11 @@ use values::address::ProviderAddress;
 
 /// Where the engine gets providers from.
 ///
-/// Each start creates a separate instance, to be configured once. The instances of one provider share its schema.
+/// Each start creates a separate instance, to be configured once. The instances of one provider
+/// share its schema.
 ///
-/// A method that a wrapper does not override is forwarded to the providers [beneath](Providers::beneath) it.
+/// A method that a wrapper does not override is forwarded to the providers
+/// [beneath](Providers::beneath) it.
 #[async_trait]
 pub trait Providers: Send + Sync {
     /// Starts an instance. The caller must close it.
@@ -22,24 +24,24 @@ pub trait Providers: Send + Sync {
         None
     }
 
-    /// Starts an instance in advance, unless one is already starting or waiting. The next [`Providers::start`] returns it,
-    /// or its error. Call [`Providers::close_unused`] at the end.
+    /// Starts an instance in advance, unless one is already starting or waiting. The next
+    /// [`Providers::start`] returns it, or its error. Call [`Providers::close_unused`] at the end.
     async fn start_early(&self, address: &ProviderAddress) {
         if let Some(beneath) = self.beneath() {
             beneath.start_early(address).await;
         }
     }
 
-    /// Closes the instances that were started early and never used. It does not wait for one that is still starting:
-    /// cancel that call first.
+    /// Closes the instances that were started early and never used. It does not wait for one that
+    /// is still starting: cancel that call first.
     async fn close_unused(&self) {
         if let Some(beneath) = self.beneath() {
             beneath.close_unused().await;
         }
     }
 
-    /// A fingerprint of the provider's package and environment, which changes if the provider is known to behave
-    /// differently. `None` if it may change at any time.
+    /// A fingerprint of the provider's package and environment, which changes if the provider is
+    /// known to behave differently. `None` if it may change at any time.
     async fn fingerprint(&self, address: &ProviderAddress) -> Option<String> {
         self.beneath()?.fingerprint(address).await
     }
@@ -61,8 +63,8 @@ pub trait Providers: Send + Sync {
         schema
     }
 
-    /// The runner for provisioners' commands, whose processes are cleaned up like those of providers. `None` if no
-    /// process may be started.
+    /// The runner for provisioners' commands, whose processes are cleaned up like those of
+    /// providers. `None` if no process may be started.
     fn commands(&self) -> Option<Arc<dyn Commands>> {
         self.beneath()?.commands()
     }

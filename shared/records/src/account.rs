@@ -24,8 +24,9 @@ pub struct Call {
 
 /// A log of the calls to a store, in the order in which they started.
 ///
-/// The text form has one line per call, with the method, target, accessor and site separated by tabs. `%`, tabs and
-/// line breaks within a field are escaped as `%hh`. The text can be parsed back.
+/// The text form has one line per call, with the method, target, accessor and site separated by
+/// tabs. `%`, tabs and line breaks within a field are escaped as `%hh`. The text can be parsed
+/// back.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Account {
     /// The calls, oldest first.

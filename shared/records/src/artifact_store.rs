@@ -12,8 +12,8 @@ use crate::{FileOperation, Key, StoreError};
 /// Whether a put may replace an existing artifact.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PutMode {
-    /// For immutable artifacts, such as plans and source archives. Putting the same content again succeeds, so a put
-    /// whose response was lost can be retried. Different content is refused.
+    /// For immutable artifacts, such as plans and source archives. Putting the same content again
+    /// succeeds, so a put whose response was lost can be retried. Different content is refused.
     Create,
     /// For caches that may be lost, such as snapshots. The last write wins.
     Overwrite,
@@ -30,21 +30,22 @@ pub struct ArtifactEntry {
 
 /// A key-value store whose contents are written whole and have no versions.
 ///
-/// As in [`RecordStore`](crate::RecordStore), a successful put is durable, and a read never mixes two writes. A missing
-/// key is not an error, but a missing root is.
+/// As in [`RecordStore`](crate::RecordStore), a successful put is durable, and a read never mixes
+/// two writes. A missing key is not an error, but a missing root is.
 #[async_trait]
 pub trait ArtifactStore: Send + Sync {
     /// Writes `content` under `key`.
     ///
     /// # Errors
     ///
-    /// [`StoreError::AlreadyExists`] if the mode is [`PutMode::Create`] and the key has different content. Nothing is
-    /// changed.
+    /// [`StoreError::AlreadyExists`] if the mode is [`PutMode::Create`] and the key has different
+    /// content. Nothing is changed.
     async fn put(&self, key: &Key, content: Bytes, mode: PutMode) -> Result<(), StoreError>;
 
     /// Writes the content of a file, which must not change until this returns.
     ///
-    /// The default reads the whole file, so a store that keeps large artifacts outside memory should override it.
+    /// The default reads the whole file, so a store that keeps large artifacts outside memory
+    /// should override it.
     ///
     /// # Errors
     ///
@@ -58,10 +59,11 @@ pub trait ArtifactStore: Send + Sync {
     /// Reads an artifact, or returns `None` if it does not exist.
     async fn get(&self, key: &Key) -> Result<Option<Bytes>, StoreError>;
 
-    /// Reads the bytes of an artifact that lie in `range`, or returns `None` if it does not exist. Two calls may read
-    /// different contents if the artifact is overwritten between them.
+    /// Reads the bytes of an artifact that lie in `range`, or returns `None` if it does not exist.
+    /// Two calls may read different contents if the artifact is overwritten between them.
     ///
-    /// The default reads the whole content, so a store that keeps large artifacts outside memory should override it.
+    /// The default reads the whole content, so a store that keeps large artifacts outside memory
+    /// should override it.
     async fn get_range(&self, key: &Key, range: Range<u64>) -> Result<Option<Bytes>, StoreError> {
         Ok(self.get(key).await?.map(|content| slice(&content, range)))
     }

@@ -2,7 +2,8 @@
 
 use percent_encoding::percent_decode_str;
 
-/// Decodes `text`. Returns `None` if a `%` is not followed by two hexadecimal digits, or the result is not UTF-8.
+/// Decodes `text`. Returns `None` if a `%` is not followed by two hexadecimal digits, or the result
+/// is not UTF-8.
 pub(crate) fn decode(text: &str) -> Option<String> {
     let decoded = percent_decode_str(text).decode_utf8().ok()?;
     // The library passes bad escapes through. Each good one shortens the text by two bytes.

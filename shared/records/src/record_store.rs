@@ -51,7 +51,8 @@ pub enum BulkRead {
 /// The result of trying to take a lock that is released when this process ends.
 #[derive(Debug)]
 pub enum Hold {
-    /// This process has the lock exclusively, until the guard is dropped or the process ends in any way.
+    /// This process has the lock exclusively, until the guard is dropped or the process ends in any
+    /// way.
     Held(HoldGuard),
     /// A live process already holds the lock.
     Taken,
@@ -82,23 +83,24 @@ impl fmt::Debug for HoldGuard {
 /// Every implementation makes these guarantees, which [`conformance`](crate::conformance) checks:
 ///
 /// - A write that succeeds is durable, and every read that starts after it sees it or a later one.
-/// - A conditional write compares and writes atomically. Of several writers that expect the same version, at most one
-///   succeeds, even across processes and machines.
+/// - A conditional write compares and writes atomically. Of several writers that expect the same
+///   version, at most one succeeds, even across processes and machines.
 /// - A read returns one writer's complete body, even if a writer was killed.
-/// - A missing key is not an error. A missing root (directory, bucket, namespace) is [`StoreError::RootMissing`].
+/// - A missing key is not an error. A missing root (directory, bucket, namespace) is
+///   [`StoreError::RootMissing`].
 ///
-/// Bodies are assumed to be unique. If a write finds an unexpected version whose body equals its own, the store may
-/// treat that as an earlier attempt whose response was lost, and succeed.
+/// Bodies are assumed to be unique. If a write finds an unexpected version whose body equals its
+/// own, the store may treat that as an earlier attempt whose response was lost, and succeed.
 ///
-/// After an error for which [`StoreError::leaves_doubt`] is true, the write may have succeeded, so the writer must read
-/// the key back and compare. The same applies if a write's future is dropped.
+/// After an error for which [`StoreError::leaves_doubt`] is true, the write may have succeeded, so
+/// the writer must read the key back and compare. The same applies if a write's future is dropped.
 #[async_trait]
 pub trait RecordStore: Send + Sync {
     /// Reads one record, or returns `None` if the key does not exist.
     async fn get(&self, key: &Key) -> Result<Option<Record>, StoreError>;
 
-    /// Writes a body if the key still has the version `expected`, and returns the new version. Expecting the absent
-    /// version is the same as [`put_if_absent`](Self::put_if_absent).
+    /// Writes a body if the key still has the version `expected`, and returns the new version.
+    /// Expecting the absent version is the same as [`put_if_absent`](Self::put_if_absent).
     ///
     /// # Errors
     ///
@@ -117,15 +119,16 @@ pub trait RecordStore: Send + Sync {
     /// [`StoreError::Conflict`] if the key exists. Nothing is changed.
     async fn put_if_absent(&self, key: &Key, body: Bytes) -> Result<Version, StoreError>;
 
-    /// Like [`put_if_version`](Self::put_if_version), but for the result of a change that was already made, which must
-    /// not be lost. A store with a size limit splits an oversized body into parts if it can, and readers still see one
-    /// body. Use this for nothing else: [`check_claim_size`](Self::check_claim_size) refuses oversized records before a
-    /// change begins.
+    /// Like [`put_if_version`](Self::put_if_version), but for the result of a change that was
+    /// already made, which must not be lost. A store with a size limit splits an oversized body
+    /// into parts if it can, and readers still see one body. Use this for nothing else:
+    /// [`check_claim_size`](Self::check_claim_size) refuses oversized records before a change
+    /// begins.
     ///
     /// # Errors
     ///
-    /// The same as for [`put_if_version`](Self::put_if_version), and [`StoreError::TooLarge`] if the body cannot be
-    /// stored even in parts.
+    /// The same as for [`put_if_version`](Self::put_if_version), and [`StoreError::TooLarge`] if
+    /// the body cannot be stored even in parts.
     async fn put_in_parts(
         &self,
         key: &Key,
@@ -135,8 +138,8 @@ pub trait RecordStore: Send + Sync {
         self.put_if_version(key, body, expected).await
     }
 
-    /// Removes a record if it still has the version `expected`. If the key does not exist, expecting the absent version
-    /// succeeds and any other version conflicts.
+    /// Removes a record if it still has the version `expected`. If the key does not exist,
+    /// expecting the absent version succeeds and any other version conflicts.
     ///
     /// # Errors
     ///
@@ -145,37 +148,39 @@ pub trait RecordStore: Send + Sync {
 
     /// Lists the records whose keys start with `prefix`, sorted bytewise by key.
     ///
-    /// The prefix is plain text and may end within a segment: `r/i/ab` matches `r/i/abc`. A prefix that no valid key
-    /// can have matches nothing. Records that exist throughout the call are listed; those created or deleted during it
-    /// may or may not be.
+    /// The prefix is plain text and may end within a segment: `r/i/ab` matches `r/i/abc`. A prefix
+    /// that no valid key can have matches nothing. Records that exist throughout the call are
+    /// listed; those created or deleted during it may or may not be.
     async fn list(&self, prefix: &str) -> Result<Vec<Entry>, StoreError>;
 
-    /// The first `limit` entries that [`list`](Self::list) would return. The directory and S3 stores do not read the rest.
+    /// The first `limit` entries that [`list`](Self::list) would return. The directory and S3
+    /// stores do not read the rest.
     async fn list_first(&self, prefix: &str, limit: usize) -> Result<Vec<Entry>, StoreError> {
         let mut entries = self.list(prefix).await?;
         entries.truncate(limit);
         Ok(entries)
     }
 
-    /// Reads every record that [`list`](Self::list) would return, in the same order. The result is complete or an
-    /// error, never partial.
+    /// Reads every record that [`list`](Self::list) would return, in the same order. The result is
+    /// complete or an error, never partial.
     async fn get_all(&self, prefix: &str) -> Result<Vec<(Key, Record)>, StoreError>;
 
-    /// Tries to take a named lock that is released when this process ends, if the store has such locks.
+    /// Tries to take a named lock that is released when this process ends, if the store has such
+    /// locks.
     async fn try_hold(&self, _name: &Key) -> Result<Hold, StoreError> {
         Ok(Hold::NotOffered)
     }
 
-    /// How many seconds the store's clock was ahead of this machine's at its last response, accurate to a second plus
-    /// that response's latency. Returns `None` if the store has no clock of its own or has not responded yet. Leases
-    /// are safe only if the clocks agree.
+    /// How many seconds the store's clock was ahead of this machine's at its last response,
+    /// accurate to a second plus that response's latency. Returns `None` if the store has no clock
+    /// of its own or has not responded yet. Leases are safe only if the clocks agree.
     fn clock_ahead(&self) -> Option<i64> {
         None
     }
 
-    /// Removes data that interrupted writes left behind and that no record refers to. Considers only data that this
-    /// store's listings have seen, and that was created earlier than `before`, in seconds since the Unix epoch. Removes
-    /// at most 100 items, and returns how many it removed.
+    /// Removes data that interrupted writes left behind and that no record refers to. Considers
+    /// only data that this store's listings have seen, and that was created earlier than `before`,
+    /// in seconds since the Unix epoch. Removes at most 100 items, and returns how many it removed.
     ///
     /// # Errors
     ///
@@ -190,12 +195,13 @@ pub trait RecordStore: Send + Sync {
     /// The cost of [`get_all`](Self::get_all) compared with [`list`](Self::list).
     fn bulk_read(&self) -> BulkRead;
 
-    /// The maximum size of a body in bytes, or `None` if only the disk limits it. Larger bodies are refused with
-    /// [`StoreError::TooLarge`].
+    /// The maximum size of a body in bytes, or `None` if only the disk limits it. Larger bodies are
+    /// refused with [`StoreError::TooLarge`].
     fn max_body_size(&self) -> Option<u64>;
 
-    /// Checks that a record is small enough for an apply to start changing its resource. `body` includes the
-    /// transaction's claim on the record, and must leave a quarter of the store's limit free for the resulting state.
+    /// Checks that a record is small enough for an apply to start changing its resource. `body`
+    /// includes the transaction's claim on the record, and must leave a quarter of the store's
+    /// limit free for the resulting state.
     ///
     /// # Errors
     ///

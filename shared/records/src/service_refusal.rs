@@ -37,7 +37,8 @@ pub enum RefusalCause {
         key: Option<String>,
         problem: KeyProblem,
     },
-    /// The request specified an expected bucket owner, and the denial is the one that a wrong owner would cause.
+    /// The request specified an expected bucket owner, and the denial is the one that a wrong owner
+    /// would cause.
     OwnerMismatch {
         bucket: String,
         /// The expected owner's account ID.
@@ -82,7 +83,8 @@ pub struct Denial {
     pub blame: Option<Blame>,
 }
 
-/// The policy that caused a denial. The service names only one, although others may also deny the request.
+/// The policy that caused a denial. The service names only one, although others may also deny the
+/// request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Blame {
     /// The kind of policy.
@@ -120,8 +122,8 @@ pub enum BlameKind {
     ExplicitDeny,
     /// It has no statement that allows the action.
     NoAllow,
-    /// It denies the action, or does not allow it, or the resource does not exist. For cross-account requests, the
-    /// service does not say which.
+    /// It denies the action, or does not allow it, or the resource does not exist. For
+    /// cross-account requests, the service does not say which.
     Undisclosed,
 }
 
@@ -274,8 +276,8 @@ impl ServiceRefusal {
         }
     }
 
-    /// Whether the identity lacks permission. A caller that is not meant to have the permission may continue without
-    /// it.
+    /// Whether the identity lacks permission. A caller that is not meant to have the permission may
+    /// continue without it.
     #[must_use]
     pub fn is_denial(&self) -> bool {
         matches!(self.cause, RefusalCause::AccessDenied(_) | RefusalCause::KeyDenied(_))

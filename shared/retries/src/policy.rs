@@ -29,7 +29,8 @@ impl Retries {
         Retries { first_pause: FIRST_PAUSE, is_idempotent: true, started: Instant::now(), count: 0 }
     }
 
-    /// For any other request. It is repeated only if it was throttled, because any other failure leaves its effect open.
+    /// For any other request. It is repeated only if it was throttled, because any other failure
+    /// leaves its effect open.
     pub fn of_write() -> Retries {
         Retries { is_idempotent: false, ..Retries::of_idempotent() }
     }
@@ -40,9 +41,11 @@ impl Retries {
         Retries { first_pause, ..self }
     }
 
-    /// The pause before the next attempt, or `None` to give up. A retry never comes earlier than the server has asked.
+    /// The pause before the next attempt, or `None` to give up. A retry never comes earlier than
+    /// the server has asked.
     pub fn pause_after(&mut self, failure: Transient) -> Option<Duration> {
-        // A server that throttles, or names a time, expects to recover. A host that does not respond is often a wrong address.
+        // A server that throttles, or names a time, expects to recover. A host that does not
+        // respond is often a wrong address.
         let most = match (failure.cause, failure.retry_after) {
             (Cause::Throttled, _) => 6,
             _ if !self.is_idempotent => 0,
@@ -62,7 +65,8 @@ impl Retries {
         Some(pause)
     }
 
-    /// Whether to send the request again after an attempt that ended with `failure`. If so, this returns after the pause.
+    /// Whether to send the request again after an attempt that ended with `failure`. If so, this
+    /// returns after the pause.
     pub async fn again(&mut self, failure: Option<Transient>) -> bool {
         let Some(pause) = failure.and_then(|failure| self.pause_after(failure)) else {
             return false;
@@ -72,8 +76,8 @@ impl Retries {
     }
 }
 
-/// A random number from 0 to 1, so that requests that failed together do not retry together. It affects only timing, so the
-/// randomness is not injected.
+/// A random number from 0 to 1, so that requests that failed together do not retry together. It
+/// affects only timing, so the randomness is not injected.
 pub fn jitter() -> f64 {
     let random = RandomState::new().hash_one(0_u8);
     f64::from(u32::try_from(random >> 32).unwrap_or_default()) / f64::from(u32::MAX)

@@ -28,8 +28,9 @@ impl Transient {
     /// The connection failed, timed out or was interrupted.
     pub const NO_RESPONSE: Transient = Transient { cause: Cause::NoResponse, retry_after: None };
 
-    /// The transient failure that a response reports, if any. `code` is the error code of an AWS service, some of which throttle with
-    /// the status 400 or 503. `header` looks up a header by its lower-case name.
+    /// The transient failure that a response reports, if any. `code` is the error code of an AWS
+    /// service, some of which throttle with the status 400 or 503. `header` looks up a header by
+    /// its lower-case name.
     pub fn of_response<'h>(
         status: u16,
         code: Option<&str>,
@@ -62,7 +63,8 @@ fn is_throttling(code: &str) -> bool {
         )
 }
 
-/// The pause that a `Retry-After` header asks for, as seconds or as a date. `now` is in seconds since the epoch.
+/// The pause that a `Retry-After` header asks for, as seconds or as a date. `now` is in seconds
+/// since the epoch.
 pub fn retry_after(value: &str, now: i64) -> Option<Duration> {
     let until_date = || Some(date(value)?.saturating_sub(now).max(0).unsigned_abs());
     value.trim().parse().ok().or_else(until_date).map(Duration::from_secs)

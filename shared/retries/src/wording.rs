@@ -11,7 +11,8 @@ pub fn advice(status: u16) -> &'static str {
     if is_transient(status) { ADVICE } else { "" }
 }
 
-/// Formats an error with its causes, because a client's outermost error says only that the request failed.
+/// Formats an error with its causes, because a client's outermost error says only that the request
+/// failed.
 pub fn causes(error: &(dyn Error + 'static)) -> String {
     let mut text = error.to_string();
     for cause in std::iter::successors(error.source(), |&cause| cause.source()) {

@@ -1,4 +1,5 @@
-//! The public paths of release 443fdb22 for items that have moved or were renamed. Use the new paths in new code.
+//! The public paths of release 443fdb22 for items that have moved or were renamed. Use the new
+//! paths in new code.
 
 pub use crate::client as remote_api;
 pub use crate::deployment::principal;

@@ -1,8 +1,8 @@
 //! The hosted service, under the Rust paths of earlier releases.
 //!
 //! This crate re-exports the stable items of the internal crates `run_model`, `run_store`, `vcs`,
-//! `run_step`, `run_worker`, `run_control` and `run_api`. If a working item differs from the released one, it keeps a frozen copy or a
-//! wrapper.
+//! `run_step`, `run_worker`, `run_control` and `run_api`. If a working item differs from the
+//! released one, it keeps a frozen copy or a wrapper.
 
 mod compat;
 mod released;
@@ -43,12 +43,14 @@ pub mod deployment {
     }
 }
 
-/// The findings of each estate's drift checks, kept from one check to the next so that only changes are announced.
+/// The findings of each estate's drift checks, kept from one check to the next so that only changes
+/// are announced.
 pub mod drift {
     pub use run_store::drift::Transitions;
 }
 
-/// The resources that a step uses: stores, keys, secrets and provider packages, on AWS or under `plumb serve`.
+/// The resources that a step uses: stores, keys, secrets and provider packages, on AWS or under
+/// `plumb serve`.
 pub mod environment {
 
     /// Resolves an estate's inputs in the step that uses them. They are never stored or passed to
@@ -57,16 +59,17 @@ pub mod environment {
         pub use crate::released::environment::EstateInputs;
     }
 
-    /// The setup of every function: it opens stores, the key, the configuration and providers from the
-    /// deployment's environment and a source archive. All functions share this one path, so that they
-    /// cannot differ.
+    /// The setup of every function: it opens stores, the key, the configuration and providers from
+    /// the deployment's environment and a source archive. All functions share this one path, so
+    /// that they cannot differ.
     pub mod function {
         pub use crate::released::environment::FunctionEnvironment;
         pub use crate::released::project::OpenBundle;
         pub use run_step::environment::function::FunctionEnvironmentError;
     }
 
-    /// The deployment of `plumb serve`, which stores in a folder the data that a stack stores in AWS.
+    /// The deployment of `plumb serve`, which stores in a folder the data that a stack stores in
+    /// AWS.
     pub mod local {
         pub use crate::released::project::LocalDeployment;
         pub use crate::released::repositories::Clones;
@@ -75,7 +78,8 @@ pub mod environment {
         };
     }
 
-    /// Provider packages for functions: fetched from the deployment's mirror by lock file, verified, and kept while there is room.
+    /// Provider packages for functions: fetched from the deployment's mirror by lock file,
+    /// verified, and kept while there is room.
     pub mod provider_mirror {
         pub use crate::released::environment::install;
         pub use run_step::environment::provider_mirror::{
@@ -83,7 +87,8 @@ pub mod environment {
         };
     }
 
-    /// Downloads provider packages from the sources that a deployment allows. A package is verified, and never unpacked or run.
+    /// Downloads provider packages from the sources that a deployment allows. A package is
+    /// verified, and never unpacked or run.
     pub mod provider_sources {
         pub use crate::released::environment::ProviderSources;
     }
@@ -93,7 +98,8 @@ pub mod environment {
         pub use run_step::environment::step_folder::StepFolder;
     }
 
-    /// The stores of a deployment that belong to no estate: states of runs, settings, provider packages.
+    /// The stores of a deployment that belong to no estate: states of runs, settings, provider
+    /// packages.
     pub mod stores {
         pub use crate::released::project::DeploymentStores;
     }
@@ -118,7 +124,8 @@ pub mod notify {
     };
 }
 
-/// Runs estates in the order of their dependencies, and starts the runs that follow from another run.
+/// Runs estates in the order of their dependencies, and starts the runs that follow from another
+/// run.
 pub mod order {
     pub use crate::released::order::Coordinator;
     pub use crate::released::run_state::explanation;
@@ -130,7 +137,8 @@ pub mod order {
     pub use run_model::used_outputs::UsedOutputs;
 }
 
-/// The stored data of a run: its source, state, approval and artifacts, and drift scans over many runs.
+/// The stored data of a run: its source, state, approval and artifacts, and drift scans over many
+/// runs.
 pub mod run {
 
     /// Approvals: who approved or declined which plan.
@@ -147,24 +155,27 @@ pub mod run {
         pub use run_store::artifact::{ArtifactError, get, put, put_by_digest};
     }
 
-    /// A summary of an estate's records, with secrets masked. The `api` function cannot read records, so other steps publish this for it.
+    /// A summary of an estate's records, with secrets masked. The `api` function cannot read
+    /// records, so other steps publish this for it.
     pub mod inventory {
         pub use run_store::inventory::{Inventory, OutputSummary, ResourceStatus, ResourceSummary};
     }
 
-    /// The options, such as targets, of a run that does more than plan its estate as configured. They are stored with the run's request.
+    /// The options, such as targets, of a run that does more than plan its estate as configured.
+    /// They are stored with the run's request.
     pub mod options {
         pub use run_model::options::{OptionsError, RunOptions, Unresolved};
     }
 
-    /// The origin of a run: what was requested, by whom, and which source archive was fetched for it.
+    /// The origin of a run: what was requested, by whom, and which source archive was fetched for
+    /// it.
     pub mod origin {
         pub use run_model::origin::{Origin, OriginError};
     }
 
     /// The payloads that the state machine passes between steps. They hold only references, never
-    /// configuration, values or plans, so execution histories contain no secrets and payloads do not
-    /// grow with the estate.
+    /// configuration, values or plans, so execution histories contain no secrets and payloads do
+    /// not grow with the estate.
     pub mod reference {
         pub use run_model::reference::{
             Answer, EstateReference, Invocation, Mode, Outcome, PlanReference, ReportInvocation,
@@ -172,7 +183,8 @@ pub mod run {
         };
     }
 
-    /// A run's plan as people see it. Only `report`, which runs no providers, can write these records and the artifacts that they name.
+    /// A run's plan as people see it. Only `report`, which runs no providers, can write these
+    /// records and the artifacts that they name.
     pub mod rendering {
         pub use run_store::rendering::Rendering;
     }
@@ -197,8 +209,8 @@ pub mod run {
         pub use run_store::states::{Begun, RunStateError, RunStates};
     }
 
-    /// Drift scans. A scan (`Sweep` in the code) checks every estate that a schedule covers, each in
-    /// its own run, and ends with one report.
+    /// Drift scans. A scan (`Sweep` in the code) checks every estate that a schedule covers, each
+    /// in its own run, and ends with one report.
     pub mod sweep {
         pub use run_model::sweep::{
             ReportAnswer, ReportEvent, SweepAnswer, SweepEnd, SweepInvocation, SweepReference,
@@ -212,7 +224,8 @@ pub mod run {
     }
 }
 
-/// The steps of a run, one per Lambda function. Their inputs and outputs are references to stored data.
+/// The steps of a run, one per Lambda function. Their inputs and outputs are references to stored
+/// data.
 pub mod steps {
     pub use crate::released::steps::{
         apply, apply_on, fetch, plan, plan_on, preview_on, render, render_with_reviews, report,
@@ -238,7 +251,8 @@ pub mod vcs {
         };
     }
 
-    /// Read access to git repositories for `fetch`, and the rules for which commits a request may name.
+    /// Read access to git repositories for `fetch`, and the rules for which commits a request may
+    /// name.
     pub mod repository {
         pub use ::vcs::repository::{CommitState, Comparison, RefKind, Repositories, Repository};
         pub use run_model::host_error::{HostError, HostErrorKind, RepositoryError};

@@ -283,8 +283,8 @@ impl Execution {
         }
     }
 
-    /// Begins the state that is due: leaves a wait, or marks a task as started, so that a later process knows that it
-    /// may have run.
+    /// Begins the state that is due: leaves a wait, or marks a task as started, so that a later
+    /// process knows that it may have run.
     pub(super) fn begin(&mut self, step: &Step<'_>) {
         if let Some(map) = self.map(step.definition) {
             return match map.item_reader.parameters.fill(&self.data, &Value::Null) {
@@ -315,8 +315,8 @@ impl Execution {
         }
     }
 
-    /// Schedules a started task again, after shutdown has stopped it at a point where repeating it is safe. A callback
-    /// that has already arrived still ends the task.
+    /// Schedules a started task again, after shutdown has stopped it at a point where repeating it
+    /// is safe. A callback that has already arrived still ends the task.
     pub(super) fn reschedule(&mut self, step: &Step<'_>) {
         if let Phase::Begun { returned: false, answer: None, .. } = &self.standing {
             self.standing = Phase::Due { at: step.now };
@@ -402,8 +402,8 @@ impl Execution {
         }
     }
 
-    /// Recovers after the process died during a task, treating that like a crashed Lambda function. If the callback has
-    /// already arrived, nothing is lost.
+    /// Recovers after the process died during a task, treating that like a crashed Lambda function.
+    /// If the callback has already arrived, nothing is lost.
     pub(super) fn resume(&mut self, step: &Step<'_>) {
         let Phase::Begun { token, returned: false, answer: None, .. } = &mut self.standing else {
             return;
@@ -415,14 +415,14 @@ impl Execution {
             _ => false,
         };
         if again {
-            // Resuming does not count as a retry: a list can be read again, and a child execution has its own stored
-            // state.
+            // Resuming does not count as a retry: a list can be read again, and a child execution
+            // has its own stored state.
             self.standing = Phase::Begun { at: step.now, token, returned: false, answer: None };
             return;
         }
         match self.use_retry(step, EXIT) {
-            // Retry at once, because the restart was delay enough. Keep the token, whose callback may be about to
-            // arrive.
+            // Retry at once, because the restart was delay enough. Keep the token, whose callback
+            // may be about to arrive.
             Some(_) => {
                 self.standing = Phase::Begun { at: step.now, token, returned: false, answer: None };
             }
@@ -452,7 +452,8 @@ impl Execution {
         }
     }
 
-    /// Uses up one retry for `error` and returns the delay in seconds, or `None` if no retry is left.
+    /// Uses up one retry for `error` and returns the delay in seconds, or `None` if no retry is
+    /// left.
     fn use_retry(&mut self, step: &Step<'_>, error: &str) -> Option<i64> {
         let work = self.work(step.definition)?;
         self.retries.resize(work.retry.len(), 0);

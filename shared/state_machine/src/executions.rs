@@ -32,7 +32,8 @@ pub enum ExecutionError {
 /// Starts executions, and sends callbacks to those that wait.
 #[async_trait]
 pub trait Executions: Send + Sync {
-    /// Starts an execution. If the name was used before, nothing starts, so a repeated request is harmless.
+    /// Starts an execution. If the name was used before, nothing starts, so a repeated request is
+    /// harmless.
     ///
     /// # Errors
     /// If the service fails.

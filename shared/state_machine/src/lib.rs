@@ -1,8 +1,9 @@
 //! Starts and observes the state machine of a run, on Step Functions or in this process.
 //!
-//! `plumb serve` interprets the same definition that is deployed, so the two cannot differ. [`Definition`] accepts only the
-//! parts of the States Language that this definition uses. [`LocalExecutions`] stores an execution before and after each step,
-//! so that another process can resume it.
+//! `plumb serve` interprets the same definition that is deployed, so the two cannot differ.
+//! [`Definition`] accepts only the parts of the States Language that this definition uses.
+//! [`LocalExecutions`] stores an execution before and after each step, so that another process can
+//! resume it.
 
 mod definition;
 mod execution;

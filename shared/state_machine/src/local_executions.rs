@@ -26,8 +26,8 @@ use tokio::task::JoinSet;
 
 /// How long a finished execution's name stays reserved, in seconds. It matches Step Functions.
 const NAME_RETENTION_SECONDS: i64 = 90 * 24 * 60 * 60;
-/// The longest sleep before the clock and the record are read again. Timers stop while a laptop is suspended, and a
-/// callback may have been stored without waking us.
+/// The longest sleep before the clock and the record are read again. Timers stop while a laptop is
+/// suspended, and a callback may have been stored without waking us.
 const MAX_SLEEP: Duration = Duration::from_secs(5);
 /// How many times an update is attempted if it conflicts with other writers.
 const ATTEMPTS: u32 = 16;
@@ -43,8 +43,8 @@ const NOT_BEGUN: &str = "NotBegun";
 /// A task that the definition requests.
 #[derive(Clone, Debug, PartialEq)]
 pub enum TaskRequest {
-    /// Invokes a function or a CodeBuild project, by its parameter name in the definition: `PlanFunction`,
-    /// `PlanLongRunner`.
+    /// Invokes a function or a CodeBuild project, by its parameter name in the definition:
+    /// `PlanFunction`, `PlanLongRunner`.
     Invoke {
         /// The parameter name of the function or project.
         function: String,
@@ -99,7 +99,8 @@ pub trait Resources: Send + Sync {
     /// [`TaskError::not_begun`] if the process stops before the task can start.
     async fn perform(&self, request: TaskRequest, time: Duration) -> Result<Value, TaskError>;
 
-    /// Whether a task can be abandoned at any point during shutdown, and repeated by the next process.
+    /// Whether a task can be abandoned at any point during shutdown, and repeated by the next
+    /// process.
     fn may_be_left(&self, request: &TaskRequest) -> bool;
 }
 
@@ -111,7 +112,8 @@ pub trait ExecutionObserver: Send + Sync {
     fn troubled(&self, execution: &str, error: &StoreError);
 }
 
-/// Runs the executions of one definition in this process. Their state is stored, so that they survive a restart.
+/// Runs the executions of one definition in this process. Their state is stored, so that they
+/// survive a restart.
 #[derive(Clone)]
 pub struct LocalExecutions(Arc<Inner>);
 
@@ -129,7 +131,8 @@ struct Inner {
 }
 
 impl LocalExecutions {
-    /// `store` must hold only executions. Those already in it do not run until [`LocalExecutions::resume`] is called.
+    /// `store` must hold only executions. Those already in it do not run until
+    /// [`LocalExecutions::resume`] is called.
     pub fn new(
         definition: Definition,
         store: Arc<dyn RecordStore>,
@@ -151,8 +154,8 @@ impl LocalExecutions {
         }))
     }
 
-    /// Resumes the executions that an earlier process left, and returns how many. An interrupted task counts as one
-    /// attempt. Only one process may do this at a time.
+    /// Resumes the executions that an earlier process left, and returns how many. An interrupted
+    /// task counts as one attempt. Only one process may do this at a time.
     ///
     /// # Errors
     /// If the records cannot be read or written.
@@ -182,8 +185,8 @@ impl LocalExecutions {
         Ok(resumed)
     }
 
-    /// Starts no more tasks, abandons those that allow it, and waits for the rest. [`LocalExecutions::resume`]
-    /// continues the executions later.
+    /// Starts no more tasks, abandons those that allow it, and waits for the rest.
+    /// [`LocalExecutions::resume`] continues the executions later.
     pub async fn stop(&self) {
         self.0.stopping.send_replace(true);
         let mut drivers = std::mem::take(&mut *lock(&self.0.drivers));
@@ -200,8 +203,8 @@ impl Inner {
         drivers.spawn(self.clone().drive(guard));
     }
 
-    /// Reserves an execution for one driver, the Tokio task that runs it. If it already has one, returns that driver's
-    /// wake signal.
+    /// Reserves an execution for one driver, the Tokio task that runs it. If it already has one,
+    /// returns that driver's wake signal.
     fn take(self: &Arc<Inner>, name: String) -> Result<DriverGuard, Arc<Notify>> {
         match lock(&self.running).entry(name.clone()) {
             Entry::Occupied(other) => Err(other.get().clone()),
@@ -331,7 +334,8 @@ impl Inner {
         Ok(Round::Further)
     }
 
-    /// Runs a child execution, resuming it if it already exists. Dropping the future stops the child's driver.
+    /// Runs a child execution, resuming it if it already exists. Dropping the future stops the
+    /// child's driver.
     fn child(
         self: Arc<Inner>,
         name: String,
@@ -473,8 +477,8 @@ impl Executions for LocalExecutions {
     async fn start(&self, name: &str, input: &Value) -> Result<(), ExecutionError> {
         let begun = self.0.begin(name, None, input).await;
         begun.map_err(|error| failed("starting an execution", &error))?;
-        // Spawn even if the record existed. An earlier request may have written it and lost the response, leaving it
-        // without a driver.
+        // Spawn even if the record existed. An earlier request may have written it and lost the
+        // response, leaving it without a driver.
         self.0.spawn(name.to_owned());
         Ok(())
     }
@@ -532,7 +536,8 @@ fn request(resource: Resource, mut parameters: Value) -> TaskRequest {
             TaskRequest::Invoke { function, payload: parameters["Payload"].take() }
         }
         Resource::Build => {
-            // The definition passes one environment variable to a CodeBuild build: the run, as JSON.
+            // The definition passes one environment variable to a CodeBuild build: the run, as
+            // JSON.
             let run = parameters["EnvironmentVariablesOverride"][0]["Value"].as_str();
             let run: Option<Value> = run.and_then(|run| serde_json::from_str(run).ok());
             let function = substitution(&parameters["ProjectName"]);

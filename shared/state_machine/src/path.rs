@@ -68,7 +68,8 @@ pub(super) enum Template {
     At(Path),
     /// `States.JsonToString(PATH)`.
     Encoded(Path),
-    /// `States.StringToJson(PATH[0].Value)`: the JSON in the first of a list of environment variables.
+    /// `States.StringToJson(PATH[0].Value)`: the JSON in the first of a list of environment
+    /// variables.
     DecodedVariable(Path),
     Object(Vec<(String, Template)>),
     List(Vec<Template>),

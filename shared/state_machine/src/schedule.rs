@@ -16,7 +16,8 @@ pub struct Schedule(Kind);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Kind {
-    /// The interval in seconds. Times are multiples of it since the Unix epoch, whenever the process started.
+    /// The interval in seconds. Times are multiples of it since the Unix epoch, whenever the
+    /// process started.
     Rate(i64),
     Cron(Box<Cron>),
 }

@@ -11,8 +11,8 @@ impl Marks {
     pub const SENSITIVE: Marks = Marks(1);
     /// Must not be stored in a plan or a record.
     pub const EPHEMERAL: Marks = Marks(2);
-    /// Must not be shown to a person, but does not restrict how a configuration uses the value. Values that differ only
-    /// in this mark are equal.
+    /// Must not be shown to a person, but does not restrict how a configuration uses the value.
+    /// Values that differ only in this mark are equal.
     #[doc(hidden)]
     pub const CONCEALED: Marks = Marks(4);
     /// Replaces a [withheld output](crate::withheld). It must not be used, and is not stored.

@@ -27,14 +27,14 @@ pub fn quoted(s: &str) -> String {
     out
 }
 
-/// Single-quotes a word so that a POSIX shell reads it back unchanged. Use it for addresses in commands that messages
-/// recommend.
+/// Single-quotes a word so that a POSIX shell reads it back unchanged. Use it for addresses in
+/// commands that messages recommend.
 pub fn shell_quoted(word: &impl std::fmt::Display) -> String {
     format!("'{}'", word.to_string().replace('\'', r"'\''"))
 }
 
-/// Encodes text as one segment of a URL's path or one value of its query. Everything except RFC 3986's unreserved
-/// characters is escaped.
+/// Encodes text as one segment of a URL's path or one value of its query. Everything except RFC
+/// 3986's unreserved characters is escaped.
 pub fn percent_encoded(text: &str) -> String {
     const ESCAPED: &AsciiSet =
         &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
@@ -52,13 +52,15 @@ pub fn has_valid_escapes(text: &str) -> bool {
     percent_decode_str(text).count() + 2 * text.matches('%').count() == text.len()
 }
 
-/// Decodes one segment of a URL's path. Returns `None` if an escape is invalid or the result is not UTF-8.
+/// Decodes one segment of a URL's path. Returns `None` if an escape is invalid or the result is not
+/// UTF-8.
 pub fn percent_decoded(text: &str) -> Option<String> {
     let decoded = percent_decode_str(text).decode_utf8().ok();
     decoded.filter(|_| has_valid_escapes(text)).map(String::from)
 }
 
-/// Decodes a name or value of a URL's query, in which `+` is a space. Invalid escapes stay as they are.
+/// Decodes a name or value of a URL's query, in which `+` is a space. Invalid escapes stay as they
+/// are.
 pub fn query_decoded(text: &str) -> String {
     percent_decode_str(&text.replace('+', " ")).decode_utf8_lossy().into_owned()
 }

@@ -1,11 +1,13 @@
 //! The commands that messages recommend, as data that each front end renders for its reader.
 //!
-//! A library does not know where its reader is: at a terminal with `-chdir` and a plan file, or on the page of a run. So a message
-//! formats a [`Remedy`], and the front end runs the library in the [`scope`] of an [`Audience`]. Finished messages are never
-//! searched, because they also hold the user's own text.
+//! A library does not know where its reader is: at a terminal with `-chdir` and a plan file, or on
+//! the page of a run. So a message formats a [`Remedy`], and the front end runs the library in the
+//! [`scope`] of an [`Audience`]. Finished messages are never searched, because they also hold the
+//! user's own text.
 //!
-//! The audience is not a parameter because errors are formatted by `Display`, and released error types cannot gain fields.
-//! Outside any scope, a remedy has its shortest form, such as `plumb apply FILE`.
+//! The audience is not a parameter because errors are formatted by `Display`, and released error
+//! types cannot gain fields. Outside any scope, a remedy has its shortest form, such as
+//! `plumb apply FILE`.
 
 use crate::quote::shell_quoted;
 use std::cell::RefCell;
@@ -36,8 +38,8 @@ pub enum Remedy<'a> {
     Apply,
     /// The command that declares the estate as new.
     InitAsNew,
-    /// The command that records the object left by a create whose outcome is unknown ("in doubt"). The second field is
-    /// the object's ID, quoted for a shell, if one is needed.
+    /// The command that records the object left by a create whose outcome is unknown ("in doubt").
+    /// The second field is the object's ID, quoted for a shell, if one is needed.
     Adopt(Address<'a>, Option<&'a str>),
     /// The command that confirms that a create whose outcome is unknown left no object.
     Dismiss(Address<'a>),
@@ -47,13 +49,14 @@ pub enum Remedy<'a> {
     PlanAgainOrAccept(&'a str),
     /// The clause that recommends waiting for another run.
     AwaitOtherRun,
-    /// The clause that says that applying again first resolves an interrupted run's unfinished changes.
+    /// The clause that says that applying again first resolves an interrupted run's unfinished
+    /// changes.
     SettleAndApply,
 }
 
 impl Remedy<'_> {
-    /// The default text, for a user at a terminal. Commands within it are rendered by `audience`. An audience calls
-    /// this for each remedy that it does not customize.
+    /// The default text, for a user at a terminal. Commands within it are rendered by `audience`.
+    /// An audience calls this for each remedy that it does not customize.
     pub fn default_text(self, audience: &dyn Audience) -> String {
         let part = |remedy| audience.render(remedy);
         let command = |arguments: &str| format!("{} {arguments}", part(Remedy::Program));
@@ -115,7 +118,8 @@ thread_local! {
     static CURRENT: RefCell<Option<Arc<dyn Audience>>> = const { RefCell::new(None) };
 }
 
-/// The audience of the running code. Code that spawns a task or a thread that writes messages must pass it on.
+/// The audience of the running code. Code that spawns a task or a thread that writes messages must
+/// pass it on.
 pub fn current() -> Option<Arc<dyn Audience>> {
     CURRENT.with_borrow(Clone::clone)
 }
@@ -133,7 +137,8 @@ pub fn with<T>(audience: Option<Arc<dyn Audience>>, work: impl FnOnce() -> T) ->
     work()
 }
 
-/// Runs a future with `audience` as the current audience. Other futures on the same thread are not affected.
+/// Runs a future with `audience` as the current audience. Other futures on the same thread are not
+/// affected.
 pub fn scope<F: Future>(
     audience: Option<Arc<dyn Audience>>,
     future: F,

@@ -59,8 +59,8 @@ impl Drop for Type {
     }
 }
 
-/// Returns the contents if this is the last reference. Most types are shared, and reading the count first is cheaper
-/// than `Arc::get_mut`.
+/// Returns the contents if this is the last reference. Most types are shared, and reading the count
+/// first is cheaper than `Arc::get_mut`.
 fn last<T: ?Sized>(shared: &mut Arc<T>) -> Option<&mut T> {
     if Arc::strong_count(shared) == 1 { Arc::get_mut(shared) } else { None }
 }
@@ -202,8 +202,8 @@ impl Type {
     /// to this constraint.
     #[must_use]
     pub fn without_optional(&self) -> Type {
-        // Most types have no optional attributes. Copying a deep type at each level would take memory quadratic in its
-        // depth.
+        // Most types have no optional attributes. Copying a deep type at each level would take
+        // memory quadratic in its depth.
         if !self.has_optional() {
             return self.clone();
         }

@@ -10,9 +10,9 @@ fn operand(text: &str) -> Number {
     }
 }
 
-/// Checks a table of cases. Each line has an operation, its operands (Literal, Integer or Float) and the expected
-/// result in several forms: shortest decimal, precision, a format with its text, the general format, and the nearest
-/// float.
+/// Checks a table of cases. Each line has an operation, its operands (Literal, Integer or Float)
+/// and the expected result in several forms: shortest decimal, precision, a format with its text,
+/// the general format, and the nearest float.
 fn check(facts: &str) {
     for line in facts.lines() {
         let fields: Vec<&str> = line.split(' ').collect();

@@ -1,4 +1,5 @@
-//! The actions that a plan invokes: as text, as rows for pages and comments, and in Terraform's JSON.
+//! The actions that a plan invokes: as text, as rows for pages and comments, and in Terraform's
+//! JSON.
 
 use crate::colour::Colour;
 use crate::diff::{Change, DiffRow, Paths, RowValue, Style, of_block};
@@ -67,7 +68,8 @@ pub(crate) fn triggered_rows(view: &PlanView<'_>, address: &ResourceInstance) ->
     rows
 }
 
-/// Whether a row opens one of the blocks of [`triggered_rows`]. The name of a resource's own block is never an address.
+/// Whether a row opens one of the blocks of [`triggered_rows`]. The name of a resource's own block
+/// is never an address.
 pub(crate) fn opens_invocation(row: &DiffRow) -> bool {
     row.depth == 0
         && row.block

@@ -1,5 +1,5 @@
-//! Completes commands in text that is already written. New messages use `values::remedy` instead, because a search cannot
-//! distinguish a recommended command from the user's own text.
+//! Completes commands in text that is already written. New messages use `values::remedy` instead,
+//! because a search cannot distinguish a recommended command from the user's own text.
 
 use crate::product::COMMAND;
 use std::ops::Range;

@@ -11,8 +11,8 @@ pub enum Colour {
 }
 
 impl Colour {
-    /// Replaces `[bold]`, `[red]` and the like in a template, and each `{}` by the next argument. Arguments are not
-    /// interpreted, so that no address is mistaken for a colour.
+    /// Replaces `[bold]`, `[red]` and the like in a template, and each `{}` by the next argument.
+    /// Arguments are not interpreted, so that no address is mistaken for a colour.
     ///
     /// Each painted piece ends with a reset of its own, as in Terraform's output.
     pub(crate) fn paint(self, template: &str, arguments: &[&str]) -> String {

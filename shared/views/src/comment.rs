@@ -1,7 +1,7 @@
 //! A run as a comment in Markdown, for pull and merge requests.
 //!
-//! All text from users or providers is put in code spans or blocks, so that repository hosts neither format it nor notify
-//! the people and teams that it mentions.
+//! All text from users or providers is put in code spans or blocks, so that repository hosts
+//! neither format it nor notify the people and teams that it mentions.
 
 use crate::actions::opens_invocation;
 use crate::diff::{DiffRow, Mark, RowValue, fold_context, fold_long_lines};
@@ -51,7 +51,8 @@ struct Limits {
     value: usize,
 }
 
-/// The comment on a run: a summary, dangerous changes and next steps, then as many changes as fit, in a collapsed section.
+/// The comment on a run: a summary, dangerous changes and next steps, then as many changes as fit,
+/// in a collapsed section.
 pub fn comment(report: &RunReport, options: CommentOptions<'_>) -> String {
     let mut out = format!("{}\n", options.marker);
     push_head(report, options, &mut out);
@@ -274,7 +275,8 @@ fn push_changes(plan: &PlanReport, limits: Limits, out: &mut String) {
     out.push_str("</details>\n");
 }
 
-/// Changes made outside Plumbline. They have their own section, so that they are not mistaken for planned ones.
+/// Changes made outside Plumbline. They have their own section, so that they are not mistaken for
+/// planned ones.
 fn push_drift(plan: &PlanReport, limits: Limits, out: &mut String) {
     let count = match plan.drift.len() {
         0 => return,

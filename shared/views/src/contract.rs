@@ -1,5 +1,5 @@
-//! Renders the checks of a store's settings: the full report, the error for a refused store, and the notes of a run that
-//! continues.
+//! Renders the checks of a store's settings: the full report, the error for a refused store, and
+//! the notes of a run that continues.
 
 use crate::colour::Colour;
 use records::contract::{
@@ -38,8 +38,8 @@ pub fn write_json(report: &Report, out: &mut dyn Write) -> io::Result<()> {
     writeln!(out)
 }
 
-/// Writes a line for every finding, with its purpose and fix if it did not pass, and then whether a run would use the
-/// store.
+/// Writes a line for every finding, with its purpose and fix if it did not pass, and then whether a
+/// run would use the store.
 ///
 /// # Errors
 /// If the writer fails.
@@ -89,8 +89,8 @@ fn write_reported(
     write_remedy(finding.remedy.as_ref(), "      ", out)
 }
 
-/// Writes why a store is refused: a headline, each failed finding with its purpose and fix, and a closing line if there are
-/// several.
+/// Writes why a store is refused: a headline, each failed finding with its purpose and fix, and a
+/// closing line if there are several.
 ///
 /// # Errors
 /// If the writer fails.

@@ -54,8 +54,8 @@ pub(crate) fn write_text(
     Ok(())
 }
 
-/// An element of `deferred_changes`, or `None` for a module, since that list has only resources. Its action is `no-op`,
-/// because this plan does nothing with it.
+/// An element of `deferred_changes`, or `None` for a module, since that list has only resources.
+/// Its action is `no-op`, because this plan does nothing with it.
 pub(crate) fn json(what: &Deferred, why: DeferralReason) -> Option<Json> {
     let (resource, module, index) = match what {
         Deferred::Module(_) => return None,

@@ -48,7 +48,8 @@ pub struct WarningGroup {
     pub more: usize,
 }
 
-/// Groups warnings by their summary. Warnings from check blocks, and those without a location, are not grouped.
+/// Groups warnings by their summary. Warnings from check blocks, and those without a location, are
+/// not grouped.
 pub fn grouped(warnings: Diagnostics, sources: &Sources) -> Vec<WarningGroup> {
     let mut groups: Vec<WarningGroup> = Vec::new();
     for warning in warnings.sorted(sources).iter() {
@@ -89,8 +90,9 @@ impl WarningGroup {
     }
 }
 
-/// Writes the result of `validate -json`: whether the configuration is valid, and all diagnostics. As in Terraform, they
-/// keep the order in which they were found, so that a cause precedes its consequences.
+/// Writes the result of `validate -json`: whether the configuration is valid, and all diagnostics.
+/// As in Terraform, they keep the order in which they were found, so that a cause precedes its
+/// consequences.
 ///
 /// # Errors
 /// If the writer fails.
@@ -115,7 +117,8 @@ pub fn write_validation(
 fn push(diagnostic: &Diagnostic, sources: &Sources, out: &mut String) {
     // Serializing plain data cannot fail.
     let text = serde_json::to_string(&view(diagnostic, sources)).unwrap_or_default();
-    // Terraform escapes these characters. In JSON they occur only within strings, so replacing them everywhere is safe.
+    // Terraform escapes these characters. In JSON they occur only within strings, so replacing them
+    // everywhere is safe.
     for c in text.chars() {
         match c {
             '<' => out.push_str("\\u003c"),

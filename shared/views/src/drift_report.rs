@@ -1,4 +1,5 @@
-//! The drift of all estates: which objects differ from their records, since when and how often, and which checks failed.
+//! The drift of all estates: which objects differ from their records, since when and how often, and
+//! which checks failed.
 
 use crate::colour::Colour;
 use crate::findings::{self, Finding, QuietFindings, REVERT_FLAGS};

@@ -74,8 +74,8 @@ impl Json {
         }
     }
 
-    /// Parses the JSON value at the start of a text, or returns `None`. Anything after it is ignored, as Terraform does
-    /// when it looks for JSON in strings.
+    /// Parses the JSON value at the start of a text, or returns `None`. Anything after it is
+    /// ignored, as Terraform does when it looks for JSON in strings.
     pub fn parse_prefix(text: &str) -> Option<Json> {
         let mut values = serde_json::Deserializer::from_str(text).into_iter::<serde_json::Value>();
         values.next()?.ok().map(Json::from)
@@ -120,7 +120,8 @@ impl Json {
         out
     }
 
-    /// Writes it over several lines, nested by two spaces. Each line but the first is indented by `indent` more.
+    /// Writes it over several lines, nested by two spaces. Each line but the first is indented by
+    /// `indent` more.
     pub fn write_indented(&self, escape: Escape, indent: usize, out: &mut String) {
         let line = |out: &mut String, indent: usize| {
             out.push('\n');
@@ -178,7 +179,8 @@ impl From<serde_json::Value> for Json {
 /// Which characters are escaped in addition to those that JSON requires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Escape {
-    /// `<`, `>`, `&` and the line separators, so that the text is safe in HTML. Used for plans, states and outputs.
+    /// `<`, `>`, `&` and the line separators, so that the text is safe in HTML. Used for plans,
+    /// states and outputs.
     Html,
     /// Only the line separators. Used for the event stream.
     Minimal,

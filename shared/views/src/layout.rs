@@ -5,8 +5,8 @@ use crate::colour::Colour;
 /// The width if the output is not a terminal.
 pub const DEFAULT_WIDTH: usize = 78;
 
-/// Wraps lines at white space to stay below `width` bytes. Lines that begin with a space are preformatted, and are not
-/// wrapped.
+/// Wraps lines at white space to stay below `width` bytes. Lines that begin with a space are
+/// preformatted, and are not wrapped.
 pub(crate) fn wrap(text: &str, width: usize) -> String {
     if width <= 1 {
         return text.to_owned();

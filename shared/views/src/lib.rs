@@ -13,11 +13,12 @@
 //! - [`contract`]: the checks of a store's settings.
 //! - [`advice`]: the commands that messages recommend.
 //! - [`diagnostics`]: errors and warnings.
-//! - [`run_report`] and [`drift_report`]: the models of a run and of drift, which [`page`] and [`comment`] render.
+//! - [`run_report`] and [`drift_report`]: the models of a run and of drift, which [`page`] and
+//!   [`comment`] render.
 //! - [`module_tests`] and [`junit`]: the results of a module's tests.
 //!
-//! Sensitive values are written only to the JSON of plans, states and outputs, which marks them as sensitive, and for an
-//! output that is requested by name.
+//! Sensitive values are written only to the JSON of plans, states and outputs, which marks them as
+//! sensitive, and for an output that is requested by name.
 
 mod action_schema;
 mod actions;

@@ -18,7 +18,8 @@ use values::{Path, Value};
 #[allow(missing_docs, reason = "some names need no comment")]
 pub struct PlanView<'a> {
     pub plan: &'a Plan,
-    /// The attributes that the plan's expressions refer to. Drift in others is not shown. If `None`, all drift is shown.
+    /// The attributes that the plan's expressions refer to. Drift in others is not shown. If
+    /// `None`, all drift is shown.
     pub relevant: Option<Vec<RelevantAttribute>>,
     /// The imported objects, by target instance.
     pub imports: BTreeMap<ResourceInstance, Import>,
@@ -75,7 +76,8 @@ impl<'a> PlanView<'a> {
         self.plan.complete && (!self.imports.is_empty() || self.plan.changes_anything())
     }
 
-    /// The changes to show, sorted by address. Removed data sources and ephemeral resources are internal, and are left out.
+    /// The changes to show, sorted by address. Removed data sources and ephemeral resources are
+    /// internal, and are left out.
     pub(crate) fn changes(&self) -> Vec<&'a ResourceInstanceChange> {
         let shown = |c: &&ResourceInstanceChange| match c.address.resource.mode {
             ResourceMode::Managed => true,
@@ -85,8 +87,8 @@ impl<'a> PlanView<'a> {
         sorted(self.plan.changes.resources.iter().filter(shown).collect())
     }
 
-    /// The changes made outside Plumbline. Plain moves are included only in a refresh-only plan, which has no changes to
-    /// show them.
+    /// The changes made outside Plumbline. Plain moves are included only in a refresh-only plan,
+    /// which has no changes to show them.
     pub(crate) fn drift(&self) -> Vec<&'a ResourceInstanceChange> {
         let all = self.plan.mode == PlanMode::RefreshOnly;
         let shown = |c: &&ResourceInstanceChange| all || c.action != Action::NoOp;
@@ -100,7 +102,8 @@ impl<'a> PlanView<'a> {
         changes
     }
 
-    /// The outside changes that people are shown, each with the part of its difference that may have affected the plan.
+    /// The outside changes that people are shown, each with the part of its difference that may
+    /// have affected the plan.
     pub(crate) fn shown_drift(&self) -> Vec<(&'a ResourceInstanceChange, Diff)> {
         let refresh_only = self.plan.mode == PlanMode::RefreshOnly;
         let shown = self.drift().into_iter().filter_map(|change| {

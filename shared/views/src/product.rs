@@ -17,7 +17,8 @@ pub fn shell_word(word: &str) -> String {
     }
 }
 
-/// An estate's applied commit and its number of unapplied commits: `1a2b3c4, 2 commits behind`. `None` if neither is known.
+/// An estate's applied commit and its number of unapplied commits: `1a2b3c4, 2 commits behind`.
+/// `None` if neither is known.
 #[doc(hidden)]
 pub fn standing_line(applied: Option<&str>, title: Option<&str>, behind: usize) -> Option<String> {
     let mut commit =

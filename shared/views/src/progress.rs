@@ -70,7 +70,8 @@ impl Progress {
         }
     }
 
-    /// Writes a line for each operation that has run for another ten seconds. Call it about once a second.
+    /// Writes a line for each operation that has run for another ten seconds. Call it about once a
+    /// second.
     pub fn tick(&self) {
         let now = (self.clock)();
         for operation in self.activity().due(now) {

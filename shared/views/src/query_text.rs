@@ -6,8 +6,8 @@ use engine_model::plan::query::Listing;
 use std::io::{self, Write};
 use values::{Kind, Value};
 
-/// Writes the list's address, the identity and the name of each object found. Lists that found nothing are named at the
-/// end.
+/// Writes the list's address, the identity and the name of each object found. Lists that found
+/// nothing are named at the end.
 ///
 /// # Errors
 /// If the writer fails.

@@ -1,7 +1,8 @@
-//! Finds the resource attributes that a plan's changes depend on, so that drift in others can be hidden.
+//! Finds the resource attributes that a plan's changes depend on, so that drift in others can be
+//! hidden.
 //!
-//! References are followed statically through locals, variables, outputs and resource arguments, whether or not evaluation
-//! would reach them.
+//! References are followed statically through locals, variables, outputs and resource arguments,
+//! whether or not evaluation would reach them.
 
 use crate::module_outputs;
 use crate::plan_view::RelevantAttribute;
@@ -164,7 +165,8 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Adds what a resource's configuration refers to, at the argument or block that `steps` lead to.
+    /// Adds what a resource's configuration refers to, at the argument or block that `steps` lead
+    /// to.
     fn resource(&mut self, module: &ModuleInstance, resource: &Resource, steps: &[TraversalStep]) {
         let Some(block) = self.module(module).and_then(|m| m.resources.get(resource)) else {
             return;

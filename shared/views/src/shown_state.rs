@@ -44,7 +44,8 @@ impl ShownInstance {
 }
 
 impl ShownState {
-    /// The refreshed state that a plan starts from. Instances whose schema the plan does not have are left out.
+    /// The refreshed state that a plan starts from. Instances whose schema the plan does not have
+    /// are left out.
     pub fn before(plan: &Plan) -> ShownState {
         let instances = plan.refreshed.iter().filter_map(|(address, refreshed)| {
             let resource = &address.resource;
@@ -58,7 +59,8 @@ impl ShownState {
                 deposed: refreshed.deposed.clone(),
             })
         });
-        // Use the records for instances that a partial plan has not read, and for data sources in a destroy plan.
+        // Use the records for instances that a partial plan has not read, and for data sources in a
+        // destroy plan.
         let left = plan.prior.instances.iter().filter(|(address, _)| {
             let unread =
                 plan.mode == PlanMode::Destroy && address.resource.mode == ResourceMode::Data;

@@ -6,7 +6,8 @@ use std::io::{self, Write};
 /// How many unchanged lines are shown before and after a change.
 const CONTEXT: usize = 3;
 
-/// Writes the difference between the old and new content of `path`. Writes nothing if they are equal.
+/// Writes the difference between the old and new content of `path`. Writes nothing if they are
+/// equal.
 ///
 /// # Errors
 /// If the writer fails.

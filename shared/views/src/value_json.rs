@@ -113,8 +113,8 @@ impl<'a> Shape<'a> {
     }
 }
 
-/// `true` where a value is sensitive, by mark or by schema; other attributes and map elements are left out. A sensitive
-/// element makes a whole set sensitive.
+/// `true` where a value is sensitive, by mark or by schema; other attributes and map elements are
+/// left out. A sensitive element makes a whole set sensitive.
 pub(crate) fn sensitive(value: &Value, shape: Shape<'_>) -> Json {
     if value.marks().is_sensitive() || shape.is_sensitive() {
         return Json::Bool(true);

@@ -1,6 +1,7 @@
 //! Spells out invisible and misleading characters in text that people base decisions on.
 
-/// Whether a character is invisible, or changes how other text appears. Line feeds and tabs are allowed.
+/// Whether a character is invisible, or changes how other text appears. Line feeds and tabs are
+/// allowed.
 pub(crate) fn is_misleading(c: char) -> bool {
     // Direction controls, joiners, zero-width spaces and tags.
     let hides = matches!(

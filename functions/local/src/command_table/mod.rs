@@ -1,4 +1,5 @@
-//! The table of commands, flags and arguments, which drives parsing, help, manual pages and shell completion.
+//! The table of commands, flags and arguments, which drives parsing, help, manual pages and shell
+//! completion.
 
 mod deployed;
 mod entry;

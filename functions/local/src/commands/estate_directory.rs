@@ -1,4 +1,5 @@
-//! Takes a command to the directory of the estate that `-estate` names, or refuses to work on an empty directory instead.
+//! Takes a command to the directory of the estate that `-estate` names, or refuses to work on an
+//! empty directory instead.
 
 use super::remote::REMOTE_VARIABLE;
 use crate::environment::ProcessEnvironment;
@@ -60,8 +61,9 @@ const CONFIGURATION_COMMANDS: [&str; 16] = [
     "validate",
 ];
 
-/// The directory of the estate that `-estate` names, if the command needs it and would run elsewhere. `PLUMB_ESTATE` never changes
-/// the directory: if it were left set, a `destroy` would hit another estate than the one the user is in.
+/// The directory of the estate that `-estate` names, if the command needs it and would run
+/// elsewhere. `PLUMB_ESTATE` never changes the directory: if it were left set, a `destroy` would
+/// hit another estate than the one the user is in.
 pub(super) fn find(
     invocation: &Invocation,
     flags: &Flags,
@@ -94,10 +96,12 @@ pub(super) fn find(
     (needs_it && !stays).then_some(there)
 }
 
-/// A directory that has a configuration is not checked, because `PLUMB_ESTATE` may stay set while a module is validated.
+/// A directory that has a configuration is not checked, because `PLUMB_ESTATE` may stay set while a
+/// module is validated.
 ///
 /// # Errors
-/// If the directory has no configuration, and is not that of the estate which `-estate` or `PLUMB_ESTATE` names.
+/// If the directory has no configuration, and is not that of the estate which `-estate` or
+/// `PLUMB_ESTATE` names.
 pub(super) fn check(session: &Session, command: &str, flags: &Flags) -> Result<(), Failure> {
     let has_other_source = session.names_saved_plan
         || ["remote", "from-module", "plan"].iter().any(|flag| flags.value(flag).is_some());

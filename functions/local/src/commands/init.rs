@@ -291,7 +291,8 @@ async fn first_contact(
         if let Some(error) = session.missing_store(&resolution).await.or(inherited) {
             return blocked(error);
         }
-        // Terraform may still write a state, so the proof is repeated until a plan is saved or applied.
+        // Terraform may still write a state, so the proof is repeated until a plan is saved or
+        // applied.
         if is_new {
             return Ok(ExistingObjects::Ignored);
         }

@@ -104,7 +104,8 @@ pub(super) async fn migrate(
         locked => Ok(Some(locked)),
     };
     let (locked, state) = if settings.kind == BackendSettings::LOCAL {
-        // Read first: closing a file releases this process's lock on it. The pointer is written only if the file has no other changes.
+        // Read first: closing a file releases this process's lock on it. The pointer is written
+        // only if the file has no other changes.
         let (name, file) = read(session, place).await?;
         let configured = handover::content(session, &settings).await;
         let is_configured = configured.is_some_and(|it| have_same_lineage(&it, &file));
@@ -240,8 +241,8 @@ async fn hand_over(
         Box::pin(session.terraform_state()?.refuse_other_records(estate)).await?;
     }
     let (to, taken) = match existing {
-        // The serial is higher only because Plumbline wrote its pointer or a state mirror, or the state was rewritten.
-        // The records lack nothing.
+        // The serial is higher only because Plumbline wrote its pointer or a state mirror, or the
+        // state was rewritten. The records lack nothing.
         Some((estate, header))
             if locked.is_some()
                 && accounted_serial(&estate, &header, &name, &file).await.is_ok() =>
@@ -295,8 +296,8 @@ async fn record_backend(estate: &Estate, complete: BackendLocation) -> Result<()
     Ok(())
 }
 
-/// The estate, if it has records. A sealed estate (one that a move or deletion has closed) counts as having none: the
-/// migration itself decides whether to restart or refuse.
+/// The estate, if it has records. A sealed estate (one that a move or deletion has closed) counts
+/// as having none: the migration itself decides whether to restart or refuse.
 async fn existing_records(session: &Session) -> Result<Option<(Estate, EstateHeader)>, Failure> {
     let Some((estate, _)) = session.estate(Opening::Existing).await? else { return Ok(None) };
     match estate.read_header().await {
@@ -306,8 +307,9 @@ async fn existing_records(session: &Session) -> Result<Option<(Estate, EstateHea
     }
 }
 
-/// Refuses to put a shared state into this checkout only, unless `plumb.toml` asks for that. A state that Plumbline cannot read is
-/// exempt, because a migration is the only way to try a plan on it.
+/// Refuses to put a shared state into this checkout only, unless `plumb.toml` asks for that. A
+/// state that Plumbline cannot read is exempt, because a migration is the only way to try a plan on
+/// it.
 async fn require_chosen_store(
     session: &Session,
     settings: &BackendSettings,
@@ -454,7 +456,8 @@ async fn unread(session: &Session, settings: &BackendSettings, error: &BackendEr
     if error.may_mean_no_workspace() {
         problem = with_workspaces(session, problem.clone()).await.unwrap_or(problem);
     }
-    // Terraform may be initialized for another estate of this directory, and would then download that estate's state.
+    // Terraform may be initialized for another estate of this directory, and would then download
+    // that estate's state.
     let advice = if settings.missing_settings().is_empty() {
         how_to_fetch()
     } else {

@@ -157,8 +157,8 @@ fn invoked(flags: &Flags) -> Result<Option<ActionInstance>, UsageError> {
     })
 }
 
-/// The addresses of a flag, and of the files that `file_flag` names. A file has one address per line, and `#` starts a comment
-/// line.
+/// The addresses of a flag, and of the files that `file_flag` names. A file has one address per
+/// line, and `#` starts a comment line.
 fn targets(flags: &Flags, flag: &str, file_flag: &str) -> Result<Vec<Target>, UsageError> {
     let mut texts: Vec<String> = flags.all(&[flag]).map(|(_, text)| text.to_owned()).collect();
     for (_, path) in flags.all(&[file_flag]) {
@@ -239,7 +239,8 @@ pub(super) async fn plan(
     planned
 }
 
-/// The instances that CloudTrail events have marked, if a stack or `plumb serve` uses the project's store.
+/// The instances that CloudTrail events have marked, if a stack or `plumb serve` uses the project's
+/// store.
 async fn marked_by_events(session: &Session, located: &LocatedProject, now: i64) -> SuspectedDrift {
     let root = local_server::folder(&located.root);
     let store_environment = session.store_environment();

@@ -12,7 +12,8 @@ use records::Opening;
 use values::remedy::PLUMB;
 use views::run_history;
 
-/// Whether only a deployment can answer: `-remote` names it, or one is configured and there are no records here.
+/// Whether only a deployment can answer: `-remote` names it, or one is configured and there are no
+/// records here.
 async fn is_remote(session: &Session, flags: &Flags) -> Result<bool, Failure> {
     if flags.value("remote").is_some() {
         return Ok(true);

@@ -308,7 +308,8 @@ fn environments(
     let schemas = Arc::new(SchemaCache::default());
     let environment = session.environment.clone();
     let mut local = local.clone();
-    // As in Lambda, a step takes the estates from its commit. It copies this project whenever it opens a store.
+    // As in Lambda, a step takes the estates from its commit. It copies this project whenever it
+    // opens a store.
     local.project.estates.clear();
     local.project.matched_paths.clear();
     let store_environment = session.store_environment();
@@ -337,8 +338,8 @@ fn environments(
     }
 }
 
-/// Checks the branches every five minutes and starts drift scans on each estate's schedule, until the result is dropped.
-/// `deployment.toml` takes precedence over `plumb.toml`.
+/// Checks the branches every five minutes and starts drift scans on each estate's schedule, until
+/// the result is dropped. `deployment.toml` takes precedence over `plumb.toml`.
 fn schedules(
     session: &Session,
     local: &LocalDeployment,

@@ -58,7 +58,8 @@ async fn list(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     Ok(0)
 }
 
-/// Refuses to manage workspaces through an estate that has only one. The others belong to other estates.
+/// Refuses to manage workspaces through an estate that has only one. The others belong to other
+/// estates.
 fn refuse_defined(session: &Session) -> Result<(), Failure> {
     let Ok(project) = session.default_project() else { return Ok(()) };
     let Some(defined) = project.table().workspace else { return Ok(()) };

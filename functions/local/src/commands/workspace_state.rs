@@ -1,5 +1,5 @@
-//! Deletes a workspace's state from its backend. Otherwise the workspace would come back, as it was before its
-//! migration or with a pointer to deleted records.
+//! Deletes a workspace's state from its backend. Otherwise the workspace would come back, as it was
+//! before its migration or with a pointer to deleted records.
 
 use crate::failure::Failure;
 use crate::handover;

@@ -1,4 +1,5 @@
-//! A working directory's backend: its block, completed by `plumb.toml` and by the options that `init` was given.
+//! A working directory's backend: its block, completed by `plumb.toml` and by the options that
+//! `init` was given.
 
 use crate::failure::Failure;
 use crate::session::Session;
@@ -39,7 +40,8 @@ impl Session {
         Ok(matches!(self.backend()?.noted, Some((BackendNote::Terraform, _))))
     }
 
-    /// The block, with the saved settings. Errors in the configuration or `plumb.toml` are left to the commands that need those.
+    /// The block, with the saved settings. Errors in the configuration or `plumb.toml` are left to
+    /// the commands that need those.
     ///
     /// # Errors
     /// If what `init` has saved cannot be read.

@@ -14,7 +14,8 @@ use std::sync::Arc;
 use values::remedy::PLUMB;
 
 impl Session {
-    /// The block that selects the records. Errors elsewhere in the module are left to the commands that need it.
+    /// The block that selects the records. Errors elsewhere in the module are left to the commands
+    /// that need it.
     ///
     /// # Errors
     /// If a setting cannot be evaluated, and what `init` saved cannot replace it.
@@ -25,7 +26,8 @@ impl Session {
             return Ok(module.settings.storage);
         }
         let saved = self.saved_storage(&module);
-        // A saved plan has its own variables, which must not choose the store before the plan is authenticated.
+        // A saved plan has its own variables, which must not choose the store before the plan is
+        // authenticated.
         if self.names_saved_plan && saved.is_some() {
             return Ok(saved);
         }
@@ -42,7 +44,8 @@ impl Session {
     /// Evaluates the block with this command's variables.
     ///
     /// # Errors
-    /// If a setting cannot be evaluated, or the block now names another state than it did for `init`.
+    /// If a setting cannot be evaluated, or the block now names another state than it did for
+    /// `init`.
     pub(crate) fn initialized_storage(
         &self,
         module: &Module,
@@ -84,11 +87,12 @@ impl Session {
         scope.resolve_storage().map_err(|errors| Failure::Diagnostics(errors, sources.clone()))
     }
 
-    /// Replaces the module's block by its evaluation, and saves that for commands without variables.
+    /// Replaces the module's block by its evaluation, and saves that for commands without
+    /// variables.
     ///
     /// # Errors
-    /// If a setting cannot be evaluated, the file cannot be written, or the block names another state than before and `may_switch`
-    /// is not set.
+    /// If a setting cannot be evaluated, the file cannot be written, or the block names another
+    /// state than before and `may_switch` is not set.
     pub(crate) fn initialize_storage(
         &self,
         module: &mut Module,
@@ -119,7 +123,8 @@ impl Session {
         Ok(self.directory.backend_note_file(&note).with_extension("evaluated"))
     }
 
-    /// The module's block with the settings that `init` saved, if it saved any for this kind of backend.
+    /// The module's block with the settings that `init` saved, if it saved any for this kind of
+    /// backend.
     fn saved_storage(&self, module: &Module) -> Option<Storage> {
         let text = std::fs::read(self.evaluated_backend_file().ok()?).ok()?;
         let note: serde_json::Value = serde_json::from_slice(&text).ok()?;

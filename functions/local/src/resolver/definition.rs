@@ -6,7 +6,8 @@ use project_settings::EstateTable;
 use values::remedy::PLUMB;
 
 impl Session {
-    /// Refuses another workspace than the estate's own, which would be planned with this estate's variables.
+    /// Refuses another workspace than the estate's own, which would be planned with this estate's
+    /// variables.
     pub(super) fn require_defined_workspace(&self, table: &EstateTable) -> Result<(), Failure> {
         let Some(defined) = table.workspace.as_ref().filter(|it| **it != self.workspace) else {
             return Ok(());

@@ -64,8 +64,8 @@ impl Caller for CommandFacts<'_> {
         true
     }
 
-    /// A workspace is confirmed by `workspace new`. As in Terraform, a `local` backend creates named
-    /// workspaces on demand, and an `s3` backend alone selects the records next to its state.
+    /// A workspace is confirmed by `workspace new`. As in Terraform, a `local` backend creates
+    /// named workspaces on demand, and an `s3` backend alone selects the records next to its state.
     async fn workspace_choice(&self) -> Result<WorkspaceChoice, RunError> {
         let Resolution { module, location } = self.resolution;
         let resolver = self.session.resolver();

@@ -9,8 +9,9 @@ use language::diagnostics::Diagnostic;
 use values::remedy::Remedy;
 
 impl Session {
-    /// The error for an estate of a shared backend whose first records would be in this checkout only, although `plumb.toml` does not ask for
-    /// that. If it already has records there, prints a warning instead.
+    /// The error for an estate of a shared backend whose first records would be in this checkout
+    /// only, although `plumb.toml` does not ask for that. If it already has records there, prints a
+    /// warning instead.
     pub(crate) async fn missing_store(&self, resolution: &Resolution) -> Option<Diagnostic> {
         if !resolution.is_private() {
             return None;

@@ -1,5 +1,5 @@
-//! Finds the records that an unlisted directory got from an earlier release, which gave it the workspace and the backend settings of
-//! the estate named `default`.
+//! Finds the records that an unlisted directory got from an earlier release, which gave it the
+//! workspace and the backend settings of the estate named `default`.
 
 use crate::failure::Failure;
 use crate::session::Session;
@@ -11,7 +11,8 @@ use values::remedy::PLUMB;
 use views::product::shell_word;
 
 impl Session {
-    /// The error for an unlisted directory without records, if it has some under the inherited settings.
+    /// The error for an unlisted directory without records, if it has some under the inherited
+    /// settings.
     ///
     /// # Errors
     /// If a store cannot be read.

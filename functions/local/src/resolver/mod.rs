@@ -52,8 +52,9 @@ impl Session {
         })
     }
 
-    /// `terraform init` or `TF_WORKSPACE` selects the workspace that a `cloud` block names, whereas a fresh checkout and a deployment select none.
-    /// This gives them all the same estate, unless that workspace already exists as an estate of its own.
+    /// `terraform init` or `TF_WORKSPACE` selects the workspace that a `cloud` block names, whereas
+    /// a fresh checkout and a deployment select none. This gives them all the same estate, unless
+    /// that workspace already exists as an estate of its own.
     pub(crate) async fn undo_selection_by_cloud_block(&mut self) {
         if self.workspace.is_default() {
             return;
@@ -91,7 +92,8 @@ impl Session {
         self.require_defined_workspace(&located.table())?;
         let checkout = self.directory.origin().to_owned();
         let clone = checkout.ancestors().find(|folder| folder.join(".git").exists());
-        // Outside a clone, only a `plumb.toml` further up shows that two directories belong together.
+        // Outside a clone, only a `plumb.toml` further up shows that two directories belong
+        // together.
         let project = Some(located.root.as_path()).filter(|root| *root != checkout);
         let repository = clone.or(project).map(Path::to_owned);
         Ok(RootModule {
@@ -131,7 +133,8 @@ impl Session {
     /// Where the selected workspace's records are.
     ///
     /// # Errors
-    /// As [`Session::locate`], or if the records are another estate's, or not what this directory was initialized for or last used with.
+    /// As [`Session::locate`], or if the records are another estate's, or not what this directory
+    /// was initialized for or last used with.
     pub(crate) async fn resolve(&self) -> Result<Resolution, Failure> {
         let resolution = self.locate(&self.workspace).await?;
         if saved_answer::is_accepted(self) {

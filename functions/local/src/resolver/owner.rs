@@ -74,8 +74,9 @@ impl Session {
         Ok(())
     }
 
-    /// Whether this directory is no estate, and only serves to read the outputs of one. For a dependency, Terragrunt uses a copy of an
-    /// unknown unit, or a directory with nothing but the backend.
+    /// Whether this directory is no estate, and only serves to read the outputs of one. For a
+    /// dependency, Terragrunt uses a copy of an unknown unit, or a directory with nothing but the
+    /// backend.
     fn only_reads_outputs(&self, resolution: &Resolution) -> bool {
         if !self.serves_dependency || !resolution.location.is_next_to_state() {
             return false;

@@ -1,5 +1,6 @@
-//! Remembers which backend and store a working directory was initialized for or last used with. Otherwise a changed backend, or a
-//! mistyped or missing `plumb.toml`, would look like an estate without infrastructure.
+//! Remembers which backend and store a working directory was initialized for or last used with.
+//! Otherwise a changed backend, or a mistyped or missing `plumb.toml`, would look like an estate
+//! without infrastructure.
 
 use super::answer::Answer;
 use crate::failure::Failure;
@@ -128,8 +129,8 @@ async fn have_records_moved(
     if *origin.lineage.0 != *saved.lineage {
         return Ok(false);
     }
-    // An equal lineage does not prove that the estate has moved. `migrate-store` and moving the checkout keep the
-    // lineage, but so does copying a state, which leaves the original in use.
+    // An equal lineage does not prove that the estate has moved. `migrate-store` and moving the
+    // checkout keep the lineage, but so does copying a state, which leaves the original in use.
     let now = module.backend.location();
     let then = saved.answer.backend.as_ref();
     if then == Some(&now) {
@@ -177,7 +178,8 @@ async fn is_still_empty(
     saved: &Entry,
 ) -> Result<bool, Failure> {
     let resolver = session.resolver();
-    // A migration leaves a pointer in Terraform's state, and the resolver searches next to that state.
+    // A migration leaves a pointer in Terraform's state, and the resolver searches next to that
+    // state.
     let is_searched =
         module.next_to_state()?.is_some_and(|it| saved.answer.is_at(&it, &module.checkout));
     if saved.terraform_state || is_searched || resolver.records(location).await?.is_some() {
@@ -274,7 +276,8 @@ pub(crate) fn forget(session: &Session) -> Result<(), Failure> {
     edit(session, read(session).unwrap_or_default(), |_| None)
 }
 
-/// Forgets the selected estate's answers that led to no state, so that `init` can complete or correct the settings.
+/// Forgets the selected estate's answers that led to no state, so that `init` can complete or
+/// correct the settings.
 ///
 /// # Errors
 /// If the file cannot be read or written.
@@ -284,7 +287,8 @@ pub(crate) fn forget_unused(session: &Session) -> Result<(), Failure> {
     })
 }
 
-/// Accepts any backend for the selected estate, because the user says that its state has only moved. The store must stay the same.
+/// Accepts any backend for the selected estate, because the user says that its state has only
+/// moved. The store must stay the same.
 ///
 /// # Errors
 /// As [`forget_unused`].

@@ -1,4 +1,5 @@
-//! Gives each command the right state: the estate's records, or a read-only copy of Terraform's state until it is migrated.
+//! Gives each command the right state: the estate's records, or a read-only copy of Terraform's
+//! state until it is migrated.
 
 use super::answer::Answer;
 use super::{CommandFacts, saved_answer};
@@ -88,8 +89,9 @@ impl Session {
         let facts = CommandFacts::new(self, resolution);
         let select = || facts.lookup().select(&terraform, own.as_ref(), intent);
         let mut selection = match select().await {
-            // Another checkout has replaced the records in their shared store, as `workspace delete`
-            // and `workspace new` do. The file in this checkout still points to the former ones.
+            // Another checkout has replaced the records in their shared store, as
+            // `workspace delete` and `workspace new` do. The file in this checkout still points to
+            // the former ones.
             Err(RunError::StateSource(StateSourceError::Forked { pointer, .. }))
                 if !resolution.is_in_checkout() && resolution.is_named_by(&pointer) =>
             {
@@ -161,8 +163,8 @@ impl Session {
         Ok(())
     }
 
-    /// Prepares to validate or apply a plan file, which is not authenticated yet. Warnings go to standard error, because
-    /// `validate -json` prints only one document.
+    /// Prepares to validate or apply a plan file, which is not authenticated yet. Warnings go to
+    /// standard error, because `validate -json` prints only one document.
     ///
     /// # Errors
     /// As [`Session::prepare`].
@@ -255,7 +257,8 @@ impl Session {
         self.estate_in(self.select(&self.resolve().await?, Intent::Show).await?).await
     }
 
-    /// Like [`Session::shown_estate`], for outputs. Other programs act on those, so they must not be out of date.
+    /// Like [`Session::shown_estate`], for outputs. Other programs act on those, so they must not
+    /// be out of date.
     ///
     /// # Errors
     /// Also if Terraform's state has changes that the records lack.

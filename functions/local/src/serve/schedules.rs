@@ -1,4 +1,5 @@
-//! Starts the work that a stack's schedules start: drift scans, and the comparison of branches with their estates.
+//! Starts the work that a stack's schedules start: drift scans, and the comparison of branches with
+//! their estates.
 
 use super::log::Log;
 use engine_model::environment::clock::Clock;
@@ -14,12 +15,14 @@ use std::time::Duration;
 /// The longest sleep before the clock is read again. Timers stop while a laptop is suspended.
 const LONGEST_SLEEP: Duration = Duration::from_secs(10);
 
-/// The time between two comparisons of the branches with their estates, as in a stack. The server makes the first when it starts.
+/// The time between two comparisons of the branches with their estates, as in a stack. The server
+/// makes the first when it starts.
 const CHECK_OF_BRANCHES: Duration = Duration::from_secs(5 * 60);
 
 /// The work that a schedule starts.
 pub(crate) enum Job {
-    /// Starts the runs that estates lack, for example after a lost webhook or an outage of the host.
+    /// Starts the runs that estates lack, for example after a lost webhook or an outage of the
+    /// host.
     CheckBranches,
     /// A drift scan of these estates.
     ScanForDrift(Schedule, Vec<String>),

@@ -1,4 +1,5 @@
-//! What the configuration of an estate says about its backend, its providers and the states that it reads.
+//! What the configuration of an estate says about its backend, its providers and the states that it
+//! reads.
 
 pub(crate) mod terragrunt;
 
@@ -22,7 +23,8 @@ use terragrunt::Unit;
 use values::address::{ProviderAddress, ResourceMode};
 use values::{Type, Value};
 
-/// A root module as it is in the working tree. Modules from other repositories and registries are not read.
+/// A root module as it is in the working tree. Modules from other repositories and registries are
+/// not read.
 pub(crate) struct EstateSurvey {
     /// The absolute path of the root module, or of the Terragrunt unit.
     pub(crate) directory: PathBuf,
@@ -46,7 +48,8 @@ pub(crate) struct RemoteState {
 }
 
 impl EstateSurvey {
-    /// Reads an estate of the `plumb.toml` in `repository`. Errors are left to the first plan, which shows them in full.
+    /// Reads an estate of the `plumb.toml` in `repository`. Errors are left to the first plan,
+    /// which shows them in full.
     pub(crate) fn read(
         repository: &Path,
         table: &EstateTable,
@@ -55,7 +58,8 @@ impl EstateSurvey {
         EstateSurvey::read_into(Arc::default(), repository, table, dialect)
     }
 
-    /// Like [`EstateSurvey::read`], but registers the files in `sources`, which other estates may share.
+    /// Like [`EstateSurvey::read`], but registers the files in `sources`, which other estates may
+    /// share.
     pub(crate) fn read_into(
         sources: Arc<Sources>,
         repository: &Path,
@@ -112,7 +116,8 @@ impl EstateSurvey {
     }
 }
 
-/// In OpenTofu's dialect, early evaluation may use every variable that has a value, and not only `const` ones.
+/// In OpenTofu's dialect, early evaluation may use every variable that has a value, and not only
+/// `const` ones.
 fn with_early_variables(module: &Module) -> Arc<Module> {
     Arc::new(Module { dialect: Dialect::OpenTofu, ..module.clone() })
 }

@@ -35,8 +35,8 @@ pub(crate) fn is_configuration(name: &str) -> bool {
     [FILE, JSON_FILE].contains(&name)
 }
 
-/// The units among the `directories` that have a Terragrunt file. Both are relative to `repository`. A file that others include, or
-/// that has nothing to apply, is not a unit.
+/// The units among the `directories` that have a Terragrunt file. Both are relative to
+/// `repository`. A file that others include, or that has nothing to apply, is not a unit.
 pub(crate) fn find(repository: &Path, directories: BTreeSet<&Path>) -> BTreeMap<PathBuf, Unit> {
     let read = |path: &&Path| {
         (path.to_path_buf(), Unit::read(repository, &normalize(&repository.join(path))))
@@ -107,8 +107,8 @@ fn backend(unit: &terragrunt::Unit) -> Option<BackendSettings> {
         match (name.as_str(), text) {
             (name, Some(text)) => settings.set(name, &text),
             ("key" | "dynamodb_table" | "s3_bucket_tags" | "dynamodb_table_tags", None) => {}
-            // A setting that cannot be evaluated may decide how the bucket is reached, so the other settings are not
-            // used either.
+            // A setting that cannot be evaluated may decide how the bucket is reached, so the other
+            // settings are not used either.
             _ => return Some(empty),
         }
     }

@@ -35,7 +35,8 @@ fn run(scene: &Scene, arguments: &[&str]) -> Ran {
     scene.run(&[&GLOBAL, arguments].concat())
 }
 
-/// The first command in an output that contains `words`: between backticks, or to the end of its line.
+/// The first command in an output that contains `words`: between backticks, or to the end of its
+/// line.
 #[track_caller]
 pub(crate) fn printed_command(output: &str, words: &str) -> String {
     let commands = output.lines().flat_map(|line| line.split('`'));

@@ -137,8 +137,8 @@ fn profiles_from_aws_login_and_sso_read_states_and_sign_api_requests() {
     }
 }
 
-/// Follows a finished run, with a profile whose program prints `printed`. Returns the error output, and the numbers of the program's
-/// starts and of the requests to the API.
+/// Follows a finished run, with a profile whose program prints `printed`. Returns the error output,
+/// and the numbers of the program's starts and of the requests to the API.
 fn follow_with_program(printed: &str) -> (String, usize, usize) {
     let (scene, api) = reading("");
     let run = json!({

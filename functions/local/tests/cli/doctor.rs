@@ -16,7 +16,8 @@ const NEEDS_X: &str =
     "terraform {\n  required_providers {\n    x = { source = \"acme/x\" }\n  }\n}\n";
 const LOCK: &str = "provider \"registry.terraform.io/acme/x\" {\n  version = \"1.0.0\"\n}\n";
 
-/// Asserts that the failed checks are exactly those that contain these texts, in their message or fix.
+/// Asserts that the failed checks are exactly those that contain these texts, in their message or
+/// fix.
 #[track_caller]
 fn assert_failures(scene: &Scene, environment: &[(&str, &str)], expected: &[&str]) {
     let ran = scene.run_with(&["doctor", "-json"], &[&ada()[..], environment].concat(), "");

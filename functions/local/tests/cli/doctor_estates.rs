@@ -17,7 +17,8 @@ pub(crate) const THING: &str = "resource \"terraform_data\" \"a\" {}\n";
 pub(crate) const STATE: &str = r#"{"version": 4, "serial": 1, "lineage": "l", "outputs": {"o": {"value": 1, "type": "number"}}, "resources": []}"#;
 const SHA: &str = "1a2b1a2b1a2b1a2b1a2b1a2b1a2b1a2b1a2b1a2b";
 
-/// An estate in the directory of its name: that name, its `main.tf`, and its lines in `deployment.toml`.
+/// An estate in the directory of its name: that name, its `main.tf`, and its lines in
+/// `deployment.toml`.
 pub(crate) type Estate<'a> = (&'a str, &'a str, &'a str);
 
 pub(crate) fn committed(store: &str, estates: &[Estate<'_>]) -> Scene {
@@ -105,7 +106,8 @@ impl Report {
         found.filter(|(names, _)| !names.is_empty() || outcome == "failed").collect()
     }
 
-    /// Asserts that the findings with this outcome are for exactly these estates, and contain these texts.
+    /// Asserts that the findings with this outcome are for exactly these estates, and contain these
+    /// texts.
     #[track_caller]
     pub(crate) fn assert(&self, outcome: &str, expected: &[(&str, &str)]) {
         let found = self.with(outcome);

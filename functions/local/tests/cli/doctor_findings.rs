@@ -1,4 +1,5 @@
-//! `plumb doctor` goes on after a failure, does shared work once, and passes only what it has checked.
+//! `plumb doctor` goes on after a failure, does shared work once, and passes only what it has
+//! checked.
 
 use crate::doctor_estates::{
     Estate, SETTINGS, STATE, THING, committed, doctor, github, http_backend, served, settings,

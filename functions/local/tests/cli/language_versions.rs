@@ -1,4 +1,5 @@
-//! `required_version`, computed module sources in saved plans, and the syntax of newer Terraform releases.
+//! `required_version`, computed module sources in saved plans, and the syntax of newer Terraform
+//! releases.
 
 use crate::scene::Scene;
 

@@ -1,4 +1,5 @@
-//! An estate without records is proven new or refused, and its first records go where other checkouts find them.
+//! An estate without records is proven new or refused, and its first records go where other
+//! checkouts find them.
 
 use crate::handover::team::{OWN_STORE, Team};
 use crate::scene::{Scene, flat};

@@ -1,4 +1,5 @@
-//! OpenTofu's configurations: how they are recognised, their registry, their backends, and what is refused.
+//! OpenTofu's configurations: how they are recognised, their registry, their backends, and what is
+//! refused.
 
 use crate::scene::{Scene, flat};
 use test_servers::{Page, ProviderRegistry, Release};

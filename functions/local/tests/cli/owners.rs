@@ -1,4 +1,5 @@
-//! Each state has one estate: copies are refused, renames work, and a migrated local state names its records.
+//! Each state has one estate: copies are refused, renames work, and a migrated local state names
+//! its records.
 
 mod first_records;
 mod local_pointers;
@@ -15,7 +16,8 @@ const APPLY: [&str; 2] = ["apply", "-auto-approve"];
 const OUTPUT: &str = "output \"o\" { value = \"new\" }\n";
 const STATE: &str = r#"{"version":4,"serial":1,"lineage":"l","outputs":{"o":{"value":"old","type":"string"}},"resources":[]}"#;
 
-/// The records that commit 5fbe3a42 stored next to `prod.tfstate`, and what it saved in the working directory.
+/// The records that commit 5fbe3a42 stored next to `prod.tfstate`, and what it saved in the working
+/// directory.
 const RELEASED: [(&str, &str); 4] = [
     ("prod.tfstate.plumb/layout", "plumbline directory store 1\n"),
     (

@@ -394,7 +394,8 @@ fn a_command_that_runs_when_its_time_is_up_is_stopped() {
         let ran = scene.run_with(&apply, &[("PLUMB__DURATIONS__TERRAFORM_DATA", "0s")], "");
         (scene, ran)
     };
-    // A slow machine may reach the deadline before the command starts, or before its result is recorded (exit code 8).
+    // A slow machine may reach the deadline before the command starts, or before its result is
+    // recorded (exit code 8).
     let (scene, ran) = ["-deadline=3s", "-deadline=15s"]
         .into_iter()
         .map(attempt)

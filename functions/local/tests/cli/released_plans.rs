@@ -1,9 +1,11 @@
-//! Plan files that released versions wrote. Each has next to it what that version's `show -json -reads` printed.
+//! Plan files that released versions wrote. Each has next to it what that version's
+//! `show -json -reads` printed.
 
 use crate::scene::Scene;
 use serde_json::Value;
 
-/// Whether `new` has everything that `old` has. JSON may gain keys and report a newer Terraform version.
+/// Whether `new` has everything that `old` has. JSON may gain keys and report a newer Terraform
+/// version.
 fn contains(new: &Value, old: &Value) -> bool {
     match (new, old) {
         (Value::Object(new), Value::Object(old)) => old.iter().all(|(key, old)| {

@@ -82,7 +82,8 @@ fn holds(directory: &Path, text: &str) -> bool {
     })
 }
 
-/// Makes 20 random changes, then compares each state in the history with the one that was pulled at the time.
+/// Makes 20 random changes, then compares each state in the history with the one that was pulled at
+/// the time.
 fn every_state_comes_back(project: &str, mut seed: u64) {
     let main = r#"
 variable "inputs" { type = list(number) }

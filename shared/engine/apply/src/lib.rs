@@ -1,7 +1,8 @@
-//! Applies plans: provider calls, pauses and adoption. [`context::Context`] is the entry point for planning and applying, and
-//! [`module_tests`] does both.
+//! Applies plans: provider calls, pauses and adoption. [`context::Context`] is the entry point for
+//! planning and applying, and [`module_tests`] does both.
 //!
-//! This crate is internal: its interface may change in any release. `engine` re-exports the stable items.
+//! This crate is internal: its interface may change in any release. `engine` re-exports the stable
+//! items.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 

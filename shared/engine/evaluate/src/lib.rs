@@ -1,6 +1,8 @@
-//! Builds the dependency graph of a configuration, evaluates its expressions, and runs its providers.
+//! Builds the dependency graph of a configuration, evaluates its expressions, and runs its
+//! providers.
 //!
-//! This crate is internal: its interface may change in any release. `engine` re-exports the stable items.
+//! This crate is internal: its interface may change in any release. `engine` re-exports the stable
+//! items.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 

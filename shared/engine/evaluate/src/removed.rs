@@ -37,7 +37,8 @@ impl RemovedProvisioners {
         RemovedProvisioners(found)
     }
 
-    /// Whether any provisioner, of the resource or of a `removed` block, runs with one call of a change.
+    /// Whether any provisioner, of the resource or of a `removed` block, runs with one call of a
+    /// change.
     pub fn any_run_with(
         &self,
         configuration: &Configuration,
@@ -57,7 +58,8 @@ impl RemovedProvisioners {
         }
     }
 
-    /// The provisioners that run before an instance is destroyed, if any, and the module in which they are evaluated.
+    /// The provisioners that run before an instance is destroyed, if any, and the module in which
+    /// they are evaluated.
     pub fn before_destroy(
         &self,
         configuration: &Configuration,

@@ -1,5 +1,5 @@
-//! Maps and sets with a fast hash, which a walk computes at every step. Their keys are addresses from the
-//! configuration, so the hash need not resist deliberate collisions.
+//! Maps and sets with a fast hash, which a walk computes at every step. Their keys are addresses
+//! from the configuration, so the hash need not resist deliberate collisions.
 
 use foldhash::fast::RandomState;
 

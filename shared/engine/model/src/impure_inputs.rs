@@ -1,4 +1,5 @@
-//! The seed and the times behind `timestamp()`, `uuid()` and `bcrypt()`, which all invocations of an apply share.
+//! The seed and the times behind `timestamp()`, `uuid()` and `bcrypt()`, which all invocations of
+//! an apply share.
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -10,7 +11,8 @@ pub struct ImpureInputs {
     /// Hexadecimal. It is drawn when the first random byte is needed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     seed: Option<String>,
-    /// Seconds since the epoch, by the address of a named value or provider block. All instances of a module share one.
+    /// Seconds since the epoch, by the address of a named value or provider block. All instances of
+    /// a module share one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     times: BTreeMap<String, i64>,
 }

@@ -1,7 +1,8 @@
-//! The engine's data: state, plans, saved plans and the format of records. It starts no process and opens no store or
-//! connection. The clock, files and hooks are traits of [`environment`].
+//! The engine's data: state, plans, saved plans and the format of records. It starts no process and
+//! opens no store or connection. The clock, files and hooks are traits of [`environment`].
 //!
-//! This crate is internal: its interface may change in any release. `engine` re-exports the stable items.
+//! This crate is internal: its interface may change in any release. `engine` re-exports the stable
+//! items.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 

@@ -1,4 +1,5 @@
-//! Locks that the vertices of a walk share. A poisoned one means that another vertex panicked, which ends the walk anyway.
+//! Locks that the vertices of a walk share. A poisoned one means that another vertex panicked,
+//! which ends the walk anyway.
 
 use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 

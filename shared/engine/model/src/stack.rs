@@ -1,4 +1,5 @@
-//! Grows the stack for recursion over values and types, which may be nested thousands of levels deep.
+//! Grows the stack for recursion over values and types, which may be nested thousands of levels
+//! deep.
 
 /// Runs one step of a deep recursion, on a new stack segment if the current one is nearly full.
 pub fn deep<R>(step: impl FnOnce() -> R) -> R {

@@ -1,7 +1,8 @@
 //! Sensitive outputs of other estates and states.
 //!
-//! As in Terraform, these values are not sensitive in the configuration that reads them, so they may be used in `for_each`
-//! and in plain outputs. They get the [display-only mark](crate::object::concealment) instead. Their names are also kept as the data
+//! As in Terraform, these values are not sensitive in the configuration that reads them, so they
+//! may be used in `for_each` and in plain outputs. They get the
+//! [display-only mark](crate::object::concealment) instead. Their names are also kept as the data
 //! source's private data, which is all that the plans and records of earlier releases have.
 
 use crate::object::Object;
@@ -41,7 +42,8 @@ fn paths_in(resource: &Resource, private: &[u8]) -> Vec<Path> {
     names.into_iter().map(path).collect()
 }
 
-/// The paths of the sensitive outputs in an object of `terraform_remote_state`. Other objects have none.
+/// The paths of the sensitive outputs in an object of `terraform_remote_state`. Other objects have
+/// none.
 pub fn sensitive_outputs(resource: &Resource, object: &Object) -> Vec<Path> {
     paths_in(resource, &object.private)
 }
@@ -51,19 +53,21 @@ pub fn conceal(resource: &Resource, private: &[u8], value: &Value) -> Value {
     value.mark_paths(paths_in(resource, private).iter().map(|path| (path, Marks::CONCEALED)))
 }
 
-/// The object's value with its [`sensitive_outputs`] marked. For display only: never evaluate with it.
+/// The object's value with its [`sensitive_outputs`] marked. For display only: never evaluate with
+/// it.
 pub fn marked(resource: &Resource, object: &Object) -> Value {
     let paths = sensitive_outputs(resource, object);
     object.value.mark_paths(paths.iter().map(|path| (path, Marks::SENSITIVE)))
 }
 
-/// The strings in sensitive upstream outputs, for finding them in free text, and in plans and records that were stored
-/// without the mark: by an earlier release, or from a state file.
+/// The strings in sensitive upstream outputs, for finding them in free text, and in plans and
+/// records that were stored without the mark: by an earlier release, or from a state file.
 #[derive(Clone, Default)]
 pub struct UpstreamSecrets(SecretTexts);
 
 impl UpstreamSecrets {
-    /// The secrets that a plan read, and their previous values, which the objects that it changes may still hold.
+    /// The secrets that a plan read, and their previous values, which the objects that it changes
+    /// may still hold.
     pub fn of(plan: &Plan) -> UpstreamSecrets {
         let mut secrets = UpstreamSecrets::default();
         for (address, instance) in &plan.refreshed {

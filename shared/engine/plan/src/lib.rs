@@ -1,6 +1,7 @@
 //! Makes plans, with their read sets and recorded inputs, and validates saved ones.
 //!
-//! This crate is internal: its interface may change in any release. `engine` re-exports the stable items.
+//! This crate is internal: its interface may change in any release. `engine` re-exports the stable
+//! items.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 

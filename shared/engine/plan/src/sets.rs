@@ -27,8 +27,8 @@ pub fn write_set(plan: &Plan, reading: &EstateReading) -> BTreeMap<ResourceInsta
         .collect()
 }
 
-/// The instances that the changes read but do not change. It also includes instances that may have an unrecorded object, if they would move
-/// into the write set should their objects exist.
+/// The instances that the changes read but do not change. It also includes instances that may have
+/// an unrecorded object, if they would move into the write set should their objects exist.
 pub fn read_set(
     configuration: &Configuration,
     plan: &Plan,

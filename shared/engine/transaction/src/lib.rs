@@ -1,12 +1,15 @@
-//! Reads and writes an estate's records: transactions, leases, claims, takeover, history and state edits. It calls no provider.
+//! Reads and writes an estate's records: transactions, leases, claims, takeover, history and state
+//! edits. It calls no provider.
 //!
-//! An *estate* is the state of one root module, stored as one *record* for each resource instance. An apply is a
-//! *transaction*, which may take several *invocations* (processes or Lambda calls). It first *claims* the records that
-//! it will change. A provider call is *in flight* until its result is recorded. To *settle* such a call after a crash
-//! is to find out its outcome; a create whose outcome stays unknown is *in doubt*. A *stray* is a result that had to be
-//! stored next to its record, because another run had changed that.
+//! An *estate* is the state of one root module, stored as one *record* for each resource instance.
+//! An apply is a *transaction*, which may take several *invocations* (processes or Lambda calls).
+//! It first *claims* the records that it will change. A provider call is *in flight* until its
+//! result is recorded. To *settle* such a call after a crash is to find out its outcome; a create
+//! whose outcome stays unknown is *in doubt*. A *stray* is a result that had to be stored next to
+//! its record, because another run had changed that.
 //!
-//! This crate is internal: its interface may change in any release. `engine` re-exports the stable items.
+//! This crate is internal: its interface may change in any release. `engine` re-exports the stable
+//! items.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 

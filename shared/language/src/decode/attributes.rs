@@ -69,7 +69,8 @@ fn holds_secrets(attribute: &Attribute) -> bool {
         || matches!(&attribute.ty, AttributeType::Nested(nested) if nested.attributes.values().any(holds_secrets))
 }
 
-/// The type that a nested attribute is converted to. Its optional and computed attributes may be absent.
+/// The type that a nested attribute is converted to. Its optional and computed attributes may be
+/// absent.
 fn constraint(nested: &NestedAttributes) -> Type {
     let attributes = nested.attributes.iter().map(|(name, attribute)| {
         let ty = match &attribute.ty {
@@ -95,7 +96,8 @@ fn constraint(nested: &NestedAttributes) -> Type {
     }
 }
 
-/// Decodes a list or set of objects that the schema declares as an attribute but the body writes as blocks.
+/// Decodes a list or set of objects that the schema declares as an attribute but the body writes as
+/// blocks.
 pub(super) fn from_blocks(
     evaluator: &mut Evaluator<'_>,
     body: &Body,
@@ -121,8 +123,8 @@ pub(super) fn from_blocks(
     convert(&list, ty).unwrap_or_else(|_| Value::unknown(ty.without_optional()))
 }
 
-/// A schema for blocks that represent objects of the type `element`. All attributes are optional, because a type does
-/// not say which are required.
+/// A schema for blocks that represent objects of the type `element`. All attributes are optional,
+/// because a type does not say which are required.
 pub(super) fn element_schema(element: &Type) -> Block {
     let attributes = element.attributes().into_iter().flatten();
     Block {

@@ -28,7 +28,8 @@ pub(super) fn value(
     }
 }
 
-/// The value of blocks whose number is unknown. Decoding stops at the first such block, so this logs the reads of all.
+/// The value of blocks whose number is unknown. Decoding stops at the first such block, so this
+/// logs the reads of all.
 fn postponed(
     evaluator: &mut Evaluator<'_>,
     body: &Body,
@@ -143,7 +144,8 @@ fn sequence(
     }
 }
 
-/// Builds a set of blocks whose schema has a dynamic type. The elements must still convert to one common type.
+/// Builds a set of blocks whose schema has a dynamic type. The elements must still convert to one
+/// common type.
 fn set_of_one_type(
     evaluator: &mut Evaluator<'_>,
     items: Vec<Value>,

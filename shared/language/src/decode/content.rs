@@ -11,8 +11,8 @@ use crate::reference::did_you_mean;
 use crate::syntax::ast::{self, Body};
 use crate::syntax::suggest;
 
-/// The attributes that a body may be writing as blocks. A list or set of objects can be written either way, because the
-/// legacy provider SDK did not distinguish the two.
+/// The attributes that a body may be writing as blocks. A list or set of objects can be written
+/// either way, because the legacy provider SDK did not distinguish the two.
 pub(super) struct Forms<'s> {
     as_blocks: Vec<&'s Arc<str>>,
 }
@@ -69,7 +69,8 @@ pub(super) fn is_modern(schema: &Block) -> bool {
     }) || schema.blocks.values().any(|nested| is_modern(&nested.block))
 }
 
-/// Reports missing required arguments, unexpected arguments and blocks, and wrong numbers of labels.
+/// Reports missing required arguments, unexpected arguments and blocks, and wrong numbers of
+/// labels.
 pub(super) fn check(evaluator: &mut Evaluator<'_>, body: &Body, schema: &Block, forms: &Forms<'_>) {
     for (name, attribute) in &schema.attributes {
         if attribute.required && !forms.as_blocks(name) && body.attribute(name).is_none() {
@@ -179,7 +180,8 @@ fn check_labels(evaluator: &mut Evaluator<'_>, block: &ast::Block, names: &[&str
     evaluator.diagnostics.push(error.within(context));
 }
 
-/// Whether a block has the expected number of labels. A block that does not is left out of the decoded value.
+/// Whether a block has the expected number of labels. A block that does not is left out of the
+/// decoded value.
 pub(super) fn has_labels(block: &ast::Block, count: usize) -> bool {
     block.labels.len() == count
 }

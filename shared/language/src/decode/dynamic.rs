@@ -1,4 +1,5 @@
-//! Iterates over the blocks of one type in a body, both literal ones and those that `dynamic` generates.
+//! Iterates over the blocks of one type in a body, both literal ones and those that `dynamic`
+//! generates.
 
 use std::sync::Arc;
 
@@ -102,7 +103,8 @@ struct Generator<'b> {
     content: &'b Body,
 }
 
-/// The name of a `dynamic` block's iterator, or `None` if its `iterator` argument is not a single name.
+/// The name of a `dynamic` block's iterator, or `None` if its `iterator` argument is not a single
+/// name.
 pub(super) fn iterator<'b>(block: &'b Block, name: &'b str) -> Option<&'b str> {
     match block.body.attribute("iterator") {
         None => Some(name),
@@ -166,8 +168,8 @@ impl<'b> Generator<'b> {
         Some(Generator { collection, iterator, labels, content: &content.body })
     }
 
-    /// Checks the arguments and nested blocks of a `dynamic` block. Returns its `for_each` expression if they are
-    /// valid.
+    /// Checks the arguments and nested blocks of a `dynamic` block. Returns its `for_each`
+    /// expression if they are valid.
     fn check(
         evaluator: &mut Evaluator<'_>,
         block: &'b Block,

@@ -12,8 +12,8 @@ use crate::source::Sources;
 use crate::syntax::ast::{self, Attribute, Body, Composition, Syntax, with_stack};
 use crate::syntax::json::{duplicate_argument, extraneous_property, unpack};
 
-/// Splits the properties of a JSON body into arguments and blocks at every level, as in the native syntax. Properties
-/// that do not fit the schema are left out.
+/// Splits the properties of a JSON body into arguments and blocks at every level, as in the native
+/// syntax. Properties that do not fit the schema are left out.
 pub fn interpreted<'b>(body: &'b Body, schema: &Block) -> Cow<'b, Body> {
     interpret(body, schema, &Sources::new(), &mut SchemaErrors::default())
 }
@@ -101,7 +101,8 @@ impl Interpreter<'_> {
         ast::Block { body, ..block }
     }
 
-    /// Interprets a `dynamic` block. Its `content` follows the schema of the block type that it generates.
+    /// Interprets a `dynamic` block. Its `content` follows the schema of the block type that it
+    /// generates.
     fn generator(&mut self, block: ast::Block, schema: &Block) -> ast::Block {
         const ARGUMENTS: [&str; 3] = ["for_each", "iterator", "labels"];
         let label = block.labels.first().map(|label| label.text.clone());
@@ -140,8 +141,8 @@ impl Interpreter<'_> {
     }
 }
 
-/// For each block type, keeps only the blocks of the last file that has any. This relies on override files being read
-/// last, in order.
+/// For each block type, keeps only the blocks of the last file that has any. This relies on
+/// override files being read last, in order.
 fn keep_overriding(blocks: &mut Vec<ast::Block>) {
     let mut last = HashMap::new();
     for block in blocks.iter() {

@@ -32,8 +32,8 @@ struct Place<'l> {
 }
 
 impl Place<'_> {
-    /// The marks for a generated block as a whole. With a legacy SDK schema, Terraform marks only the block's
-    /// arguments.
+    /// The marks for a generated block as a whole. With a legacy SDK schema, Terraform marks only
+    /// the block's arguments.
     fn block_marks(self) -> Marks {
         if self.marks.is_empty() || content::is_modern(self.root) {
             self.marks
@@ -53,8 +53,8 @@ impl Place<'_> {
 }
 
 impl Evaluation<'_> {
-    /// Decodes a body into an object according to a schema, expanding `dynamic` blocks. The result is an unknown value
-    /// of the schema's type if a reference in the body is invalid.
+    /// Decodes a body into an object according to a schema, expanding `dynamic` blocks. The result
+    /// is an unknown value of the schema's type if a reference in the body is invalid.
     pub fn body(&mut self, body: &Body, schema: &Block) -> Value {
         let mut evaluator = Evaluator::new(Some(self.scope()));
         let value = self::body(&mut evaluator, body, schema);

@@ -11,12 +11,14 @@ use crate::diagnostics::Diagnostic;
 use crate::reference::{Bound, Reference, Visit, visit_traversals};
 use crate::syntax::ast::{self, Body, Expression, Traversal, with_stack};
 
-/// Every reference in a body, including those in `dynamic` blocks. Uses of their iterators are left out.
+/// Every reference in a body, including those in `dynamic` blocks. Uses of their iterators are left
+/// out.
 pub fn references_in_body(body: &Body, schema: &Block) -> Vec<Result<Reference, Box<Diagnostic>>> {
     traversals_in_body(body, schema).iter().map(Reference::parse).collect()
 }
 
-/// Every traversal in a body, including those in `dynamic` blocks. Uses of their iterators are left out.
+/// Every traversal in a body, including those in `dynamic` blocks. Uses of their iterators are left
+/// out.
 pub fn traversals_in_body(body: &Body, schema: &Block) -> Vec<Arc<Traversal>> {
     traversals(body, schema, Generated::Included)
 }

@@ -1,5 +1,5 @@
-//! Limits the memory that one evaluation may use. Nested loops and strings that keep doubling would otherwise exhaust
-//! it long before they finish.
+//! Limits the memory that one evaluation may use. Nested loops and strings that keep doubling would
+//! otherwise exhaust it long before they finish.
 
 use super::Evaluator;
 use crate::diagnostics::Diagnostic;
@@ -18,7 +18,8 @@ const REPEATED: &str = "which exceeds the memory limit. A repeated value counts 
 /// The approximate size of one element of a collection, in bytes.
 const ELEMENT: usize = 64;
 
-/// How many bytes the evaluation has produced, and whether it has already reported exceeding a limit.
+/// How many bytes the evaluation has produced, and whether it has already reported exceeding a
+/// limit.
 #[derive(Debug, Default)]
 pub(super) struct Allowance {
     pub(super) spent: usize,
@@ -31,8 +32,8 @@ impl Evaluator<'_> {
         self.spend(ELEMENT, place)
     }
 
-    /// Counts a function's result, including parts that it shares with the arguments. Returns it, or an unknown value
-    /// if it exceeds the limit.
+    /// Counts a function's result, including parts that it shares with the arguments. Returns it,
+    /// or an unknown value if it exceeds the limit.
     pub(super) fn account_for(&mut self, value: Value, place: Span) -> Value {
         let elements = value.as_slice().map_or(0, <[Value]>::len);
         let text = value.as_str().map_or(0, str::len);
@@ -41,8 +42,8 @@ impl Evaluator<'_> {
 
     /// Checks that the values together are small and shallow enough to be compared or converted.
     ///
-    /// Code that builds values calls this, so code that walks them needs no check. String lengths do not count, because
-    /// such a walk does not copy strings.
+    /// Code that builds values calls this, so code that walks them needs no check. String lengths
+    /// do not count, because such a walk does not copy strings.
     pub(super) fn may_hold(&mut self, values: &[Value], place: Span) -> bool {
         let mut parts = 0u32;
         for extent in values.iter().map(Value::extent) {
@@ -75,8 +76,8 @@ impl Evaluator<'_> {
         bytes <= most
     }
 
-    /// Counts `piece` bytes that a template appends to its `text` bytes so far. Reports an error and returns false if
-    /// that exceeds a limit.
+    /// Counts `piece` bytes that a template appends to its `text` bytes so far. Reports an error
+    /// and returns false if that exceeds a limit.
     pub(super) fn may_add_text(&mut self, text: usize, piece: usize, place: Span) -> bool {
         if text + piece <= LONGEST_TEXT {
             return self.spend(piece, place);
@@ -102,8 +103,8 @@ impl Evaluator<'_> {
         false
     }
 
-    /// Reports the first exceeded limit. `try` cannot catch the error, because its next argument would have no memory
-    /// left either.
+    /// Reports the first exceeded limit. `try` cannot catch the error, because its next argument
+    /// would have no memory left either.
     fn refuse_once(&mut self, detail: String, place: Span) {
         if !std::mem::replace(&mut self.allowance.limit_reported, true) {
             self.refused.push(Diagnostic::error("Result too large", detail).at(place));

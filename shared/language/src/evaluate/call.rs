@@ -61,7 +61,8 @@ impl Evaluator<'_> {
         Tracked { value, open: first.and_then(|read| self.narrow_argument(&call.name, read)) }
     }
 
-    /// Narrows the read of a first argument to what its function uses. Returns the read if the result is made of the argument's elements.
+    /// Narrows the read of a first argument to what its function uses. Returns the read if the
+    /// result is made of the argument's elements.
     fn narrow_argument(&mut self, function: &str, read: OpenRead) -> Option<OpenRead> {
         match function {
             "length" | "keys" => {
@@ -200,7 +201,8 @@ impl Evaluator<'_> {
         }
     }
 
-    /// The arguments in order, with a final `...` expanded. Returns `None` if the expansion fails or is unknown.
+    /// The arguments in order, with a final `...` expanded. Returns `None` if the expansion fails
+    /// or is unknown.
     pub(super) fn arguments<'e>(
         &mut self,
         call: &'e FunctionCall,
@@ -280,7 +282,8 @@ impl Evaluator<'_> {
         }
     }
 
-    /// Calls `convert`, whose second argument is a type constraint. Returns `None` if an argument has errors.
+    /// Calls `convert`, whose second argument is a type constraint. Returns `None` if an argument
+    /// has errors.
     fn convert_to(
         &mut self,
         arguments: &[Argument<'_>],
@@ -339,7 +342,8 @@ impl Evaluator<'_> {
                 if value.is_wholly_known() {
                     return Ok(value);
                 }
-                // An unknown value may still fail later, in which case `try` would return another argument.
+                // An unknown value may still fail later, in which case `try` would return another
+                // argument.
                 self.log_postponed_with(|trial| {
                     let _ = trial.try_each(&arguments[at + 1..], locals);
                 });
@@ -371,7 +375,8 @@ impl Evaluator<'_> {
         if value.is_wholly_known() { Value::bool(true) } else { Value::unknown(Type::Bool) }
     }
 
-    /// Calls a built-in function with the context that the scope has for this call. `marks` are those of a path argument.
+    /// Calls a built-in function with the context that the scope has for this call. `marks` are
+    /// those of a path argument.
     pub(super) fn call_at(
         &mut self,
         scope: &dyn Scope,
@@ -397,8 +402,8 @@ impl Evaluator<'_> {
         };
         // Inside a template, variables have lost their marks, so assume that the path is sensitive.
         let is_sensitive = marks.is_secret() || self.template_depth > 0;
-        // The file exists in the commit but is missing from this partial checkout. Report an error that `try` cannot
-        // catch, or it would treat the file as nonexistent.
+        // The file exists in the commit but is missing from this partial checkout. Report an error
+        // that `try` cannot catch, or it would treat the file as nonexistent.
         let error = left_out.diagnostic(is_sensitive).at(site);
         if !self.refused.contains(&error) {
             self.refused.push(error);

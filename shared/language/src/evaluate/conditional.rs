@@ -174,7 +174,8 @@ fn result_type(then: &Value, otherwise: &Value) -> Option<Type> {
     }
 }
 
-/// The result of a conditional whose condition is unknown, refined with whatever holds for both branches.
+/// The result of a conditional whose condition is unknown, refined with whatever holds for both
+/// branches.
 fn either(then: &Value, otherwise: &Value, ty: Type) -> Value {
     if then.is_null() && otherwise.is_null() {
         return Value::null(ty);
@@ -205,7 +206,8 @@ fn both<T>(a: Option<T>, b: Option<T>, merge: impl FnOnce(T, T) -> T) -> Option<
     a.zip(b).map(|(a, b)| merge(a, b))
 }
 
-/// An unknown value with the given refinement, or a known value if the refinement leaves only one possibility.
+/// An unknown value with the given refinement, or a known value if the refinement leaves only one
+/// possibility.
 pub(super) fn refined(ty: Type, known: Refinement) -> Value {
     let mut refiner = Value::unknown(ty).refine();
     if known.not_null {

@@ -269,8 +269,9 @@ impl Evaluator<'_> {
         }
     }
 
-    /// Pairs each element with its origin, so that only the parts that the loop uses are logged as read. To keep logs small, all
-    /// instances of a large resource share one origin. Sets and other large collections are logged as one read of the whole.
+    /// Pairs each element with its origin, so that only the parts that the loop uses are logged as
+    /// read. To keep logs small, all instances of a large resource share one origin. Sets and other
+    /// large collections are logged as one read of the whole.
     pub(super) fn with_origins(
         &mut self,
         elements: Vec<(Value, Value)>,
@@ -297,8 +298,8 @@ impl Evaluator<'_> {
             .collect()
     }
 
-    /// Evaluates the `if` clause with unknown loop variables, so that an invalid one is reported once instead of for
-    /// each element.
+    /// Evaluates the `if` clause with unknown loop variables, so that an invalid one is reported
+    /// once instead of for each element.
     fn check_condition(
         &mut self,
         head: &Loop<'_>,
@@ -391,7 +392,8 @@ impl<'e> Loop<'e> {
     }
 }
 
-/// The keys and values of a collection in iteration order, or `None` if it is unknown, null or not a collection.
+/// The keys and values of a collection in iteration order, or `None` if it is unknown, null or not
+/// a collection.
 pub(crate) fn elements(collection: &Value) -> Option<Vec<(Value, Value)>> {
     match collection.kind() {
         Kind::List(_, items) | Kind::Tuple(items) => Some(

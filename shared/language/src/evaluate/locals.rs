@@ -1,4 +1,5 @@
-//! Names that are bound within part of an expression, such as the variables of a `for`. These are not `locals` blocks.
+//! Names that are bound within part of an expression, such as the variables of a `for`. These are
+//! not `locals` blocks.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -47,12 +48,14 @@ pub(crate) enum Binding<'l> {
     Closed(&'l BTreeMap<Arc<str>, Value>),
 }
 
-/// The path to a loop element in the referenced collection. A use of the element is logged as a read of that path.
+/// The path to a loop element in the referenced collection. A use of the element is logged as a
+/// read of that path.
 #[derive(Clone)]
 pub(crate) struct Origin(pub(super) Read);
 
 impl Origin {
-    /// The origin of the element at `key` in `collection`, or `None` if the key is neither a string nor an index.
+    /// The origin of the element at `key` in `collection`, or `None` if the key is neither a string
+    /// nor an index.
     pub(super) fn element(collection: &Read, key: &Value) -> Option<Origin> {
         let step = match (key.as_str(), key.as_number()) {
             (Some(name), _) => ReadStep::Name(name.into()),

@@ -1,6 +1,7 @@
 //! Keeps huge values out of error messages.
 //!
-//! A value is left out whole. Redaction finds a secret by its full text, so it would miss the beginning of one.
+//! A value is left out whole. Redaction finds a secret by its full text, so it would miss the
+//! beginning of one.
 
 use crate::diagnostics::Diagnostic;
 

@@ -1,7 +1,8 @@
 //! Reuses the results of costly subexpressions across evaluations.
 //!
-//! Every instance of a block evaluates the same expressions. Without this, `element(a[*].id, count.index)` would build the
-//! list of all ids once for each instance, which is quadratic.
+//! Every instance of a block evaluates the same expressions. Without this,
+//! `element(a[*].id, count.index)` would build the list of all ids once for each instance, which is
+//! quadratic.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -20,17 +21,20 @@ use crate::syntax::ast::{Expression, ExpressionKind, with_stack};
 const COSTLY: usize = 64;
 /// How many bytes of a string count as one element.
 const BYTES_PER_ELEMENT: usize = 64;
-/// The approximate size limit of all cached results, in bytes. The cache is cleared when it is exceeded.
+/// The approximate size limit of all cached results, in bytes. The cache is cleared when it is
+/// exceeded.
 const CAPACITY: usize = 256 << 20;
 
-/// Results of costly subexpressions. A result is reused only while every object that the subexpression refers to is the very
-/// same value, so scopes of different modules and instances can share one memo. They must have the same function context.
+/// Results of costly subexpressions. A result is reused only while every object that the
+/// subexpression refers to is the very same value, so scopes of different modules and instances can
+/// share one memo. They must have the same function context.
 #[derive(Default)]
 pub struct Memo(Mutex<Entries>);
 
 #[derive(Default)]
 struct Entries {
-    /// Keyed by the memory address of the syntax node. Holding the expression keeps that address from being reused.
+    /// Keyed by the memory address of the syntax node. Holding the expression keeps that address
+    /// from being reused.
     nodes: std::collections::HashMap<usize, (Expression, State), foldhash::fast::RandomState>,
     bytes: usize,
 }
@@ -39,7 +43,8 @@ struct Entries {
 enum State {
     /// Costly, but evaluated only once so far. Most expressions are never evaluated again.
     Seen,
-    /// Not reusable: it depends on the instance, on a loop variable, or on something other than its references.
+    /// Not reusable: it depends on the instance, on a loop variable, or on something other than its
+    /// references.
     Varies,
     Kept(Arc<Kept>),
 }
@@ -100,8 +105,8 @@ impl Evaluator<'_> {
         expression: &Expression,
         locals: Locals<'_>,
     ) -> Tracked {
-        // Templates are parsed again for every call, so their nodes never recur. A splat's current item is not a
-        // reference, so the cache could not detect that it has changed.
+        // Templates are parsed again for every call, so their nodes never recur. A splat's current
+        // item is not a reference, so the cache could not detect that it has changed.
         let is_eligible = self.template_depth == 0 && locals.item().is_none();
         let scope = self.scope.filter(|_| is_eligible);
         let (Some(node), Some(scope), Some(memo)) =
@@ -168,9 +173,9 @@ pub(super) fn elements_in(value: &Value) -> usize {
     }
 }
 
-/// The memory address of an expression's node, which is its cache key. `None` unless the expression's cost grows with
-/// its operands. Caching these kinds is safe for the read log, because a following attribute or index does not narrow
-/// the reads of a cached result.
+/// The memory address of an expression's node, which is its cache key. `None` unless the
+/// expression's cost grows with its operands. Caching these kinds is safe for the read log, because
+/// a following attribute or index does not narrow the reads of a cached result.
 fn node_address(expression: &Expression) -> Option<usize> {
     Some(match &expression.kind {
         ExpressionKind::Splat(node) => Arc::as_ptr(node).addr(),
@@ -183,8 +188,8 @@ fn node_address(expression: &Expression) -> Option<usize> {
     })
 }
 
-/// The referenced values that determine the expression's result. `None` if it also depends on something else, or differs
-/// between instances.
+/// The referenced values that determine the expression's result. `None` if it also depends on
+/// something else, or differs between instances.
 fn inputs(
     scope: &dyn Scope,
     expression: &Expression,

@@ -1,7 +1,7 @@
 //! Evaluates expressions.
 //!
-//! [`Evaluation`] is the entry point. An error does not stop it: the failed part becomes an unknown value of unknown
-//! type, so that one pass finds all errors.
+//! [`Evaluation`] is the entry point. An error does not stop it: the failed part becomes an unknown
+//! value of unknown type, so that one pass finds all errors.
 
 mod allowance;
 mod call;
@@ -67,8 +67,8 @@ impl<'a> Evaluation<'a> {
         self.expression_as(expression, &Type::Dynamic)
     }
 
-    /// Evaluates an expression and converts it to a type constraint. The result is an unknown value of that type if a
-    /// reference is invalid or the conversion fails.
+    /// Evaluates an expression and converts it to a type constraint. The result is an unknown value
+    /// of that type if a reference is invalid or the conversion fails.
     pub fn expression_as(&mut self, expression: &Expression, ty: &Type) -> Value {
         let mut evaluator = Evaluator::new(Some(self.scope));
         evaluator.check_references(expression);
@@ -83,8 +83,8 @@ impl<'a> Evaluation<'a> {
         Value::unknown(ty.without_optional())
     }
 
-    /// Evaluates an expression, and returns its reads grouped by the part of the value that they belong to. They are
-    /// not added to [`Evaluation::reads`].
+    /// Evaluates an expression, and returns its reads grouped by the part of the value that they
+    /// belong to. They are not added to [`Evaluation::reads`].
     pub fn expression_in_parts(&mut self, expression: &Expression) -> (Value, PartReads) {
         let mut evaluator = Evaluator::new(Some(self.scope));
         evaluator.check_references(expression);
@@ -109,7 +109,8 @@ impl<'a> Evaluation<'a> {
         (if failed { Value::dynamic() } else { value }, reads)
     }
 
-    /// Evaluates a line of `plumb console`, where the function `type` is also available. Returns `None` after an error.
+    /// Evaluates a line of `plumb console`, where the function `type` is also available. Returns
+    /// `None` after an error.
     pub fn console(&mut self, expression: &Expression) -> Option<ConsoleResult> {
         let mut evaluator = Evaluator::new(Some(self.scope));
         let result = type_function::console(&mut evaluator, expression);
@@ -117,8 +118,9 @@ impl<'a> Evaluation<'a> {
         result
     }
 
-    /// Describes the values that an expression refers to, for a diagnostic about it. `cause` names the property of a
-    /// value that is at fault, such as being sensitive, which is otherwise not mentioned.
+    /// Describes the values that an expression refers to, for a diagnostic about it. `cause` names
+    /// the property of a value that is at fault, such as being sensitive, which is otherwise not
+    /// mentioned.
     pub fn describe(&self, expression: &Expression, cause: Option<Cause>) -> Vec<(String, String)> {
         snapshot::describe(Some(self.scope), expression, Locals::Outermost, cause)
     }
@@ -148,22 +150,23 @@ pub(crate) struct Evaluator<'a> {
     pub(crate) reads: ReadLog,
     /// Holds only errors, so comparing lengths shows whether something has failed in between.
     pub(crate) diagnostics: Vec<Diagnostic>,
-    /// Invalid references and exceeded limits. `try` does not catch these errors, and they hide all others.
+    /// Invalid references and exceeded limits. `try` does not catch these errors, and they hide all
+    /// others.
     pub(crate) refused: refusals::Refusals,
-    /// The number of enclosing `try`, `can` and template function calls. Errors inside them are not given a description
-    /// of the values, because it would never be shown.
+    /// The number of enclosing `try`, `can` and template function calls. Errors inside them are not
+    /// given a description of the values, because it would never be shown.
     attempts: u32,
     template_depth: u32,
     allowance: allowance::Allowance,
     console: bool,
     bound_names: sensitivity::BoundNames,
-    /// The total number of elements in all results so far. [`Memo`] uses it to decide which subexpressions are worth
-    /// caching.
+    /// The total number of elements in all results so far. [`Memo`] uses it to decide which
+    /// subexpressions are worth caching.
     elements_handled: usize,
 }
 
-/// A value and the logged read that produced it. The read is present if a following attribute or index can still narrow
-/// it, as `.id` narrows a read of `aws_vpc.main`.
+/// A value and the logged read that produced it. The read is present if a following attribute or
+/// index can still narrow it, as `.id` narrows a read of `aws_vpc.main`.
 pub(crate) struct Tracked {
     value: Value,
     open: Option<OpenRead>,
@@ -202,7 +205,8 @@ impl<'a> Evaluator<'a> {
         self.refused.extend(check.errors());
     }
 
-    /// Like `check_references`, for an argument of a block that `dynamic` generates. `locals` holds the iterators.
+    /// Like `check_references`, for an argument of a block that `dynamic` generates. `locals` holds
+    /// the iterators.
     pub(crate) fn check_generated(&mut self, expression: &Expression, locals: Locals<'_>) {
         let Some(scope) = self.scope else { return };
         let mut malformed = ReferenceCheck::new(self.scope);
@@ -270,8 +274,8 @@ impl<'a> Evaluator<'a> {
         result
     }
 
-    /// Evaluates a name that a loop, `dynamic` block or template binds. If its value is an element of a referenced
-    /// collection, this logs a read of that element.
+    /// Evaluates a name that a loop, `dynamic` block or template binds. If its value is an element
+    /// of a referenced collection, this logs a read of that element.
     fn local(&mut self, value: &Value, origin: Option<&Origin>) -> Tracked {
         self.bound_names.used += u64::from(origin.is_none());
         let open = origin.map(|origin| self.reads.open(origin.0.clone()));
@@ -322,7 +326,8 @@ impl<'a> Evaluator<'a> {
         }
     }
 
-    /// Evaluates a string of the JSON syntax as a template. If only constants are allowed, it is taken literally.
+    /// Evaluates a string of the JSON syntax as a template. If only constants are allowed, it is
+    /// taken literally.
     fn json_string(&mut self, string: &JsonString, locals: Locals<'_>) -> Tracked {
         if self.scope.is_none() {
             return Value::string(&string.text).into();

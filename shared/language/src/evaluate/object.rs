@@ -17,8 +17,8 @@ impl Evaluator<'_> {
         self.object_in_parts(items, locals).0
     }
 
-    /// Evaluates an object constructor. Also returns the range of the read log that belongs to each attribute, or
-    /// `None` if a key is unknown.
+    /// Evaluates an object constructor. Also returns the range of the read log that belongs to each
+    /// attribute, or `None` if a key is unknown.
     pub(super) fn object_in_parts(
         &mut self,
         items: &[ObjectItem],

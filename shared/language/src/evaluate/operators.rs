@@ -130,9 +130,11 @@ enum Side {
     Right,
 }
 
-/// The result of `&&` or `||` if one operand decides it, and that operand. Errors of the other operand are dropped.
+/// The result of `&&` or `||` if one operand decides it, and that operand. Errors of the other
+/// operand are dropped.
 ///
-/// As in Terraform, both operands are always evaluated, either may decide, and null counts as false unless neither decides.
+/// As in Terraform, both operands are always evaluated, either may decide, and null counts as false
+/// unless neither decides.
 fn short_circuit(
     operator: BinaryOperator,
     left: &Value,

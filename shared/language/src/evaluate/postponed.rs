@@ -1,4 +1,5 @@
-//! Logs the reads of expressions that an unknown value postpones, such as the body of a loop over an unknown collection.
+//! Logs the reads of expressions that an unknown value postpones, such as the body of a loop over
+//! an unknown collection.
 //!
 //! The apply evaluates them, so a plan depends on the values that they read.
 
@@ -6,7 +7,8 @@ use super::{Evaluator, Locals};
 use crate::syntax::ast::Expression;
 
 impl<'a> Evaluator<'a> {
-    /// Runs `evaluate` only for its reads. Its errors are dropped, because the apply may never get that far.
+    /// Runs `evaluate` only for its reads. Its errors are dropped, because the apply may never get
+    /// that far.
     pub(crate) fn log_postponed_with(&mut self, evaluate: impl FnOnce(&mut Evaluator<'a>)) {
         // A template can refer only to its own variables.
         if self.template_depth == 0 && self.scope.is_some_and(|it| it.logs_postponed_reads()) {

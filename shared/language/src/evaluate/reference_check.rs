@@ -59,7 +59,8 @@ impl<'a> ReferenceCheck<'a> {
         }
     }
 
-    /// The errors to report. As in Terraform, `NoValue` errors are reported only if there is no `NoObject` error.
+    /// The errors to report. As in Terraform, `NoValue` errors are reported only if there is no
+    /// `NoObject` error.
     pub(crate) fn errors(self) -> impl Iterator<Item = Diagnostic> {
         let objects_found = self.errors.iter().all(|(fault, _)| *fault != Fault::NoObject);
         self.errors

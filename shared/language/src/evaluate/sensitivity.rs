@@ -1,11 +1,12 @@
-//! Finds the reads whose values end up in a sensitive value or argument, so that they can be hidden at their source
-//! too.
+//! Finds the reads whose values end up in a sensitive value or argument, so that they can be hidden
+//! at their source too.
 
 use super::Evaluator;
 use crate::reads::ReadMark;
 
-/// Counts uses of bound names that log no read of their own: iterators of dynamic blocks, variables of templates, and
-/// the variables of a `for` over anything but a short, directly referenced collection.
+/// Counts uses of bound names that log no read of their own: iterators of dynamic blocks, variables
+/// of templates, and the variables of a `for` over anything but a short, directly referenced
+/// collection.
 #[derive(Clone, Copy, Default)]
 pub(super) struct BoundNames {
     /// The number of such uses.
@@ -40,15 +41,17 @@ impl Evaluator<'_> {
         self.bound_names.sensitive += u64::from(self.bound_names.used > start.names.used);
     }
 
-    /// Ends the scope of bound names, such as a loop's variables, whose values were evaluated between two checkpoints.
-    /// If any bound name was used in a sensitive expression within that scope, all those values count as sensitive.
+    /// Ends the scope of bound names, such as a loop's variables, whose values were evaluated
+    /// between two checkpoints. If any bound name was used in a sensitive expression within that
+    /// scope, all those values count as sensitive.
     pub(crate) fn end_binding(&mut self, start: Checkpoint, end: Checkpoint) {
         if self.bound_names.sensitive > end.names.sensitive {
             self.reads.mark_sensitive(start.reads, end.reads);
         }
     }
 
-    /// Like `end_binding`, for a call that renders a template, whose arguments are the values of the template's variables.
+    /// Like `end_binding`, for a call that renders a template, whose arguments are the values of
+    /// the template's variables.
     pub(super) fn end_template(&mut self, start: Checkpoint) {
         self.end_binding(start, Checkpoint { reads: self.reads.mark(), ..start });
     }

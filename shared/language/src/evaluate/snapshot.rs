@@ -12,8 +12,8 @@ use crate::scope::Scope;
 use crate::syntax::ast::{Expression, Traversal, TraversalStep};
 use crate::syntax::quote;
 
-/// Returns each reference in the expression with a statement about its value, sorted. A sensitive or ephemeral value is
-/// mentioned only if `cause` says that this property is the problem.
+/// Returns each reference in the expression with a statement about its value, sorted. A sensitive
+/// or ephemeral value is mentioned only if `cause` says that this property is the problem.
 pub(super) fn describe(
     scope: Option<&dyn Scope>,
     expression: &Expression,
@@ -118,8 +118,8 @@ fn statement(value: &Value, cause: Option<Cause>) -> Option<String> {
     })
 }
 
-/// Summarizes a known value in one line. It never shows a collection's elements, because they may be sensitive even if
-/// the collection is not.
+/// Summarizes a known value in one line. It never shows a collection's elements, because they may
+/// be sensitive even if the collection is not.
 fn summary(value: &Value) -> String {
     let counted = |count: usize| {
         let name = value.ty().friendly_name();

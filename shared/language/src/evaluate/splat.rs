@@ -44,7 +44,8 @@ impl Evaluator<'_> {
             return Value::dynamic().with_marks(source.marks());
         }
         let marks = source.marks();
-        // A single value counts as a sequence of one element. If it may turn out to be null, the length is unknown.
+        // A single value counts as a sequence of one element. If it may turn out to be null, the
+        // length is unknown.
         let maybe_absent = !is_sequence && !source.is_known() && !source.is_definitely_not_null();
         // For a single value, the steps after `[*]` extend the path of the value's own read.
         let alone = open.filter(|_| !is_sequence && source.is_known());

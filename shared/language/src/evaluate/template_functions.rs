@@ -230,7 +230,8 @@ fn without_call_prefix(detail: &str) -> &str {
     cause.map_or(detail, |(_, cause)| cause).trim_end_matches('.')
 }
 
-/// Requires the first argument of `templatestring` to be a reference. A literal template does not need the function.
+/// Requires the first argument of `templatestring` to be a reference. A literal template does not
+/// need the function.
 fn check_template_argument(expression: &Expression) -> Result<()> {
     let detail = match &expression.kind {
         ExpressionKind::TemplateWrap(_) => {

@@ -1,4 +1,5 @@
-//! Evaluates traversals: attribute and constant index steps that start from a name or from another expression.
+//! Evaluates traversals: attribute and constant index steps that start from a name or from another
+//! expression.
 
 use std::sync::Arc;
 
@@ -136,8 +137,8 @@ impl Evaluator<'_> {
         }
     }
 
-    /// Extends the path of a logged read with a computed key, so that only that element counts as read. Returns whether
-    /// that was possible.
+    /// Extends the path of a logged read with a computed key, so that only that element counts as
+    /// read. Returns whether that was possible.
     pub(super) fn narrow_by_key(&mut self, open: Option<OpenRead>, key: &Value) -> bool {
         let step = match key.as_str() {
             Some(text) => Some(ReadStep::Name(text.into())),

@@ -5,7 +5,8 @@ use super::{DirectoryEntry, Disk, FileKind, FileSystem};
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// Reads a [`Disk`] only below some directories. Symbolic links and `..` are resolved before a path is checked.
+/// Reads a [`Disk`] only below some directories. Symbolic links and `..` are resolved before a path
+/// is checked.
 #[derive(Debug, Clone)]
 pub struct ConfinedDisk {
     disk: Disk,
@@ -33,8 +34,8 @@ impl ConfinedDisk {
         ConfinedDisk { disk, roots }
     }
 
-    /// Refuses a path that is not below a root. For a path that does not exist, its nearest existing ancestor is
-    /// checked. Also refuses a path that a partial checkout omits.
+    /// Refuses a path that is not below a root. For a path that does not exist, its nearest
+    /// existing ancestor is checked. Also refuses a path that a partial checkout omits.
     fn check(&self, path: &Path) -> io::Result<()> {
         let path = self.disk.resolve(path);
         let mut missing = None;

@@ -1,8 +1,8 @@
 //! Markers for the files and directories of a commit that a checkout does not have.
 //!
-//! An omitted path would look like one that does not exist, and an empty `fileset` plans a destroy. So each is replaced
-//! by a marker: a symbolic link to itself, which no program can open. The link's target ends with a slash if it
-//! replaces a directory.
+//! An omitted path would look like one that does not exist, and an empty `fileset` plans a destroy.
+//! So each is replaced by a marker: a symbolic link to itself, which no program can open. The
+//! link's target ends with a slash if it replaces a directory.
 
 use super::FileKind;
 use crate::diagnostics::Diagnostic;

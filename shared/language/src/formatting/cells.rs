@@ -10,7 +10,8 @@ pub(super) fn align(pieces: &mut [Piece<'_>], lines: &[Line]) {
     align_one(pieces, lines, |line| (line.lead.start..line.assign.end, line.comment.clone()));
 }
 
-/// Aligns one cell in each run of consecutive lines that have it, one space after the widest text before it.
+/// Aligns one cell in each run of consecutive lines that have it, one space after the widest text
+/// before it.
 fn align_one(
     pieces: &mut [Piece<'_>],
     lines: &[Line],

@@ -6,7 +6,8 @@ use crate::syntax::token::TokenKind;
 
 const STEP: usize = 2;
 
-/// Indents by bracket depth. A line that opens several brackets adds one level, which ends when all of them are closed.
+/// Indents by bracket depth. A line that opens several brackets adds one level, which ends when all
+/// of them are closed.
 pub(super) fn set(pieces: &mut [Piece<'_>], lines: &[Line]) {
     let mut levels: Vec<usize> = Vec::new();
     for line in lines {

@@ -9,7 +9,8 @@ use std::ops::Range;
 pub(super) struct Line {
     /// Everything before the other two cells.
     pub(super) lead: Range<usize>,
-    /// The equals sign and the value. Empty if the value opens a bracket that is not closed on this line.
+    /// The equals sign and the value. Empty if the value opens a bracket that is not closed on this
+    /// line.
     pub(super) assign: Range<usize>,
     /// A trailing comment. A comment on a line of its own belongs to `lead`.
     pub(super) comment: Range<usize>,

@@ -1,7 +1,7 @@
 //! Formats configuration files for `plumb fmt`.
 //!
-//! First, [`rewriting`] updates legacy syntax: labels get quotes, `"${x}"` becomes `x`, and types such as `"list"` or
-//! `map` get an element type. The layout after that changes only whitespace.
+//! First, [`rewriting`] updates legacy syntax: labels get quotes, `"${x}"` becomes `x`, and types
+//! such as `"list"` or `map` get an element type. The layout after that changes only whitespace.
 
 mod cells;
 mod indentation;
@@ -15,8 +15,8 @@ use crate::source::{FileId, Sources, Span};
 use crate::syntax::{parse_body, tokens_with_comments};
 use pieces::Piece;
 
-/// The limit on spaces in the output. Indentation grows with lines times depth, and alignment with lines times the
-/// longest name.
+/// The limit on spaces in the output. Indentation grows with lines times depth, and alignment with
+/// lines times the longest name.
 const MAX_SPACES: usize = 256 << 20;
 
 /// Returns the file's text in canonical format.

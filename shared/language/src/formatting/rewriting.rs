@@ -33,7 +33,8 @@ pub(super) fn of(body: &Body) -> Vec<Rewrite> {
     rewrites
 }
 
-/// `within` holds the type of the enclosing block if that is at the top level. Deeper blocks get two empty names.
+/// `within` holds the type of the enclosing block if that is at the top level. Deeper blocks get
+/// two empty names.
 fn collect(body: &Body, within: &[&str], rewrites: &mut Vec<Rewrite>) {
     for attribute in &body.attributes {
         let to = if within == ["variable"] && &*attribute.name == "type" {
@@ -109,8 +110,8 @@ fn quoted_labels<'t>(old: &[Piece<'t>], texts: &[Arc<str>]) -> Option<Vec<Piece<
     (!same).then_some(new)
 }
 
-/// Updates a legacy type that is quoted or lacks its element type: `"list"` becomes `list(string)`, and `map` becomes
-/// `map(any)`.
+/// Updates a legacy type that is quoted or lacks its element type: `"list"` becomes `list(string)`,
+/// and `map` becomes `map(any)`.
 fn modernized_type<'t>(old: &[Piece<'t>]) -> Option<Vec<Piece<'t>>> {
     use TokenKind::*;
     let (word, element) = match old {
@@ -161,8 +162,8 @@ fn unwrapped<'t>(old: &[Piece<'t>]) -> Option<Vec<Piece<'t>>> {
     Some(wrapped)
 }
 
-/// Whether the pieces between the first `${` and the last `}` are one interpolation, unlike in `"${a}-${b}"`. Nested
-/// strings may contain anything.
+/// Whether the pieces between the first `${` and the last `}` are one interpolation, unlike in
+/// `"${a}-${b}"`. Nested strings may contain anything.
 fn is_one_sequence(inside: &[Piece<'_>]) -> bool {
     let mut quotes = 0_isize;
     inside.iter().all(|piece| {

@@ -54,7 +54,8 @@ fn is_wanted(before: Option<TokenKind>, subject: &Piece<'_>, after: &Piece<'_>) 
     }
 }
 
-/// Whether `text` would merge with a preceding number and dot into one number, as in `a.0. 1` or `a.0. e5`.
+/// Whether `text` would merge with a preceding number and dot into one number, as in `a.0. 1` or
+/// `a.0. e5`.
 fn continues_number(text: &[u8]) -> bool {
     matches!(
         text,

@@ -5,8 +5,8 @@ use super::limits::check_range;
 use values::quote::quoted;
 use values::{Marks, Number, Value};
 
-/// The string argument at `index`. It is empty if the argument is not a known string, which the parameter checks
-/// normally rule out.
+/// The string argument at `index`. It is empty if the argument is not a known string, which the
+/// parameter checks normally rule out.
 pub(super) fn text(arguments: &[Value], index: usize) -> &str {
     arguments.get(index).and_then(Value::as_str).unwrap_or_default()
 }
@@ -17,8 +17,8 @@ pub(super) fn number(arguments: &[Value], index: usize) -> Result<&Number, Failu
     found.ok_or_else(|| Failure::argument(index, "a number is required"))
 }
 
-/// The argument at `index` as an `i64`. An out-of-range error is about the whole call; use `.at(index)` to attribute it
-/// to the argument.
+/// The argument at `index` as an `i64`. An out-of-range error is about the whole call; use
+/// `.at(index)` to attribute it to the argument.
 pub(super) fn integer(arguments: &[Value], index: usize) -> Result<i64, Failure> {
     number(arguments, index)?.to_i64().ok_or_else(|| {
         Failure::other(format!(

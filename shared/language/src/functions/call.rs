@@ -16,7 +16,8 @@ pub struct Function {
     pub parameters: &'static [Parameter],
     /// The parameter that takes all further arguments, if the function is variadic.
     pub variadic: Option<&'static Parameter>,
-    /// The declared return type, which `plumb metadata functions` shows. A call may return a more specific type.
+    /// The declared return type, which `plumb metadata functions` shows. A call may return a more
+    /// specific type.
     pub returns: ParameterType,
     result_type: Option<ResultType>,
     maybe_null: bool,
@@ -35,14 +36,17 @@ pub struct Parameter {
     pub ty: ParameterType,
     /// Whether null is accepted. Otherwise it is an error.
     pub allow_null: bool,
-    /// Whether the implementation receives unknown arguments. Otherwise they make the result unknown.
+    /// Whether the implementation receives unknown arguments. Otherwise they make the result
+    /// unknown.
     pub allow_unknown: bool,
-    /// Whether the implementation receives arguments of unknown type. Otherwise they make the result's type unknown.
+    /// Whether the implementation receives arguments of unknown type. Otherwise they make the
+    /// result's type unknown.
     pub allow_dynamic: bool,
-    /// Whether the implementation receives marked arguments. Otherwise the marks are moved to the result.
+    /// Whether the implementation receives marked arguments. Otherwise the marks are moved to the
+    /// result.
     pub allow_marked: bool,
-    /// With `allow_marked`: whether the argument's marks are copied to the result if an unknown argument skips the
-    /// implementation.
+    /// With `allow_marked`: whether the argument's marks are copied to the result if an unknown
+    /// argument skips the implementation.
     pub keep_marks: bool,
     /// A description of the parameter. Empty if the name says enough.
     pub description: &'static str,
@@ -171,23 +175,26 @@ impl Function {
         self.maybe_null = true;
         self
     }
-    /// Declares that every call returns a different result, which is therefore unknown while planning.
+    /// Declares that every call returns a different result, which is therefore unknown while
+    /// planning.
     pub(super) const fn unpredictable(mut self) -> Function {
         self.unpredictable = true;
         self
     }
 
-    /// Whether the evaluator implements the function, because it needs expressions, templates or references rather than
-    /// values: `try`, `can`, `convert`, `templatefile`, `templatestring` and `type`. These have only a signature here,
-    /// and [`Function::call`] returns an error for them.
+    /// Whether the evaluator implements the function, because it needs expressions, templates or
+    /// references rather than values: `try`, `can`, `convert`, `templatefile`, `templatestring` and
+    /// `type`. These have only a signature here, and [`Function::call`] returns an error for them.
     pub fn is_special(&self) -> bool {
         matches!(self.body, Body::Special)
     }
-    /// Whether the same arguments always give the same result. Files can change, and templates can call any function.
+    /// Whether the same arguments always give the same result. Files can change, and templates can
+    /// call any function.
     pub(crate) fn is_repeatable(&self) -> bool {
         !self.unpredictable && !self.name.starts_with("file") && !self.name.starts_with("template")
     }
-    /// The parameter for the argument at `index`, or `None` if the function does not take that many.
+    /// The parameter for the argument at `index`, or `None` if the function does not take that
+    /// many.
     pub fn parameter(&self, index: usize) -> Option<&'static Parameter> {
         self.parameters.get(index).or(self.variadic)
     }
@@ -200,8 +207,9 @@ impl Function {
         check_arity(called_as, arguments, &names, self.variadic.is_some())
     }
 
-    /// Calls the function. Arguments are converted to the parameters' types. Unless a parameter says otherwise, null is
-    /// an error, an unknown argument makes the result unknown, and marks move to the result.
+    /// Calls the function. Arguments are converted to the parameters' types. Unless a parameter
+    /// says otherwise, null is an error, an unknown argument makes the result unknown, and marks
+    /// move to the result.
     ///
     /// # Errors
     /// If an argument is invalid or the function fails. A wrong number of arguments fails too, but
@@ -288,8 +296,8 @@ impl Function {
         matches!(self.name, "one" | "coalesce" | "coalescelist" | "slice")
     }
 
-    /// Rejects a string result that is over the length limit and longer than the arguments, as repeated encoding can
-    /// produce. File functions are exempt, because a file may have any size.
+    /// Rejects a string result that is over the length limit and longer than the arguments, as
+    /// repeated encoding can produce. File functions are exempt, because a file may have any size.
     fn bounded(&self, result: Value, arguments: &[Value]) -> Result<Value, Failure> {
         let length = |value: &Value| value.as_str().map_or(0, str::len);
         if !self.name.starts_with("file") && length(&result) > arguments.iter().map(length).sum() {

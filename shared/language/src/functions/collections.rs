@@ -199,7 +199,8 @@ fn contains(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Fa
     Ok(if unknown { Value::unknown(ty.clone()) } else { Value::bool(false) })
 }
 
-/// The position that `element` reads in a sequence of this length. A negative index counts from the end.
+/// The position that `element` reads in a sequence of this length. A negative index counts from the
+/// end.
 fn wrapped(a: &[Value], length: usize) -> Result<usize, Failure> {
     let index = integer(a, 1).map_err(|it| it.reworded(|e| format!("invalid index: {e}")))?;
     if length == 0 {

@@ -131,8 +131,8 @@ fn without_ephemeral(value: &Value) -> Value {
         return value.map_children(&mut |_, v| without_ephemeral(v));
     }
     match value.kind() {
-        // An unknown value stays unknown instead of becoming null, because its final type may be more precise than this
-        // one.
+        // An unknown value stays unknown instead of becoming null, because its final type may be
+        // more precise than this one.
         Kind::Unknown(ty, _) => Value::unknown(ty.clone()).with_marks(marks),
         _ => Value::null(value.ty()).with_marks(marks),
     }

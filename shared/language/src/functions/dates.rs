@@ -167,7 +167,8 @@ impl Rest<'_> {
         let digits = self.0.get(..count)?;
         digits.bytes().all(|b| b.is_ascii_digit()).then(|| digits.parse().ok()).flatten()
     }
-    /// Parses a two-digit number. As in Terraform, the error for one that is out of range describes the text after it.
+    /// Parses a two-digit number. As in Terraform, the error for one that is out of range describes
+    /// the text after it.
     fn two(&mut self, part: &str, least: i64, most: i64) -> Result<i64, Failure> {
         let number = self.digits(2).ok_or_else(|| self.refuse(part))?;
         self.0 = self.0.get(2..).unwrap_or_default();
@@ -403,7 +404,8 @@ fn formatdate(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, F
     Ok(Value::string(out))
 }
 
-/// The length of the quoted literal at the start of `text`, or `None` if it is unterminated. `''` is an escaped quote.
+/// The length of the quoted literal at the start of `text`, or `None` if it is unterminated. `''`
+/// is an escaped quote.
 fn quoted_length(text: &str) -> Option<usize> {
     if text.starts_with("''") {
         return Some(2);
@@ -461,7 +463,8 @@ fn date_verb(token: &str, verb: char, time: Time, civil: &Civil) -> Result<Strin
     }
 }
 
-/// Normalizes an RFC 3339 timestamp, dropping fractions of a second. Returns `None` if it is invalid.
+/// Normalizes an RFC 3339 timestamp, dropping fractions of a second. Returns `None` if it is
+/// invalid.
 pub(super) fn normal(text: &str) -> Option<String> {
     Some(parse(text, Syntax::Lenient).ok()?.to_string())
 }

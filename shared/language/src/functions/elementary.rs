@@ -1,5 +1,5 @@
-//! Powers and logarithms that round as Terraform's do. The platform's math library can differ in the last digit, which
-//! would show up as a change in a plan.
+//! Powers and logarithms that round as Terraform's do. The platform's math library can differ in
+//! the last digit, which would show up as a change in a plan.
 
 use std::f64::consts::FRAC_1_SQRT_2;
 
@@ -34,8 +34,8 @@ pub(super) fn logarithm(number: f64) -> f64 {
     scale * LN_2_HIGH - ((half - (quotient * (half + remainder) + scale * LN_2_LOW)) - rest)
 }
 
-/// `base` to the power of `exponent`, computed as Terraform does: the whole part of the exponent by repeated squaring,
-/// and the fraction by logarithms. `powf` can differ in the last digit.
+/// `base` to the power of `exponent`, computed as Terraform does: the whole part of the exponent by
+/// repeated squaring, and the fraction by logarithms. `powf` can differ in the last digit.
 pub(super) fn power(base: f64, exponent: f64) -> f64 {
     const TOO_LARGE: f64 = 9.223_372_036_854_776e18;
     let plain = base == 0.0

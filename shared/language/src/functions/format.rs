@@ -68,7 +68,8 @@ fn format_list(context: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<
         let of_type = value.ty();
         let length = match (&of_type, value.as_slice()) {
             _ if value.is_null() => continue,
-            // In a set with unknown elements, both the order and the number of elements are unknown.
+            // In a set with unknown elements, both the order and the number of elements are
+            // unknown.
             (Type::Set(_), Some([_, _, ..])) if !value.is_wholly_known() => {
                 unknown = true;
                 continue;
@@ -126,8 +127,8 @@ fn format_list(context: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<
     Ok(Value::list(Type::String, results))
 }
 
-/// The part of a prefix that no following text can change. The last character is dropped, unless it is a delimiter,
-/// because combining characters could alter it.
+/// The part of a prefix that no following text can change. The last character is dropped, unless it
+/// is a delimiter, because combining characters could alter it.
 fn safe_prefix(prefix: &str) -> String {
     const DELIMITERS: &[char] = &[
         '-', '_', ':', ';', '/', '\\', ',', '.', '(', ')', '{', '}', '[', ']', '|', '?', '!', '~',

@@ -1,5 +1,5 @@
-//! The glob patterns of `fileset`: `*` and `?` within a name, `[a-z]`, `{a,b}`, and `**` as a whole segment for any
-//! number of directories. Names that start with a dot get no special treatment.
+//! The glob patterns of `fileset`: `*` and `?` within a name, `[a-z]`, `{a,b}`, and `**` as a whole
+//! segment for any number of directories. Names that start with a dot get no special treatment.
 
 use super::limits::MAX_ELEMENTS;
 use crate::files::{FileKind, FileSystem, OutsideRoots};
@@ -28,8 +28,8 @@ pub(super) enum GlobError {
     Outside(#[from] OutsideRoots),
 }
 
-/// `None` for a path that cannot be read. A path outside a confined disk is an error, because an empty set would plan the
-/// destruction of everything that `for_each` made from it.
+/// `None` for a path that cannot be read. A path outside a confined disk is an error, because an
+/// empty set would plan the destruction of everything that `for_each` made from it.
 fn readable<T>(result: io::Result<T>) -> Result<Option<T>, OutsideRoots> {
     match result {
         Err(error) if OutsideRoots::caused(&error) => Err(OutsideRoots),
@@ -37,7 +37,8 @@ fn readable<T>(result: io::Result<T>) -> Result<Option<T>, OutsideRoots> {
     }
 }
 
-/// The files that match a pattern below `base`, as paths relative to it. Unreadable paths are skipped.
+/// The files that match a pattern below `base`, as paths relative to it. Unreadable paths are
+/// skipped.
 pub(super) fn files(
     files: &dyn FileSystem,
     base: &Path,
@@ -226,8 +227,8 @@ fn parse_class(chars: &[char], at: &mut usize) -> Result<Item, GlobError> {
     }
 }
 
-/// Matches the items against `name`, starting at each of the sorted positions `ends`. Returns every position where a
-/// match can end.
+/// Matches the items against `name`, starting at each of the sorted positions `ends`. Returns every
+/// position where a match can end.
 fn match_lengths(items: &[Item], name: &[char], mut ends: Vec<usize>) -> Vec<usize> {
     for item in items {
         let Some(&shortest) = ends.first() else { break };
@@ -289,8 +290,8 @@ fn reaches_error(items: &[Item], name: &str) -> bool {
 struct Walk<'a> {
     files: &'a dyn FileSystem,
     found: Vec<PathBuf>,
-    /// The directories already searched, each with the number of segments that were left. With several `**`, the same
-    /// search can be reached in many ways.
+    /// The directories already searched, each with the number of segments that were left. With
+    /// several `**`, the same search can be reached in many ways.
     searched: BTreeSet<(PathBuf, usize)>,
 }
 

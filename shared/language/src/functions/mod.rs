@@ -1,7 +1,7 @@
 //! The built-in functions of Terraform 1.15.
 //!
-//! [`lookup`] finds one, and [`Function::call`] calls it. Each topic has its own module. The rules that all functions
-//! share (argument conversion, nulls, unknowns and marks) are in `call`.
+//! [`lookup`] finds one, and [`Function::call`] calls it. Each topic has its own module. The rules
+//! that all functions share (argument conversion, nulls, unknowns and marks) are in `call`.
 
 mod arguments;
 mod call;
@@ -70,7 +70,8 @@ pub fn lookup(name: &str) -> Option<&'static Function> {
     }
 }
 
-/// All functions, sorted by name. The removed functions `list` and `map`, which only return an error, are left out.
+/// All functions, sorted by name. The removed functions `list` and `map`, which only return an
+/// error, are left out.
 pub fn all() -> impl ExactSizeIterator<Item = &'static Function> {
     ALL.iter().copied()
 }

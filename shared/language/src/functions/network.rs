@@ -65,7 +65,8 @@ struct Network {
 }
 
 impl Network {
-    /// Parses CIDR notation and clears the host bits. As in Terraform, an octet with leading zeros is still decimal.
+    /// Parses CIDR notation and clears the host bits. As in Terraform, an octet with leading zeros
+    /// is still decimal.
     fn parse(text: &str) -> Option<Network> {
         let (address, bits) = text.split_once('/')?;
         let plain = !bits.is_empty() && bits.bytes().all(|b| b.is_ascii_digit());
@@ -91,8 +92,8 @@ impl Network {
     fn is_mapped(self) -> bool {
         self.width == 128 && Ipv6Addr::from(self.address).to_ipv4_mapped().is_some()
     }
-    /// ORs `bits` into the address. A negative `bits` is treated as two's complement, and the absolute value of the
-    /// result is used. Returns `None` if that does not fit in an address.
+    /// ORs `bits` into the address. A negative `bits` is treated as two's complement, and the
+    /// absolute value of the result is used. Returns `None` if that does not fit in an address.
     fn with_bits(self, bits: IBig) -> Option<u128> {
         let address = u128::try_from(&size(IBig::from(self.address) | bits)).ok()?;
         (self.width == 128 || address <= u128::from(u32::MAX)).then_some(address)
@@ -148,7 +149,8 @@ fn parse_v6(text: &str) -> Option<u128> {
     parts.collect::<Vec<_>>().join(":").parse::<Ipv6Addr>().ok().map(u128::from)
 }
 
-/// Formats an IPv6 address. A mapped one is shown as plain IPv4, without the `::ffff:` that Rust would write.
+/// Formats an IPv6 address. A mapped one is shown as plain IPv4, without the `::ffff:` that Rust
+/// would write.
 fn show_v6(address: Ipv6Addr) -> String {
     let Some(mapped) = address.to_ipv4_mapped() else { return address.to_string() };
     mapped.to_string()
@@ -187,7 +189,8 @@ fn cidrhost(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Fai
             network.bits
         )));
     }
-    // For a mapped range, Terraform shifts the host number 96 bits too far left. This does the same.
+    // For a mapped range, Terraform shifts the host number 96 bits too far left. This does the
+    // same.
     let host = if network.is_mapped() { host << 96 } else { host };
     let address = network.with_bits(host).ok_or_else(|| Failure::other("no such address"))?;
     Ok(Value::string(network.show(address)))

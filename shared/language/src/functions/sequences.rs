@@ -146,7 +146,8 @@ fn concat_type(a: &[Value]) -> Result<Type, Failure> {
     if types.is_empty() {
         return Err(Failure::other("at least one argument is required"));
     }
-    // A tuple's type has an entry for each element, even if the tuple is unknown, so check the limit here already.
+    // A tuple's type has an entry for each element, even if the tuple is unknown, so check the
+    // limit here already.
     let lengths = a.iter().zip(&types).map(|(value, ty)| match ty {
         Type::Tuple(members) => members.len(),
         _ => value.as_slice().map_or(0, <[Value]>::len),
@@ -188,7 +189,8 @@ fn concat(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Fail
         items.extend_from_slice(converted.as_slice().unwrap_or_default());
     }
     let Type::List(element) = ty else { return Ok(Value::tuple(items).with_marks(marks)) };
-    // An empty list of unknown element type leaves the unified type open, so take it from the elements.
+    // An empty list of unknown element type leaves the unified type open, so take it from the
+    // elements.
     let element = settle_elements(element, items.iter_mut())
         .ok_or_else(|| Failure::other("all elements must have the same type"))?;
     Ok(Value::list(element, items).with_marks(marks))
@@ -364,7 +366,8 @@ fn reverse(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Fai
     Ok(sequence(ty, reversed).with_marks(marks_of(a, 0)))
 }
 
-/// The start and end index of `slice`, checked against each other and the length. An unknown one is `None`.
+/// The start and end index of `slice`, checked against each other and the length. An unknown one is
+/// `None`.
 fn bounds(a: &[Value]) -> Result<(Option<usize>, Option<usize>), Failure> {
     let length = match &(type_of(a, 0), a.first().and_then(Value::as_slice)) {
         (Type::Tuple(types), _) => Some(types.len()),

@@ -164,8 +164,8 @@ fn setproduct(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, 
     Ok(of(products).with_marks(marks))
 }
 
-/// The unknown result of `setproduct` if an argument's length is unknown, with bounds on its length if possible.
-/// Returns `None` if the product is certainly empty.
+/// The unknown result of `setproduct` if an argument's length is unknown, with bounds on its length
+/// if possible. Returns `None` if the product is certainly empty.
 fn unknown_product(a: &[Value], ty: &Type) -> Option<Value> {
     const MAX_LENGTH_BOUND: u64 = 2048;
     let longest = |v: &Value| match &(v.ty(), v.as_slice()) {

@@ -1,4 +1,5 @@
-//! String functions. Lengths and offsets count grapheme clusters, but case is mapped for each code point.
+//! String functions. Lengths and offsets count grapheme clusters, but case is mapped for each code
+//! point.
 
 use super::arguments::{integer, text};
 use super::call::{Function, Parameter, ParameterType};
@@ -253,7 +254,8 @@ fn substr(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failu
     Ok(Value::string(tail.get(..end).unwrap_or_default()))
 }
 
-/// The byte offset of the grapheme cluster at index `character`, or the string's length if there is none.
+/// The byte offset of the grapheme cluster at index `character`, or the string's length if there is
+/// none.
 fn byte_of(s: &str, character: u64) -> usize {
     let character = usize::try_from(character).unwrap_or(usize::MAX);
     s.grapheme_indices(true).nth(character).map_or(s.len(), |(at, _)| at)
@@ -287,8 +289,8 @@ fn separates(c: char) -> bool {
     }
 }
 
-// As in Terraform, each code point maps to exactly one. If Unicode's full mapping gives several, the simple mapping is
-// used, which usually leaves the letter unchanged.
+// As in Terraform, each code point maps to exactly one. If Unicode's full mapping gives several,
+// the simple mapping is used, which usually leaves the letter unchanged.
 
 fn upper(c: char) -> char {
     let mut mapped = c.to_uppercase();

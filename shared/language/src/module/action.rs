@@ -300,7 +300,8 @@ fn triggered_action(expression: &Expression, span: Span) -> Option<TriggeredActi
     Some(TriggeredAction { action, key, span })
 }
 
-/// Returns an error for each action that a resource's triggers name but the module does not declare.
+/// Returns an error for each action that a resource's triggers name but the module does not
+/// declare.
 pub(super) fn undeclared(
     triggers: &[ActionTrigger],
     is_declared: impl Fn(&Action) -> bool,

@@ -39,10 +39,11 @@ enum Step {
 /// The kind of address to parse.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum AddressOf {
-    /// An object, as in `moved` and `import`. The prefix `resource.` is allowed, and a reserved word needs it to be a
-    /// type.
+    /// An object, as in `moved` and `import`. The prefix `resource.` is allowed, and a reserved
+    /// word needs it to be a type.
     Object,
-    /// A declaration, as in `removed`. After an optional `data.`, any name is taken as the resource type.
+    /// A declaration, as in `removed`. After an optional `data.`, any name is taken as the resource
+    /// type.
     Declaration,
 }
 

@@ -1,4 +1,5 @@
-//! Assembles a module from its files: joins the primary files, then merges the override files into them.
+//! Assembles a module from its files: joins the primary files, then merges the override files into
+//! them.
 
 use std::collections::HashMap;
 use std::path::PathBuf;
@@ -41,7 +42,8 @@ pub(super) fn assemble(
 struct Assembly<'s> {
     module: Module,
     decoder: Decoder<'s>,
-    /// The span of the `import` block for each address, so that finding duplicates is not quadratic.
+    /// The span of the `import` block for each address, so that finding duplicates is not
+    /// quadratic.
     imported: HashMap<String, Span>,
 }
 
@@ -373,7 +375,8 @@ impl Assembly<'_> {
     }
 }
 
-/// Adds a named declaration. A duplicate replaces the earlier one, with an error that gives the earlier one's location.
+/// Adds a named declaration. A duplicate replaces the earlier one, with an error that gives the
+/// earlier one's location.
 fn declare<T>(
     decoder: &mut Decoder<'_>,
     declared: &mut IndexMap<Arc<str>, T>,

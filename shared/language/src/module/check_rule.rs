@@ -46,7 +46,8 @@ impl Decoder<'_> {
                 condition.span,
             );
         }
-        // If one argument is missing, keep the rule, so that the references in the other are still checked.
+        // If one argument is missing, keep the rule, so that the references in the other are still
+        // checked.
         let missing = || Expression { kind: ExpressionKind::Invalid, span };
         Some(CheckRule {
             condition: condition.unwrap_or_else(missing),
@@ -55,7 +56,8 @@ impl Decoder<'_> {
         })
     }
 
-    /// Decodes a `precondition` or `postcondition` of a resource. It must not refer to the resource by its address.
+    /// Decodes a `precondition` or `postcondition` of a resource. It must not refer to the resource
+    /// by its address.
     pub(super) fn resource_rule(&mut self, block: Block, address: &Resource) -> Option<CheckRule> {
         let kind = block.type_name.clone();
         let rule = self.check_rule(block)?;

@@ -14,7 +14,8 @@ use crate::reference::references_in;
 use crate::syntax::ast::{Attribute, Block, Body, Expression, ExpressionKind};
 
 impl Module {
-    /// Whether its `backend` or `cloud` block has arguments that [`EarlyScope::resolve_storage`] must evaluate.
+    /// Whether its `backend` or `cloud` block has arguments that [`EarlyScope::resolve_storage`]
+    /// must evaluate.
     pub fn has_computed_storage(&self) -> bool {
         self.dialect == Dialect::OpenTofu
             && match &self.settings.storage {
@@ -41,7 +42,8 @@ impl EarlyScope<'_> {
     /// Returns the module's `backend` or `cloud` block with values in place of its expressions.
     ///
     /// # Errors
-    /// If an argument cannot be evaluated. It is never left out, because that would select another state.
+    /// If an argument cannot be evaluated. It is never left out, because that would select another
+    /// state.
     pub fn resolve_storage(&self) -> Result<Option<Storage>, Diagnostics> {
         let mut storage = self.module.settings.storage.clone();
         let body = match storage.as_mut().filter(|_| self.module.has_computed_storage()) {
@@ -54,8 +56,8 @@ impl EarlyScope<'_> {
         if errors.has_errors() { Err(distinct(errors)) } else { Ok(storage) }
     }
 
-    /// The module with its block resolved if that is possible. Validating a configuration, or applying a saved plan, does not
-    /// need the block.
+    /// The module with its block resolved if that is possible. Validating a configuration, or
+    /// applying a saved plan, does not need the block.
     pub(super) fn with_resolved_backend(&self) -> Arc<Module> {
         if self.module.has_computed_storage()
             && self.inputs.saved_sources.is_none()

@@ -14,8 +14,8 @@ use crate::reference::{Subject, references_in};
 use crate::syntax::ast::Expression;
 
 impl EarlyScope<'_> {
-    /// Returns the module with the `source` and `version` of all its calls evaluated, after checking its `const` variables.
-    /// A call whose evaluation failed has no source.
+    /// Returns the module with the `source` and `version` of all its calls evaluated, after
+    /// checking its `const` variables. A call whose evaluation failed has no source.
     pub fn resolve_calls(&self) -> (Arc<Module>, Diagnostics) {
         let mut diagnostics = self.check_constants();
         if !self.module.module_calls.values().any(|call| call.expressions.computed) {

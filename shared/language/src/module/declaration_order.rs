@@ -4,8 +4,8 @@ use super::{Configuration, Module};
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::source::Span;
 
-/// Sorts diagnostics by the declaration that contains them. Those of one declaration keep their order, and those
-/// without a source location come last.
+/// Sorts diagnostics by the declaration that contains them. Those of one declaration keep their
+/// order, and those without a source location come last.
 pub fn in_declaration_order(configuration: &Configuration, found: Diagnostics) -> Diagnostics {
     if found.len() < 2 {
         return found;

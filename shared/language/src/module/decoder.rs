@@ -1,4 +1,5 @@
-//! Shared helpers for decoding blocks: collecting errors, applying block schemas and reading literals.
+//! Shared helpers for decoding blocks: collecting errors, applying block schemas and reading
+//! literals.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -168,8 +169,8 @@ impl<'s> Decoder<'s> {
         content
     }
 
-    /// Splits a body into the content that matches the schema and the rest. With `relaxed`, required arguments may be
-    /// missing.
+    /// Splits a body into the content that matches the schema and the rest. With `relaxed`,
+    /// required arguments may be missing.
     pub(super) fn partial_content(
         &mut self,
         mut body: Body,
@@ -243,7 +244,8 @@ impl<'s> Decoder<'s> {
         false
     }
 
-    /// Returns the attributes of a body that must not have blocks, and whether it was free of blocks.
+    /// Returns the attributes of a body that must not have blocks, and whether it was free of
+    /// blocks.
     pub(super) fn only_attributes(&mut self, mut body: Body) -> (Vec<Attribute>, bool) {
         if let Some(block) = body.blocks.first() {
             self.error(
@@ -330,8 +332,8 @@ impl<'s> Decoder<'s> {
         self.literal(expression, &Type::String)?.as_str().map(Arc::from)
     }
 
-    /// The expression of an argument that is read as syntax instead of being evaluated, such as an address. In the JSON
-    /// syntax it is parsed from the string. Returns `None` after an error.
+    /// The expression of an argument that is read as syntax instead of being evaluated, such as an
+    /// address. In the JSON syntax it is parsed from the string. Returns `None` after an error.
     pub(super) fn unquoted(
         &mut self,
         expression: &Expression,
@@ -394,8 +396,8 @@ impl<'s> Decoder<'s> {
         }
     }
 
-    /// Parses a traversal in quotes, with a deprecation warning. Returns `None` if the expression is not a string
-    /// literal, and `Some(None)` if the string does not parse.
+    /// Parses a traversal in quotes, with a deprecation warning. Returns `None` if the expression
+    /// is not a string literal, and `Some(None)` if the string does not parse.
     pub(super) fn quoted_traversal(
         &mut self,
         expression: &Expression,
@@ -454,7 +456,8 @@ pub(super) enum Quoted {
     Keyword,
 }
 
-/// The expression as a static traversal, if it is one. Relative traversals are joined to their source.
+/// The expression as a static traversal, if it is one. Relative traversals are joined to their
+/// source.
 pub(super) fn static_traversal(expression: &Expression) -> Option<Arc<Traversal>> {
     match &expression.kind {
         ExpressionKind::ScopeTraversal(traversal) => Some(traversal.clone()),
@@ -476,7 +479,8 @@ pub(super) fn static_traversal(expression: &Expression) -> Option<Arc<Traversal>
     }
 }
 
-/// Takes the body out of an `Arc`, leaving an empty one. If the `Arc` is shared, it returns an empty body instead.
+/// Takes the body out of an `Arc`, leaving an empty one. If the `Arc` is shared, it returns an
+/// empty body instead.
 pub(super) fn take_body(body: &mut Arc<Body>) -> Body {
     let empty = body.with_content(Vec::new(), Vec::new());
     match Arc::get_mut(body) {
@@ -490,8 +494,8 @@ pub(super) fn merge_override(base: &mut Arc<Body>, mut overriding: Body) {
     let mut merged = base.with_content(base.attributes.clone(), Vec::new());
     merged.composition = Composition::Merged;
     let given = std::mem::take(&mut overriding.attributes);
-    // A JSON property may repeat, as blocks do, so an override replaces every occurrence. JSON `dynamic` properties are
-    // kept, because only a schema can show which blocks they generate.
+    // A JSON property may repeat, as blocks do, so an override replaces every occurrence. JSON
+    // `dynamic` properties are kept, because only a schema can show which blocks they generate.
     merged.attributes.retain(|known| {
         known.syntax == Syntax::Json && &*known.name == "dynamic"
             || !given.iter().any(|given| given.name == known.name)

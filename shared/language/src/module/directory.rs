@@ -10,7 +10,8 @@ pub(super) fn file_names(files: &dyn FileSystem, directory: &Path) -> Option<Vec
     Some(entries.filter_map(|entry| entry.name.into_string().ok()).collect())
 }
 
-/// The working directory is represented by an empty path. This turns that into `.`, to show or open it.
+/// The working directory is represented by an empty path. This turns that into `.`, to show or open
+/// it.
 pub(super) fn shown_directory(directory: &Path) -> &Path {
     if directory.as_os_str().is_empty() { Path::new(".") } else { directory }
 }

@@ -23,7 +23,8 @@ use crate::variables::{
     InputValue, Resolved, RootValues, ValueSource, check_variable, final_value, given_values_for,
 };
 
-/// Evaluates expressions of one module from its `const` variables, its locals and `path`. Everything else is unknown.
+/// Evaluates expressions of one module from its `const` variables, its locals and `path`.
+/// Everything else is unknown.
 ///
 /// Each variable and local is evaluated at most once, when it is first needed.
 pub struct EarlyScope<'a> {
@@ -71,7 +72,8 @@ impl<'a> EarlyScope<'a> {
         })
     }
 
-    /// Evaluates an expression and converts the result. It is unknown after an error, or if it is not known this early.
+    /// Evaluates an expression and converts the result. It is unknown after an error, or if it is
+    /// not known this early.
     pub fn evaluate(&self, expression: &Expression, ty: &Type) -> (Value, Diagnostics) {
         let mut evaluation = Evaluation::new(self);
         let value = evaluation.expression_as(expression, ty);
@@ -80,8 +82,8 @@ impl<'a> EarlyScope<'a> {
 
     /// Checks that every `const` variable has a known and valid value.
     pub(super) fn check_constants(&self) -> Diagnostics {
-        // Skip the check for a saved plan, which has already passed it, and for the module of a test's `run` block,
-        // which gets its values later.
+        // Skip the check for a saved plan, which has already passed it, and for the module of a
+        // test's `run` block, which gets its values later.
         let is_tested = self.caller.is_none() && !self.module.directory.as_os_str().is_empty();
         if self.inputs.saved_sources.is_some() || is_tested {
             return Diagnostics::new();
@@ -128,7 +130,8 @@ impl<'a> EarlyScope<'a> {
             Subject::Local(name) => self.local(name),
             _ => Ok(Value::dynamic()),
         });
-        // Without `distinct`, errors would double with each level of locals that use a failed one twice.
+        // Without `distinct`, errors would double with each level of locals that use a failed one
+        // twice.
         let evaluated = evaluated.map_err(distinct);
         values().insert(subject.clone(), Some(evaluated.clone()));
         evaluated

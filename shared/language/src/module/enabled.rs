@@ -10,7 +10,8 @@ const ENABLED: BlockSchema = BlockSchema { attributes: &[optional("enabled")], b
 const NOTHING: BlockSchema = BlockSchema { attributes: &[], blocks: &[] };
 
 impl Decoder<'_> {
-    /// Moves `enabled` from a `lifecycle` block into `repetition`, and returns the rest of the block.
+    /// Moves `enabled` from a `lifecycle` block into `repetition`, and returns the rest of the
+    /// block.
     pub(super) fn take_enabled(&mut self, lifecycle: Body, repetition: &mut Repetition) -> Body {
         let (mut content, rest) = self.partial_content(lifecycle, &ENABLED, false);
         let Some(attribute) = content.take("enabled") else { return rest };

@@ -54,7 +54,8 @@ pub(super) struct ModuleFile {
     pub(super) imports: Vec<Import>,
     pub(super) checks: Vec<(Check, Option<ResourceBlock>)>,
     pub(super) actions: Vec<ActionBlock>,
-    /// The errors to report for `moved` and `import` blocks if this is an override file, which may not have them.
+    /// The errors to report for `moved` and `import` blocks if this is an override file, which may
+    /// not have them.
     pub(super) not_overridable: Vec<(&'static str, &'static str, Span)>,
 }
 

@@ -52,15 +52,18 @@ pub enum Queries {
 /// How the loader finds the directories of called modules.
 #[derive(Clone, Copy, Debug, Default)]
 pub enum InstalledModules<'a> {
-    /// Follows local paths without a manifest, as `init` does. Any other source counts as not installed.
+    /// Follows local paths without a manifest, as `init` does. Any other source counts as not
+    /// installed.
     #[default]
     Local,
-    /// Uses only the modules that the manifest lists, like every Terraform command other than `init`.
+    /// Uses only the modules that the manifest lists, like every Terraform command other than
+    /// `init`.
     Listed(&'a ModuleManifest),
 }
 
-/// Loads the module in a directory and all the modules that it calls. It checks everything that needs no provider
-/// schema, except references (see [`validate_references`](super::validate_references)).
+/// Loads the module in a directory and all the modules that it calls. It checks everything that
+/// needs no provider schema, except references (see
+/// [`validate_references`](super::validate_references)).
 ///
 /// After an error, the configuration is incomplete. It can be inspected, but must not be planned.
 pub fn load(
@@ -243,7 +246,8 @@ impl Loader<'_> {
         known
     }
 
-    /// Evaluates the module calls of a scope's module and loads them. Returns the module with its calls evaluated.
+    /// Evaluates the module calls of a scope's module and loads them. Returns the module with its
+    /// calls evaluated.
     fn children(
         &mut self,
         scope: &Arc<EarlyScope<'_>>,

@@ -21,7 +21,8 @@ pub struct LoadInputs<'a> {
     pub files: &'a dyn FileSystem,
     /// Values of root variables. They are read only if early evaluation needs one.
     pub variables: VariableInputs,
-    /// Root variables that get their value from a secret store, so that early evaluation must not use them.
+    /// Root variables that get their value from a secret store, so that early evaluation must not
+    /// use them.
     pub secret_variables: BTreeSet<String>,
     /// The base of `abspath`, and `path.cwd` unless the command started elsewhere.
     pub working_directory: PathBuf,
@@ -38,7 +39,8 @@ pub struct LoadInputs<'a> {
 }
 
 impl<'a> LoadInputs<'a> {
-    /// Default inputs, in which variables come only from automatically loaded files such as `terraform.tfvars`.
+    /// Default inputs, in which variables come only from automatically loaded files such as
+    /// `terraform.tfvars`.
     pub fn new(files: &'a dyn FileSystem) -> Self {
         LoadInputs {
             files,
@@ -53,7 +55,8 @@ impl<'a> LoadInputs<'a> {
         }
     }
 
-    /// The dialect that the setting chooses, or else the detected one. Everything else takes its dialect from here.
+    /// The dialect that the setting chooses, or else the detected one. Everything else takes its
+    /// dialect from here.
     pub fn dialect(&self) -> Dialect {
         self.dialect.unwrap_or_else(|| Dialect::detect(self.files))
     }

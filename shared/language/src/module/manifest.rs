@@ -42,7 +42,8 @@ pub struct ModuleRecord {
 pub struct ManifestError(#[from] serde_json::Error);
 
 impl ModuleManifest {
-    /// The manifest's default path, relative to the root module. A separate data directory changes it.
+    /// The manifest's default path, relative to the root module. A separate data directory changes
+    /// it.
     pub const PATH: &str = ".terraform/modules/modules.json";
 
     /// Parses a manifest.
@@ -91,7 +92,8 @@ impl ModuleManifest {
         self.records.retain(|record| record.key != key && !record.key.starts_with(&below));
     }
 
-    /// The records below `path`, with their keys made relative to it, as if it were the root module.
+    /// The records below `path`, with their keys made relative to it, as if it were the root
+    /// module.
     #[must_use]
     pub fn below(&self, path: &ModulePath) -> ModuleManifest {
         let prefix = format!("{}.", module_key(path));

@@ -1,7 +1,7 @@
 //! Loads the files of a directory into a checked tree of modules.
 //!
-//! [`load`] reads a root module and everything that it calls. It decodes whatever needs no provider schema, so the
-//! bodies of resources, providers and backends remain syntax trees.
+//! [`load`] reads a root module and everything that it calls. It decodes whatever needs no provider
+//! schema, so the bodies of resources, providers and backends remain syntax trees.
 
 mod action;
 mod address;
@@ -143,7 +143,8 @@ pub enum Repetition {
 }
 
 impl Repetition {
-    /// Applies the setting of an override file. As in Terraform, `for_each` does not replace `count`.
+    /// Applies the setting of an override file. As in Terraform, `for_each` does not replace
+    /// `count`.
     fn merge(&mut self, overriding: Repetition) {
         match (&self, &overriding) {
             (_, Repetition::Single) | (Repetition::Count(_), Repetition::ForEach(_)) => {}

@@ -27,8 +27,8 @@ pub struct ModuleCall {
     pub source_span: Option<Span>,
     /// The `version` constraint of a registry module.
     pub version: Option<VersionRequirement>,
-    /// The expressions behind `source` and `version`. If they are not literals, the fields `source`, `written_source`
-    /// and `version` are set only in a loaded configuration, or by
+    /// The expressions behind `source` and `version`. If they are not literals, the fields
+    /// `source`, `written_source` and `version` are set only in a loaded configuration, or by
     /// [`EarlyScope::resolve_calls`](super::EarlyScope::resolve_calls).
     pub expressions: SourceExpressions,
     /// The arguments for the child's variables: the body without meta-arguments.
@@ -98,7 +98,8 @@ impl ModuleCall {
         }
     }
 
-    /// The expressions that decide which instances exist, and which provider instances are passed to each.
+    /// The expressions that decide which instances exist, and which provider instances are passed
+    /// to each.
     pub fn meta_expressions(&self) -> impl Iterator<Item = &Expression> {
         let keys = self.providers.iter().filter_map(|passed| passed.in_parent.key.as_ref());
         self.repetition.expression().into_iter().chain(keys)
@@ -200,7 +201,8 @@ impl Decoder<'_> {
         })
     }
 
-    /// An error about an address that may hold credentials quotes neither it nor its line, and points to the block's `header`.
+    /// An error about an address that may hold credentials quotes neither it nor its line, and
+    /// points to the block's `header`.
     pub(super) fn module_source(
         &mut self,
         text: &str,

@@ -1,4 +1,5 @@
-//! Gives specific errors for syntax that Terraform added after the release that Plumbline implements.
+//! Gives specific errors for syntax that Terraform added after the release that Plumbline
+//! implements.
 
 use values::address::{Resource, ResourceMode};
 

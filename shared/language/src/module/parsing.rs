@@ -5,10 +5,12 @@ use crate::source::{FileId, Sources};
 use crate::syntax::ast::{Block, Body};
 use crate::syntax::{parse_body, parse_json_body};
 
-/// The nesting limit for blocks. No schema comes near it, and it lets code that reads blocks recurse safely.
+/// The nesting limit for blocks. No schema comes near it, and it lets code that reads blocks
+/// recurse safely.
 const MAX_DEPTH: usize = 100;
 
-/// Parses the file called `name`. If its blocks are nested too deeply, it returns an error and an empty body.
+/// Parses the file called `name`. If its blocks are nested too deeply, it returns an error and an
+/// empty body.
 pub(super) fn parse_file(name: &str, sources: &Sources, file: FileId) -> (Body, Diagnostics) {
     let parse = if name.ends_with(".json") { parse_json_body } else { parse_body };
     let (body, mut diagnostics) = parse(sources, file);

@@ -171,7 +171,8 @@ impl Decoder<'_> {
         })
     }
 
-    /// Checks that a provider's local name is valid and normalized. Reports an error and returns false if not.
+    /// Checks that a provider's local name is valid and normalized. Reports an error and returns
+    /// false if not.
     pub(super) fn check_provider_name(&mut self, name: &str, at: Span) -> bool {
         let detail = match normalize(name) {
             Ok(normal) if normal == name => return true,

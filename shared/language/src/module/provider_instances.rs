@@ -80,8 +80,8 @@ impl Decoder<'_> {
     }
 }
 
-/// Checks that a provider reference has a key exactly if its block has `for_each`, and that each such `for_each` is
-/// static.
+/// Checks that a provider reference has a key exactly if its block has `for_each`, and that each
+/// such `for_each` is static.
 pub(super) fn validate(configuration: &Configuration) -> Diagnostics {
     let mut diagnostics = Diagnostics::new();
     if configuration.dialect() != Dialect::OpenTofu {
@@ -131,7 +131,8 @@ struct Check<'a> {
 }
 
 impl Check<'_> {
-    /// Checks a provider reference in a block of the given `kind`. `repeated` is that block's own `for_each`.
+    /// Checks a provider reference in a block of the given `kind`. `repeated` is that block's own
+    /// `for_each`.
     fn reference(
         &mut self,
         kind: &str,
@@ -167,7 +168,8 @@ impl Check<'_> {
         self.diagnostics.push(error.at(reference.name_span));
     }
 
-    /// Whether two expressions have the same text and contain references, so that they always change together.
+    /// Whether two expressions have the same text and contain references, so that they always
+    /// change together.
     fn is_same(&self, one: &Expression, other: &Expression) -> bool {
         let text = |expression: &Expression| -> String {
             self.configuration.sources.snippet(expression.span).split_whitespace().collect()
@@ -188,7 +190,8 @@ impl Check<'_> {
         }
     }
 
-    /// Provider instances must be the same in every operation, including a destroy, so only variables and locals may decide them.
+    /// Provider instances must be the same in every operation, including a destroy, so only
+    /// variables and locals may decide them.
     fn is_static(&mut self, for_each: &Expression) {
         let mut pending = vec![(self.node.path.clone(), for_each)];
         let mut seen = HashSet::new();
@@ -213,7 +216,8 @@ impl Check<'_> {
     }
 }
 
-/// The expression of a local, or the argument for a variable, with the module in which it is evaluated.
+/// The expression of a local, or the argument for a variable, with the module in which it is
+/// evaluated.
 fn definition<'c>(
     configuration: &'c Configuration,
     path: &ModulePath,

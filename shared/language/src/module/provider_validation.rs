@@ -20,8 +20,8 @@ pub(super) fn validate(configuration: &Configuration) -> Diagnostics {
     diagnostics
 }
 
-/// Checks that each module has the provider configurations that it passes to its children. This is not part of loading,
-/// because test files add configurations afterwards.
+/// Checks that each module has the provider configurations that it passes to its children. This is
+/// not part of loading, because test files add configurations afterwards.
 pub fn validate_passed_providers(configuration: &Configuration) -> Diagnostics {
     let mut diagnostics = Diagnostics::new();
     let root = &configuration.root;
@@ -63,8 +63,8 @@ struct Caller<'c> {
     call: &'c ModuleCall,
 }
 
-/// `no_configs` is the span of a `count`, `for_each`, `enabled` or `depends_on` in an enclosing call. Each of those
-/// forbids provider configurations in this module.
+/// `no_configs` is the span of a `count`, `for_each`, `enabled` or `depends_on` in an enclosing
+/// call. Each of those forbids provider configurations in this module.
 fn validate_node(
     node: &ModuleNode,
     caller: Option<Caller<'_>>,
@@ -100,7 +100,8 @@ fn validate_node(
 struct Names<'m> {
     /// `provider` blocks that are not empty.
     configured: IndexMap<LocalProviderConfig, Span>,
-    /// Empty `provider` blocks, the legacy way to declare that the caller must pass a configuration.
+    /// Empty `provider` blocks, the legacy way to declare that the caller must pass a
+    /// configuration.
     empty: IndexMap<LocalProviderConfig, Span>,
     /// `configuration_aliases`.
     aliases: IndexMap<LocalProviderConfig, ProviderAddress>,
@@ -141,8 +142,8 @@ struct Check<'c, 'd> {
     diagnostics: &'d mut Diagnostics,
 }
 
-/// The provider for a local name that is not in `required_providers`. Unlike elsewhere, `terraform` does not mean the
-/// built-in provider.
+/// The provider for a local name that is not in `required_providers`. Unlike elsewhere, `terraform`
+/// does not mean the built-in provider.
 fn default_provider(dialect: Dialect, local_name: &str) -> ProviderAddress {
     ProviderAddress {
         host: dialect.registry().into(),
@@ -226,7 +227,8 @@ impl Check<'_, '_> {
         }
     }
 
-    /// An `import` block may set `provider` only if its resource is still to be generated, or names the same provider.
+    /// An `import` block may set `provider` only if its resource is still to be generated, or names
+    /// the same provider.
     fn providers_of_imports(&mut self) {
         let module = &self.node.module;
         for import in module.imports.iter().filter(|import| import.target.module.is_root()) {
@@ -251,7 +253,8 @@ impl Check<'_, '_> {
         let parent = caller.map_or("the root module".to_owned(), |c| module_text(c.node));
         for passed in node.module.module_calls.values().flat_map(|call| &call.providers) {
             let in_parent = &passed.in_parent;
-            // Aliased configurations are never inherited. They are checked in the module that receives them.
+            // Aliased configurations are never inherited. They are checked in the module that
+            // receives them.
             if in_parent.config.alias.is_some() {
                 continue;
             }

@@ -62,8 +62,8 @@ pub enum ProvisionerOnFailure {
 }
 
 impl Provisioner {
-    /// The provisioner's connection arguments. Its own take precedence over those of `around`, the resource's
-    /// `connection` block.
+    /// The provisioner's connection arguments. Its own take precedence over those of `around`, the
+    /// resource's `connection` block.
     pub fn connection_within(&self, around: Option<&Connection>) -> Option<Arc<Body>> {
         let (own, around) = match (&self.connection, around) {
             (Some(own), Some(around)) => (&own.config, &around.config),
@@ -169,8 +169,8 @@ impl Decoder<'_> {
         })
     }
 
-    /// Checks that a destroy-time provisioner or its connection refers only to `self`, `count.index`, `each.key`,
-    /// `path` and `terraform`.
+    /// Checks that a destroy-time provisioner or its connection refers only to `self`,
+    /// `count.index`, `each.key`, `path` and `terraform`.
     pub(super) fn only_own_references(&mut self, body: &Body) {
         for attribute in &body.attributes {
             for traversal in traversals_in(&attribute.expression) {

@@ -1,5 +1,5 @@
-//! Query files, `*.tfquery.hcl` and `*.tfquery.json`, whose `list` blocks search for remote objects. They belong to the
-//! root module, and only queries read them.
+//! Query files, `*.tfquery.hcl` and `*.tfquery.json`, whose `list` blocks search for remote
+//! objects. They belong to the root module, and only queries read them.
 
 use std::sync::Arc;
 

@@ -30,8 +30,8 @@ pub struct Moved {
     pub span: Span,
 }
 
-/// The `from` or `to` address of a `moved` block. An address without a key can mean all instances or the single keyless
-/// one; only the records show which.
+/// The `from` or `to` address of a `moved` block. An address without a key can mean all instances
+/// or the single keyless one; only the records show which.
 #[derive(Clone, Debug)]
 pub struct MoveEndpoint {
     /// The module, resource or instance that the address names.
@@ -98,7 +98,8 @@ pub struct Import {
 pub enum ImportBy {
     /// `id`: a string.
     Id(Expression),
-    /// `identity`, since Terraform 1.12: an object that follows the resource type's identity schema.
+    /// `identity`, since Terraform 1.12: an object that follows the resource type's identity
+    /// schema.
     Identity(Expression),
 }
 

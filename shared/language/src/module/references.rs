@@ -48,9 +48,9 @@ impl Available {
     }
 }
 
-/// Checks the references in all expressions that need no provider schema: locals, outputs, validations, `count` and
-/// `for_each`, `depends_on`, conditions, and the arguments of module calls. Code that has the schemas checks the rest
-/// with [`ModuleNode::check_reference`].
+/// Checks the references in all expressions that need no provider schema: locals, outputs,
+/// validations, `count` and `for_each`, `depends_on`, conditions, and the arguments of module
+/// calls. Code that has the schemas checks the rest with [`ModuleNode::check_reference`].
 pub fn validate_references(configuration: &Configuration) -> Diagnostics {
     let mut diagnostics = Diagnostics::new();
     for node in configuration.modules() {
@@ -117,8 +117,8 @@ fn check_arguments(call: &ModuleCall, child: &Module, diagnostics: &mut Diagnost
 }
 
 impl ModuleNode {
-    /// Returns an error if a reference names something that is undeclared or unavailable here. Resource attributes and
-    /// module outputs are checked later, during evaluation.
+    /// Returns an error if a reference names something that is undeclared or unavailable here.
+    /// Resource attributes and module outputs are checked later, during evaluation.
     pub fn check_reference(
         &self,
         reference: &Reference,
@@ -162,8 +162,8 @@ impl ModuleNode {
         Some(Diagnostic::error(summary, detail).at(reference.span))
     }
 
-    /// Returns an error if a reference names the data source of a `check` block from outside that block. `check` is the
-    /// name of the block that contains the reference, if any.
+    /// Returns an error if a reference names the data source of a `check` block from outside that
+    /// block. `check` is the name of the block that contains the reference, if any.
     pub fn check_visibility(
         &self,
         reference: &Reference,
@@ -290,7 +290,8 @@ impl ModuleNode {
     }
 }
 
-/// Whether the steps after a list resource are valid: an attribute after the optional key must be `data`.
+/// Whether the steps after a list resource are valid: an attribute after the optional key must be
+/// `data`.
 fn leads_to_results(steps: &[TraversalStep]) -> bool {
     let first = match steps {
         [TraversalStep::Index { .. }, rest @ ..] => rest.first(),
@@ -337,7 +338,8 @@ impl<'c> Validation<'c, '_> {
             for key in call.providers.iter().filter_map(|passed| passed.in_parent.key.as_ref()) {
                 self.expression(key, Available::within(&call.repetition));
             }
-            // Whether the call has `count` or `for_each` is checked later, when its instances are known.
+            // Whether the call has `count` or `for_each` is checked later, when its instances are
+            // known.
             let available = Available { count: true, each: true, self_object: false };
             for attribute in &call.config.attributes {
                 self.expression(&attribute.expression, available);
@@ -349,7 +351,8 @@ impl<'c> Validation<'c, '_> {
             self.rules(&output.preconditions, Available::NOTHING);
         }
         for import in &module.imports {
-            // With `for_each`, the other arguments are checked later for each element, and there may be none.
+            // With `for_each`, the other arguments are checked later for each element, and there
+            // may be none.
             let expression = import.for_each.as_ref().unwrap_or(import.by.expression());
             self.expression(expression, Available::NOTHING);
         }
@@ -442,8 +445,8 @@ impl<'c> Validation<'c, '_> {
     }
 }
 
-/// The span of the steps that follow the referenced object and its instance key, if there are any. A module's output
-/// counts as an object, even if it is not declared.
+/// The span of the steps that follow the referenced object and its instance key, if there are any.
+/// A module's output counts as an object, even if it is not declared.
 fn steps_beyond_object(reference: &Reference) -> Option<Span> {
     let is_call = matches!(reference.subject, Subject::ModuleCall(_));
     let takes_key = is_call || matches!(reference.subject, Subject::Resource(_));

@@ -1,4 +1,5 @@
-//! Checks `required_version` against the releases of Terraform and OpenTofu whose language is implemented.
+//! Checks `required_version` against the releases of Terraform and OpenTofu whose language is
+//! implemented.
 
 use super::tree::Configuration;
 use super::{Module, VersionRequirement};
@@ -74,7 +75,8 @@ pub(super) fn check(configuration: &Configuration) -> Diagnostics {
         .collect()
 }
 
-/// The likely cause of the errors in a module that is written for another release. It has no location, so it is shown before them.
+/// The likely cause of the errors in a module that is written for another release. It has no
+/// location, so it is shown before them.
 pub(super) fn cause_of_errors(module: &Module, sources: &Sources) -> Option<Diagnostic> {
     module.settings.required_version.iter().find_map(|requirement| {
         let program = Program::of(module, requirement, Some(sources));
@@ -86,8 +88,8 @@ pub(super) fn cause_of_errors(module: &Module, sources: &Sources) -> Option<Diag
     })
 }
 
-/// Reports each `required_version` constraint of a root module that no compatible Terraform release satisfies. It is only a
-/// warning if a newer release does whose syntax is known.
+/// Reports each `required_version` constraint of a root module that no compatible Terraform release
+/// satisfies. It is only a warning if a newer release does whose syntax is known.
 pub fn unmet_versions(root: &Module) -> Diagnostics {
     unmet_versions_of(root, ROOT, None)
 }

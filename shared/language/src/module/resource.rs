@@ -50,8 +50,8 @@ pub struct ResourceBlock {
     pub connection: Option<Connection>,
     /// The `provisioner` blocks.
     pub provisioners: Vec<Provisioner>,
-    /// The name of the `check` block that contains this data source, if any. A failure to read it is then only a
-    /// warning.
+    /// The name of the `check` block that contains this data source, if any. A failure to read it
+    /// is then only a warning.
     pub check: Option<Arc<str>>,
     /// The extra arguments of a `list` block.
     pub list: Option<ListArguments>,
@@ -93,8 +93,8 @@ impl ResourceBlock {
 /// The `lifecycle` block.
 #[derive(Clone, Debug, Default)]
 pub struct Lifecycle {
-    /// Whether a replacement is created before the old object is destroyed. If unset, it is inherited from resources
-    /// that depend on this one.
+    /// Whether a replacement is created before the old object is destroyed. If unset, it is
+    /// inherited from resources that depend on this one.
     pub create_before_destroy: Option<bool>,
     /// Whether a plan that destroys the resource is refused.
     pub prevent_destroy: Option<bool>,
@@ -453,8 +453,8 @@ impl Decoder<'_> {
         elements
     }
 
-    /// Checks that an element of `replace_triggered_by` refers to exactly one resource, and otherwise only to
-    /// `count.index` or `each.key`.
+    /// Checks that an element of `replace_triggered_by` refers to exactly one resource, and
+    /// otherwise only to `count.index` or `each.key`.
     fn check_trigger(&mut self, element: &Expression) -> bool {
         let mut resources = 0;
         let mut refused = Vec::new();

@@ -95,16 +95,16 @@ impl Backend {
         "s3",
     ];
 
-    /// Returns an error if the backend type does not exist. Loading accepts any type, which matters only once the state
-    /// is needed.
+    /// Returns an error if the backend type does not exist. Loading accepts any type, which matters
+    /// only once the state is needed.
     pub fn unknown_kind(&self, summary: &str) -> Option<Diagnostic> {
         let detail = || format!("There is no backend type named \"{}\".", self.kind);
         let unknown = !Backend::KINDS.contains(&&*self.kind);
         unknown.then(|| Diagnostic::error(summary, detail()).at(self.kind_span))
     }
 
-    /// Returns errors for arguments that are not constant, or that the `local` backend does not have. Ignoring them
-    /// would mean looking for existing state in the wrong place.
+    /// Returns errors for arguments that are not constant, or that the `local` backend does not
+    /// have. Ignoring them would mean looking for existing state in the wrong place.
     pub fn invalid_arguments(&self) -> Diagnostics {
         let mut errors = Diagnostics::new();
         for Attribute { name, name_span, expression, .. } in &self.config.attributes {
@@ -232,8 +232,8 @@ impl Decoder<'_> {
         }
     }
 
-    /// Checks that a `provider_meta` block has only constant arguments, because they are needed before anything is
-    /// evaluated.
+    /// Checks that a `provider_meta` block has only constant arguments, because they are needed
+    /// before anything is evaluated.
     fn only_constants(&mut self, body: &Body) {
         for attribute in &body.attributes {
             self.diagnostics.extend(constant(&attribute.expression).1);

@@ -7,8 +7,9 @@ use crate::dialect::{HOW_TO_SELECT_OPENTOFU, MODULE_FILES};
 use crate::files::FileSystem;
 use std::collections::HashSet;
 
-/// Reports `.tofu` files that have no `.tf` counterpart, because skipping them would plan the destruction of what they
-/// declare. In a downloaded module, which may be written for both programs, it is only a warning.
+/// Reports `.tofu` files that have no `.tf` counterpart, because skipping them would plan the
+/// destruction of what they declare. In a downloaded module, which may be written for both
+/// programs, it is only a warning.
 pub(super) fn unread(files: &dyn FileSystem, root: &ModuleNode) -> Diagnostics {
     let mut diagnostics = Diagnostics::new();
     let mut seen = HashSet::new();

@@ -29,9 +29,11 @@ pub struct Configuration {
 pub struct ModuleNode {
     /// The names of the calls that lead from the root to this module.
     pub path: ModulePath,
-    /// The module's declarations. Calls of the same directory share them, unless module sources are computed.
+    /// The module's declarations. Calls of the same directory share them, unless module sources are
+    /// computed.
     pub module: Arc<Module>,
-    /// The called modules, by the name of the call. One that could not be loaded is absent, and an error was reported.
+    /// The called modules, by the name of the call. One that could not be loaded is absent, and an
+    /// error was reported.
     pub children: IndexMap<Arc<str>, Arc<ModuleNode>>,
     /// The source address of the call; `None` for the root.
     pub source: Option<ModuleSource>,
@@ -48,8 +50,9 @@ impl Configuration {
         self.root.module.dialect
     }
 
-    /// The provider to use for one that a record or a lock file names. A provider from the other dialect's registry is
-    /// taken from this dialect's instead, unless a module requires it by its full address.
+    /// The provider to use for one that a record or a lock file names. A provider from the other
+    /// dialect's registry is taken from this dialect's instead, unless a module requires it by its
+    /// full address.
     pub fn current_provider(&self, recorded: &ProviderAddress) -> ProviderAddress {
         let is_required = || {
             let mut required =
@@ -68,8 +71,8 @@ impl Configuration {
             && self.provider_config(address).is_some_and(|block| block.for_each.is_some())
     }
 
-    /// The expression that selects a resource's provider instance. It is in the module of the provider block: in the resource's
-    /// own block, or in the call that leads to the resource.
+    /// The expression that selects a resource's provider instance. It is in the module of the
+    /// provider block: in the resource's own block, or in the call that leads to the resource.
     pub fn provider_key(&self, address: &ConfigResource) -> Option<&Expression> {
         let block = self.resource(address)?;
         let mut key = block.provider.as_ref().and_then(|provider| provider.key.as_ref());
@@ -97,9 +100,9 @@ impl Configuration {
         self.get(&address.module)?.module.resources.get(&address.resource)
     }
 
-    /// The provider configuration of a resource, found by following `providers` arguments and inheritance up to the
-    /// module that declares it. It need not have a block, in which case the configuration is empty. Returns `None` if
-    /// the resource is not declared.
+    /// The provider configuration of a resource, found by following `providers` arguments and
+    /// inheritance up to the module that declares it. It need not have a block, in which case the
+    /// configuration is empty. Returns `None` if the resource is not declared.
     pub fn provider_for(&self, address: &ConfigResource) -> Option<ProviderConfigAddress> {
         let config = self.resource(address)?.provider_config();
         self.resolve_provider(&address.module, &config)
@@ -110,15 +113,17 @@ impl Configuration {
         self.get(&address.module)?.module.actions.get(&address.action)
     }
 
-    /// The provider configuration of a declared action, as [`Configuration::provider_for`] finds it for a resource.
+    /// The provider configuration of a declared action, as [`Configuration::provider_for`] finds it
+    /// for a resource.
     pub fn provider_for_action(&self, address: &ConfigAction) -> Option<ProviderConfigAddress> {
         let config = self.action(address)?.provider_config();
         self.resolve_provider(&address.module, &config)
     }
 
-    /// Maps the provider configuration that is stored in a resource's state to the one to use now. That is the one that
-    /// its module is now passed under that name, or else the same one. Implicit inheritance is ignored, because nothing
-    /// says that the inherited configuration reaches the same remote objects.
+    /// Maps the provider configuration that is stored in a resource's state to the one to use now.
+    /// That is the one that its module is now passed under that name, or else the same one.
+    /// Implicit inheritance is ignored, because nothing says that the inherited configuration
+    /// reaches the same remote objects.
     pub fn recorded_provider(&self, address: &ProviderConfigAddress) -> ProviderConfigAddress {
         let provider = self.current_provider(&address.provider);
         let address = &ProviderConfigAddress { provider, ..address.clone() };
@@ -139,7 +144,8 @@ impl Configuration {
             .unwrap_or_else(|| address.clone())
     }
 
-    /// Resolves the name of a provider configuration in a module to the configuration's absolute address.
+    /// Resolves the name of a provider configuration in a module to the configuration's absolute
+    /// address.
     pub fn resolve_provider(
         &self,
         module: &ModulePath,
@@ -148,7 +154,8 @@ impl Configuration {
         self.follow_provider(module, config, &mut None)
     }
 
-    /// Follows a configuration up through the calls. `key` becomes the instance key of the last call that passes it.
+    /// Follows a configuration up through the calls. `key` becomes the instance key of the last
+    /// call that passes it.
     fn follow_provider<'c>(
         &'c self,
         module: &ModulePath,
@@ -179,8 +186,8 @@ impl Configuration {
             let passed = call.providers.iter().find(|passed| passed.in_child.config == config);
             let passed = passed
                 .or_else(|| call.providers.iter().find(|passed| is_meant(&passed.in_child.config)));
-            // The module's own block wins only if nothing is passed. Otherwise it is an empty block, the legacy way to
-            // declare an expected configuration.
+            // The module's own block wins only if nothing is passed. Otherwise it is an empty
+            // block, the legacy way to declare an expected configuration.
             if passed.is_none() && node.module.provider_configs.keys().any(is_meant) {
                 return Some(ProviderConfigAddress {
                     module: node.path.clone(),
@@ -221,7 +228,8 @@ impl Configuration {
         })
     }
 
-    /// Every provider configuration that has a block, with those of a parent before those of its children.
+    /// Every provider configuration that has a block, with those of a parent before those of its
+    /// children.
     pub fn provider_configs(
         &self,
     ) -> impl Iterator<Item = (ProviderConfigAddress, &ProviderConfig)> {
@@ -295,7 +303,8 @@ impl Module {
             let target = &import.target;
             let local_name = match &import.provider {
                 Some(reference) => &*reference.config.local_name,
-                // The resource's block is still to be generated, so only the import shows that the provider is needed.
+                // The resource's block is still to be generated, so only the import shows that the
+                // provider is needed.
                 None if target.module.is_root()
                     && !self.resources.contains_key(&target.resource) =>
                 {

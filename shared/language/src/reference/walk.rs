@@ -45,8 +45,8 @@ impl<'n> Bound<'n> {
     }
 }
 
-/// Every reference in an expression, in the order of evaluation, including those in branches that may not be taken.
-/// Names that the expression binds itself are left out.
+/// Every reference in an expression, in the order of evaluation, including those in branches that
+/// may not be taken. Names that the expression binds itself are left out.
 pub fn references_in(expression: &Expression) -> Vec<Result<Reference, Box<Diagnostic>>> {
     traversals_in(expression).iter().map(Reference::parse).collect()
 }
@@ -62,7 +62,8 @@ pub fn traversals_in(expression: &Expression) -> Vec<Arc<Traversal>> {
     found
 }
 
-/// Calls `visit` for each free traversal and each function call in an expression, in the order of evaluation.
+/// Calls `visit` for each free traversal and each function call in an expression, in the order of
+/// evaluation.
 pub(crate) fn visit_traversals<'e>(
     expression: &'e Expression,
     bound: Option<&Bound<'_>>,

@@ -1,4 +1,5 @@
-//! Formats values for the console, as expressions. Conversions such as `tolist` show types that literals cannot.
+//! Formats values for the console, as expressions. Conversions such as `tolist` show types that
+//! literals cannot.
 
 use crate::evaluate::ConsoleResult;
 use crate::syntax::ast::with_stack;

@@ -8,8 +8,8 @@ use crate::formatting::lay_out_text;
 use crate::syntax::ast::with_stack;
 use crate::syntax::{escape_literal, is_identifier};
 
-/// A formatted expression for a value. Lists and sets become tuples, maps become objects, and unknown values become
-/// null. Marks are ignored.
+/// A formatted expression for a value. Lists and sets become tuples, maps become objects, and
+/// unknown values become null. Marks are ignored.
 pub fn expression_text(value: &Value) -> String {
     let mut text = String::new();
     write(value, &mut text);

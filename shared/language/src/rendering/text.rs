@@ -140,8 +140,8 @@ fn code(text: &mut String, snippet: &SnippetView, paint: Paint) {
     }
 }
 
-/// The most bytes of a source line to show before, in and after the underlined part. A file that is not configuration
-/// may have lines of several megabytes.
+/// The most bytes of a source line to show before, in and after the underlined part. A file that is
+/// not configuration may have lines of several megabytes.
 const LONGEST: usize = 2_000;
 
 /// Cuts off the start of the last line if it is too long.
@@ -207,7 +207,8 @@ fn parameter_names(signature: &FunctionSignature) -> String {
     positional.chain(variadic).collect::<Vec<_>>().join(", ")
 }
 
-/// Replaces control characters with Unicode's symbols for them, so that a file's content cannot control the terminal.
+/// Replaces control characters with Unicode's symbols for them, so that a file's content cannot
+/// control the terminal.
 fn visible(text: &str) -> String {
     text.chars()
         .map(|character| match character {

@@ -1,7 +1,7 @@
 //! Wraps paragraphs at whitespace.
 
-/// Wraps lines to at most `width` bytes. A longer word is not split. A line break replaces the whitespace at that
-/// point.
+/// Wraps lines to at most `width` bytes. A longer word is not split. A line break replaces the
+/// whitespace at that point.
 pub fn wrap(text: &str, width: usize) -> String {
     let mut wrapped = String::with_capacity(text.len() + text.len() / width.max(1));
     for (at, line) in text.split('\n').enumerate() {
@@ -13,7 +13,8 @@ pub fn wrap(text: &str, width: usize) -> String {
     wrapped
 }
 
-/// The length of the quoted `plumb` command that a text starts with, or 0. It is kept on one line, so that it can be copied.
+/// The length of the quoted `plumb` command that a text starts with, or 0. It is kept on one line,
+/// so that it can be copied.
 fn command_length(text: &str) -> usize {
     let length = |quote: char| {
         let command = text.strip_prefix(quote).filter(|rest| rest.starts_with("plumb "))?;

@@ -292,8 +292,8 @@ impl<'t> Lexer<'t> {
         begins.then(|| self.identifier_end(start))
     }
 
-    /// The end of a number token: digits, dots and exponents in any order, but no trailing dot. The parser validates
-    /// it.
+    /// The end of a number token: digits, dots and exponents in any order, but no trailing dot. The
+    /// parser validates it.
     fn number_end(&self, start: usize) -> usize {
         let mut at = start + 1;
         let mut end = at;
@@ -345,8 +345,8 @@ impl<'t> Lexer<'t> {
         self.token(kind, start, start + 2 + trim)
     }
 
-    /// The length of a literal that starts with `$` or `%`. `$${` is an escape, and a sign without a brace is plain
-    /// text. Returns `None` if the sign is the last byte.
+    /// The length of a literal that starts with `$` or `%`. `$${` is an escape, and a sign without
+    /// a brace is plain text. Returns `None` if the sign is the last byte.
     fn sign_length(&self, start: usize) -> Option<usize> {
         let sign = self.byte(start);
         if start + 1 >= self.text.len() {
@@ -476,8 +476,8 @@ impl<'t> Lexer<'t> {
         self.token(TokenKind::StringLiteral, start, end)
     }
 
-    /// Handles a lone carriage return, or a `$` or `%` at the end. In a bare template the rest is literal text;
-    /// elsewhere it is an error.
+    /// Handles a lone carriage return, or a `$` or `%` at the end. In a bare template the rest is
+    /// literal text; elsewhere it is an error.
     fn literal_rest(&mut self, bare: bool, start: usize) -> Token {
         if bare && self.modes.len() == 1 {
             let rest = self.text.get(start..).unwrap_or_default();

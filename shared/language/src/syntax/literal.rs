@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use unicode_normalization::{IsNormalized, UnicodeNormalization, is_nfc_quick};
 
-/// Quotes a text and escapes unprintable characters as Go does, since Terraform's diagnostics quote names that way.
+/// Quotes a text and escapes unprintable characters as Go does, since Terraform's diagnostics quote
+/// names that way.
 pub fn quote(text: &str) -> String {
     values::quote::quoted(text)
 }

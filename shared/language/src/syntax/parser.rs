@@ -1,6 +1,7 @@
 //! A recursive-descent parser with error recovery.
 //!
-//! After an error it skips to a point where it can resume, and sets `recovering` to suppress likely follow-on errors.
+//! After an error it skips to a point where it can resume, and sets `recovering` to suppress likely
+//! follow-on errors.
 
 mod body;
 mod expression;
@@ -78,8 +79,8 @@ impl ParsedTemplate {
     }
 }
 
-/// Parses a static traversal that starts at offset `base` of `file`. Returns `None` if it does not start with a name,
-/// and otherwise the steps up to the first error.
+/// Parses a static traversal that starts at offset `base` of `file`. Returns `None` if it does not
+/// start with a name, and otherwise the steps up to the first error.
 pub fn parse_traversal(
     sources: &Sources,
     file: FileId,
@@ -103,7 +104,8 @@ pub fn parse_partial_traversal(
     (traversal, parser.finish())
 }
 
-/// Whether a text ends inside brackets, a template sequence or a heredoc, so that more lines could complete it.
+/// Whether a text ends inside brackets, a template sequence or a heredoc, so that more lines could
+/// complete it.
 pub fn is_unfinished(text: &str) -> bool {
     let mut lexer = Lexer::new(text.as_bytes(), FileId(0), 0, Start::Normal);
     let mut open = 0_isize;
@@ -192,7 +194,8 @@ impl<'t> Parser<'t> {
         parser
     }
 
-    /// Returns all diagnostics, the lexer's first. It scans the rest of the text, so that no lexical error is missed.
+    /// Returns all diagnostics, the lexer's first. It scans the rest of the text, so that no
+    /// lexical error is missed.
     fn finish(mut self) -> Diagnostics {
         while self.lexer.next().kind != TokenKind::EndOfFile {}
         let mut all: Diagnostics = self.lexer.diagnostics.into_iter().collect();

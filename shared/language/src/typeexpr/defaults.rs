@@ -25,8 +25,8 @@ pub enum Defaults {
 }
 
 impl Defaults {
-    /// Replaces absent or null attributes with their defaults. This may change the value's type, so the result still
-    /// has to be converted.
+    /// Replaces absent or null attributes with their defaults. This may change the value's type, so
+    /// the result still has to be converted.
     #[must_use]
     pub fn apply(&self, value: &Value) -> Value {
         with_stack(|| self.apply_known(value))

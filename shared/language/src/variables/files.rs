@@ -13,9 +13,9 @@ use crate::syntax::{parse_body, parse_json_arguments};
 
 const PREFIX: &str = "TF_VAR_";
 
-/// Collects all values for the root module in `directory`. Later ones replace earlier ones: the environment,
-/// `terraform.tfvars`, `terraform.tfvars.json`, `*.auto.tfvars` and `*.auto.tfvars.json` sorted by name,
-/// `inputs.files`, then the command line from left to right.
+/// Collects all values for the root module in `directory`. Later ones replace earlier ones: the
+/// environment, `terraform.tfvars`, `terraform.tfvars.json`, `*.auto.tfvars` and
+/// `*.auto.tfvars.json` sorted by name, `inputs.files`, then the command line from left to right.
 pub fn given_values(
     files: &dyn FileSystem,
     directory: &Path,
@@ -25,8 +25,8 @@ pub fn given_values(
     gather(files, directory, inputs, sources, Vec::new())
 }
 
-/// The same as [`given_values`], but diagnostics never quote what files give to the sensitive and ephemeral variables of
-/// `module`.
+/// The same as [`given_values`], but diagnostics never quote what files give to the sensitive and
+/// ephemeral variables of `module`.
 pub fn given_values_for(
     module: &Module,
     files: &dyn FileSystem,

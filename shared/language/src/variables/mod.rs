@@ -1,8 +1,8 @@
 //! Collects, converts and validates the values of root module variables.
 //!
-//! [`given_values`] collects them from the environment, files and the command line; the last one wins.
-//! [`RootValues::resolve`] parses them for the variables that a module declares, and [`final_value`] applies a
-//! variable's default, type and marks.
+//! [`given_values`] collects them from the environment, files and the command line; the last one
+//! wins. [`RootValues::resolve`] parses them for the variables that a module declares, and
+//! [`final_value`] applies a variable's default, type and marks.
 
 mod files;
 mod resolve;

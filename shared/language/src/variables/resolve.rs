@@ -17,7 +17,8 @@ use crate::syntax::parse_expression;
 pub struct Resolved {
     /// The values by name. Variables that are absent use their default.
     pub values: BTreeMap<Arc<str>, InputValue>,
-    /// Required variables without a usable value. Prompt for them, or report them with [`Resolved::refuse_missing`].
+    /// Required variables without a usable value. Prompt for them, or report them with
+    /// [`Resolved::refuse_missing`].
     pub missing: Vec<Arc<str>>,
 }
 
@@ -38,8 +39,8 @@ impl RootValues {
         all
     }
 
-    /// Parses the values for a module's variables. Values for undeclared variables are returned separately, parsed
-    /// without a type.
+    /// Parses the values for a module's variables. Values for undeclared variables are returned
+    /// separately, parsed without a type.
     pub fn divide(
         &self,
         module: &Module,
@@ -171,7 +172,8 @@ fn read(
     (!failed).then_some(value)
 }
 
-/// Reads text for a variable without a declaration: as a constant expression if it is one, otherwise as a string.
+/// Reads text for a variable without a declaration: as a constant expression if it is one,
+/// otherwise as a string.
 fn untyped_value(text: &str) -> Value {
     let sources = Sources::new();
     let file = sources.add("<value>", text.as_bytes());
@@ -216,8 +218,8 @@ fn refuse_undeclared(
     }
 }
 
-/// The value of a root variable, converted and with its sensitive or ephemeral mark. The default is used if no value is
-/// given, or if the value is null and the variable is not nullable.
+/// The value of a root variable, converted and with its sensitive or ephemeral mark. The default is
+/// used if no value is given, or if the value is null and the variable is not nullable.
 ///
 /// # Errors
 /// If the value does not fit the variable.

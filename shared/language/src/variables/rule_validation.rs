@@ -1,4 +1,5 @@
-//! Checks custom conditions for `validate`. How much Terraform checks depends on the block that contains them.
+//! Checks custom conditions for `validate`. How much Terraform checks depends on the block that
+//! contains them.
 
 use std::sync::Arc;
 
@@ -24,7 +25,8 @@ const ALWAYS_BOUND: [&str; 10] = [
     "var",
 ];
 
-/// Validates a resource's condition. Both expressions are evaluated, but their results are checked only when planning.
+/// Validates a resource's condition. Both expressions are evaluated, but their results are checked
+/// only when planning.
 pub fn validate_resource_rule(evaluation: &mut Evaluation<'_>, rule: &CheckRule) {
     for expression in [&rule.condition, &rule.error_message] {
         evaluation.expression(expression);
@@ -55,9 +57,9 @@ pub fn validate_check_rule(evaluation: &mut Evaluation<'_>, rule: &CheckRule) {
     evaluation.diagnostics.extend(unbound_names(scope, &both, &rule.error_message));
 }
 
-/// Terraform evaluates a condition even if its references are invalid, which adds "Unknown variable" errors. It reports
-/// each name that is not a valid reference, or all names if an expression in `together` has an invalid reference to a
-/// resource, a module or `self`.
+/// Terraform evaluates a condition even if its references are invalid, which adds "Unknown
+/// variable" errors. It reports each name that is not a valid reference, or all names if an
+/// expression in `together` has an invalid reference to a resource, a module or `self`.
 fn unbound_names(
     scope: &dyn Scope,
     together: &[&Expression],

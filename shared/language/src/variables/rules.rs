@@ -35,7 +35,8 @@ pub enum RuleOutcome {
     Error,
 }
 
-/// Evaluates a condition and its error message. Errors in the message are reported even if the condition is true.
+/// Evaluates a condition and its error message. Errors in the message are reported even if the
+/// condition is true.
 pub fn evaluate_rule(
     evaluation: &mut Evaluation<'_>,
     rule: &CheckRule,
@@ -56,7 +57,8 @@ pub fn evaluate_rule(
     }
 }
 
-/// Checks an error message that will not be shown. Its reads are dropped, so that no plan depends on them.
+/// Checks an error message that will not be shown. Its reads are dropped, so that no plan depends
+/// on them.
 pub(super) fn has_valid_message(
     evaluation: &mut Evaluation<'_>,
     rule: &CheckRule,
@@ -73,7 +75,8 @@ pub(super) fn has_valid_message(
     valid
 }
 
-/// Evaluates an assertion of a test. Its error message is evaluated whether or not the condition holds.
+/// Evaluates an assertion of a test. Its error message is evaluated whether or not the condition
+/// holds.
 pub fn evaluate_assertion(evaluation: &mut Evaluation<'_>, rule: &CheckRule) -> RuleOutcome {
     let words = RuleWords::Assertion;
     let message = error_message(evaluation, rule, words);
@@ -151,13 +154,14 @@ impl RuleWords {
         .into()
     }
 
-    /// The text to use if the error message is invalid. Only a validation still reports its failure then.
+    /// The text to use if the error message is invalid. Only a validation still reports its failure
+    /// then.
     fn invalid_message(self) -> Option<String> {
         (self == RuleWords::Validation).then(|| self.without_message())
     }
 
-    /// The diagnostic for an error message that would disclose a value. It is an error for a validation, and otherwise
-    /// a warning.
+    /// The diagnostic for an error message that would disclose a value. It is an error for a
+    /// validation, and otherwise a warning.
     fn hidden(self, cause: Cause) -> Diagnostic {
         let kind = if cause == Cause::Sensitive { "sensitive" } else { "ephemeral" };
         let (not_shown, remedy) = match (self, cause) {
@@ -186,7 +190,8 @@ impl RuleWords {
     }
 }
 
-/// Evaluates the message for a failed condition. Returns `None` if only the message's own error should be reported.
+/// Evaluates the message for a failed condition. Returns `None` if only the message's own error
+/// should be reported.
 fn error_message(
     evaluation: &mut Evaluation<'_>,
     rule: &CheckRule,
@@ -257,9 +262,9 @@ fn message_of(
     }
 }
 
-/// Evaluates the validations of a variable of `module`, in a scope that has the variable's final value. `subject` is
-/// the span where the value was given, or the variable's declaration in a root module. Returns the outcomes in order,
-/// the reads and the diagnostics.
+/// Evaluates the validations of a variable of `module`, in a scope that has the variable's final
+/// value. `subject` is the span where the value was given, or the variable's declaration in a root
+/// module. Returns the outcomes in order, the reads and the diagnostics.
 pub fn check_variable(
     scope: &dyn Scope,
     module: &ModuleInstance,
@@ -277,8 +282,8 @@ pub fn check_variable(
             _ => Vec::new(),
         };
         reads.append(evaluation.reads);
-        // Terraform lets an error message show a sensitive variable. Plumbline hides it, but must not add an error that
-        // a module's test does not expect.
+        // Terraform lets an error message show a sensitive variable. Plumbline hides it, but must
+        // not add an error that a module's test does not expect.
         let only_hides = |found: &Diagnostic| {
             variable.sensitive
                 && matches!(outcome, RuleOutcome::Fail(_))

@@ -1,4 +1,5 @@
-//! Compares our output with Terraform's for the cases of `tests/data/conformance` that need only the language.
+//! Compares our output with Terraform's for the cases of `tests/data/conformance` that need only
+//! the language.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 

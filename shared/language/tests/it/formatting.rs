@@ -1,4 +1,5 @@
-//! Formatting that deliberately differs from Terraform's. The cases that match are in `tests/data/conformance`.
+//! Formatting that deliberately differs from Terraform's. The cases that match are in
+//! `tests/data/conformance`.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 

@@ -16,8 +16,8 @@ struct Run {
     messages: Vec<String>,
 }
 
-/// Resolves the variables of a root module from its `files`, an `environment` and `arguments`. An argument that starts with
-/// `@` names a file.
+/// Resolves the variables of a root module from its `files`, an `environment` and `arguments`. An
+/// argument that starts with `@` names a file.
 fn run(files: &[(&str, &str)], environment: &[(&str, &str)], arguments: &[&str]) -> Run {
     let files: Memory = files.iter().copied().collect();
     let sources = Arc::new(Sources::new());

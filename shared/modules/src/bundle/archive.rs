@@ -16,8 +16,8 @@ use zip::result::ZipError;
 
 /// Folders with local working data, which are left out of source archives.
 const NOT_BUNDLED: [&str; 3] = [".git", ".terraform", ".plumb"];
-/// The tar entry type that marks a path that a partial checkout omits. Earlier releases reject this type, so they
-/// cannot mistake a partial checkout for a complete one.
+/// The tar entry type that marks a path that a partial checkout omits. Earlier releases reject this
+/// type, so they cannot mistake a partial checkout for a complete one.
 const MARKER: EntryType = EntryType::Fifo;
 
 /// Where the repository's root is inside an archive.
@@ -53,7 +53,8 @@ impl<R: Read> Read for Bounded<R> {
     }
 }
 
-/// Buffered, because tar reads every header and padding separately, and each read from the decoder has a fixed cost.
+/// Buffered, because tar reads every header and padding separately, and each read from the decoder
+/// has a fixed cost.
 pub(super) fn gunzip(archive: impl Read) -> impl Read {
     BufReader::new(MultiGzDecoder::new(archive))
 }
@@ -110,7 +111,8 @@ pub(super) fn read_entries(
     })
 }
 
-/// Takes a file's path, content and size, and returns the content to keep for it. `None` skips the file.
+/// Takes a file's path, content and size, and returns the content to keep for it. `None` skips the
+/// file.
 type ReadContent<'a> = dyn FnMut(&str, &mut dyn Read, u64) -> io::Result<Option<Bytes>> + 'a;
 
 pub(super) fn read_entries_with(

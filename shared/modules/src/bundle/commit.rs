@@ -1,8 +1,9 @@
 //! Completes a host's archive of a commit.
 //!
-//! `git archive` omits submodules and `export-ignore` paths, and may hold Git LFS pointers instead of content. The commit's tree
-//! shows what is missing. What the caller does not restore becomes a placeholder file, which links copy like any other file.
-//! [`BundleFiles::take_gaps`] removes the placeholders and reports them.
+//! `git archive` omits submodules and `export-ignore` paths, and may hold Git LFS pointers instead
+//! of content. The commit's tree shows what is missing. What the caller does not restore becomes a
+//! placeholder file, which links copy like any other file. [`BundleFiles::take_gaps`] removes the
+//! placeholders and reports them.
 
 use super::archive::{Entries, bundled_path, gunzip, read_entries};
 use super::gaps::GapKind;
@@ -100,8 +101,8 @@ impl CommitFiles {
         found.map(|(path, _)| path.as_str())
     }
 
-    /// Adds a placeholder for everything in the commit's tree that the archive lacks. Returns the entries that can be restored,
-    /// configuration files first.
+    /// Adds a placeholder for everything in the commit's tree that the archive lacks. Returns the
+    /// entries that can be restored, configuration files first.
     pub fn mark_missing(&mut self, tree: Vec<TreeEntry>) -> Vec<TreeEntry> {
         let mut missing = Vec::new();
         for entry in tree.into_iter().filter(|entry| entry.mode != TreeMode::Directory) {
@@ -123,7 +124,8 @@ impl CommitFiles {
         missing
     }
 
-    /// Replaces the placeholder of an entry that [`CommitFiles::mark_missing`] returned with its blob.
+    /// Replaces the placeholder of an entry that [`CommitFiles::mark_missing`] returned with its
+    /// blob.
     pub fn restore(&mut self, entry: &TreeEntry, blob: Bytes) {
         let path = entry.path.clone();
         if entry.mode == TreeMode::Link {
@@ -170,15 +172,16 @@ impl BundleFiles {
         self.files.extend(links.into_iter().map(|link| (link, GapKind::BrokenLink.placeholder())));
     }
 
-    /// Marks the paths whose content is missing, such as submodules and Git LFS files. Reading one then fails, even after
-    /// [`BundleFiles::take_gaps`] has removed its placeholder file.
+    /// Marks the paths whose content is missing, such as submodules and Git LFS files. Reading one
+    /// then fails, even after [`BundleFiles::take_gaps`] has removed its placeholder file.
     #[doc(hidden)]
     pub fn mark_gaps(&mut self) {
         for (path, file) in &self.files {
             let kind = match GapKind::of(file) {
                 Some(GapKind::LfsPointer | GapKind::ExportIgnored) => FileKind::File,
                 Some(GapKind::Submodule) => FileKind::Directory,
-                // The link points into a submodule, or may point from one into its parent, so its target may exist.
+                // The link points into a submodule, or may point from one into its parent, so its
+                // target may exist.
                 Some(kind @ GapKind::BrokenLink) if *file != kind.placeholder() => {
                     FileKind::Directory
                 }
@@ -188,8 +191,8 @@ impl BundleFiles {
         }
     }
 
-    /// Removes placeholders and Git LFS pointers, so that they are not mistaken for real content. Returns their paths
-    /// and those of the broken links.
+    /// Removes placeholders and Git LFS pointers, so that they are not mistaken for real content.
+    /// Returns their paths and those of the broken links.
     pub fn take_gaps(&mut self) -> Vec<Gap> {
         self.mark_broken_links();
         let mut gaps = Vec::new();

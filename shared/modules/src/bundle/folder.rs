@@ -9,7 +9,8 @@ use std::os::unix::fs::{OpenOptionsExt, PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
 impl BundleFiles {
-    /// Replaces a folder's whole content with these files. Those that are already there, unchanged, are not written again.
+    /// Replaces a folder's whole content with these files. Those that are already there, unchanged,
+    /// are not written again.
     ///
     /// # Errors
     /// If files cannot be removed or written.
@@ -103,7 +104,8 @@ impl BundleFiles {
     }
 }
 
-/// Reads all files below a folder, following links and skipping `.git`. The folder's links must not point outside it.
+/// Reads all files below a folder, following links and skipping `.git`. The folder's links must not
+/// point outside it.
 ///
 /// # Errors
 /// If it exceeds the limits, or something cannot be read.
@@ -149,7 +151,8 @@ fn files_except(
                 {
                     return Err(failed(&at, error));
                 }
-                // Skip sockets, pipes, broken links, and the markers that stand for files which were left out.
+                // Skip sockets, pipes, broken links, and the markers that stand for files which
+                // were left out.
                 _ => continue,
             };
             if metadata.is_dir() {
@@ -170,7 +173,8 @@ fn files_except(
     Ok(found)
 }
 
-/// Whether an entry of `folder` is a link to that folder or to one above it, which would recurse forever.
+/// Whether an entry of `folder` is a link to that folder or to one above it, which would recurse
+/// forever.
 fn encloses(entry: &fs::DirEntry, folder: &Path) -> io::Result<bool> {
     Ok(entry.file_type()?.is_symlink()
         && fs::canonicalize(folder)?.starts_with(fs::canonicalize(entry.path())?))

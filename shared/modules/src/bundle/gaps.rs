@@ -6,7 +6,8 @@ use bytes::Bytes;
 /// The first line of a Git LFS pointer.
 const LFS_POINTER: &[u8] = b"version https://git-lfs.github.com/spec/v1\n";
 
-/// A placeholder is smaller than this many bytes, as the Git LFS specification requires of a pointer.
+/// A placeholder is smaller than this many bytes, as the Git LFS specification requires of a
+/// pointer.
 pub(super) const PLACEHOLDER_LIMIT: usize = 1024;
 
 /// Why the content of a path is not available.

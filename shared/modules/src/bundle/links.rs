@@ -28,8 +28,8 @@ impl Link {
     }
 }
 
-/// Replaces every link to a file or folder with a copy. Returns the other links, which are broken or point outside the
-/// archive.
+/// Replaces every link to a file or folder with a copy. Returns the other links, which are broken
+/// or point outside the archive.
 ///
 /// # Errors
 /// If the copies exceed the limits.

@@ -1,8 +1,8 @@
 //! Source archives: the files of a repository at one commit, addressed by their SHA-256.
 //!
-//! [`BundleFiles::from_archive`] treats its input as untrusted, because anyone who can open a pull request controls it.
-//! Sizes and counts are limited while reading, no path can escape the folder, and links are resolved only among the
-//! archive's own files.
+//! [`BundleFiles::from_archive`] treats its input as untrusted, because anyone who can open a pull
+//! request controls it. Sizes and counts are limited while reading, no path can escape the folder,
+//! and links are resolved only among the archive's own files.
 
 mod archive;
 mod bounds;

@@ -4,7 +4,8 @@ use super::archive::Entries;
 use super::gaps::PLACEHOLDER_LIMIT;
 use super::{BundleError, BundleFile, BundleFiles, GapKind, OUTLINE_BOUNDS, links};
 
-/// A path at which to insert a submodule's files, or the file or directory in a submodule that a link points to.
+/// A path at which to insert a submodule's files, or the file or directory in a submodule that a
+/// link points to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Mount {
     /// The path of the placeholder.
@@ -30,8 +31,9 @@ impl Mount {
         Some(Mount { path: path.to_owned(), submodule, commit, part })
     }
 
-    /// The placeholder file that records which submodule belongs at this path. If the paths are too long for a placeholder, it omits
-    /// them. The submodule then cannot be inserted, and is reported as missing.
+    /// The placeholder file that records which submodule belongs at this path. If the paths are too
+    /// long for a placeholder, it omits them. The submodule then cannot be inserted, and is
+    /// reported as missing.
     pub(super) fn placeholder(&self) -> BundleFile {
         let Mount { submodule, commit, part, .. } = self;
         let kind = if part.is_empty() { GapKind::Submodule } else { GapKind::BrokenLink };
@@ -56,8 +58,9 @@ fn inside_submodule<'f>(
     })
 }
 
-/// Converts a submodule's file for inclusion in the parent repository. A link that is broken within the submodule may
-/// point to a file of the parent, so it is marked as missing content and not as merely broken.
+/// Converts a submodule's file for inclusion in the parent repository. A link that is broken within
+/// the submodule may point to a file of the parent, so it is marked as missing content and not as
+/// merely broken.
 fn mounted(file: &BundleFile) -> BundleFile {
     if *file != GapKind::BrokenLink.placeholder() {
         return file.clone();
@@ -67,7 +70,8 @@ fn mounted(file: &BundleFile) -> BundleFile {
 }
 
 impl Entries {
-    /// Replaces each link that leads into a submodule with a placeholder that names the link's target in the submodule.
+    /// Replaces each link that leads into a submodule with a placeholder that names the link's
+    /// target in the submodule.
     pub(super) fn mark_links_into_submodules(&mut self) {
         let marked = self.links.keys().filter_map(|link| {
             let target = links::resolve(link, &self.links)?;

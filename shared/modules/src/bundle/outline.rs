@@ -1,7 +1,9 @@
-//! Reads a commit that is too large to unpack as an outline: a list of its files without most of their content.
+//! Reads a commit that is too large to unpack as an outline: a list of its files without most of
+//! their content.
 //!
-//! An outline has every path of its commit, but most files are stubs that say where their content is. Links and submodules copy
-//! stubs like any other file. After a part of the outline has been chosen, [`BundleFiles::fill`] reads the content of that part.
+//! An outline has every path of its commit, but most files are stubs that say where their content
+//! is. Links and submodules copy stubs like any other file. After a part of the outline has been
+//! chosen, [`BundleFiles::fill`] reads the content of that part.
 
 use super::archive::read_entries_with;
 use super::bounds::OUTLINE_BOUNDS;
@@ -15,8 +17,8 @@ use std::io::{self, Read};
 const MAX_CONTENT_SIZE: u64 = 64 << 20;
 const STUB: &str = "\0plumbline stub\n";
 
-/// A placeholder for a file's content in an outline (a commit's files, most of them without content). It records where
-/// the content is, and its size.
+/// A placeholder for a file's content in an outline (a commit's files, most of them without
+/// content). It records where the content is, and its size.
 struct Stub<'a> {
     commit: &'a str,
     size: u64,
@@ -44,7 +46,8 @@ fn read_within(room: &mut u64, content: &mut dyn Read, size: u64) -> io::Result<
 }
 
 impl BundleFile {
-    /// The size in bytes. If the content was not loaded and the file is only a placeholder, this is the size of the real content.
+    /// The size in bytes. If the content was not loaded and the file is only a placeholder, this is
+    /// the size of the real content.
     #[doc(hidden)]
     pub fn size(&self) -> u64 {
         Stub::of(self).map_or(self.content.len() as u64, |stub| stub.size)
@@ -52,8 +55,9 @@ impl BundleFile {
 }
 
 impl CommitFiles {
-    /// Like [`CommitFiles::from_archive`], but replaces each file's content with a stub that says where to find it. The files that
-    /// `is_needed` selects keep their content, up to a total size limit.
+    /// Like [`CommitFiles::from_archive`], but replaces each file's content with a stub that says
+    /// where to find it. The files that `is_needed` selects keep their content, up to a total size
+    /// limit.
     ///
     /// # Errors
     /// If the archive is damaged, unsafe, or exceeds [`OUTLINE_BOUNDS`].
@@ -79,7 +83,8 @@ impl CommitFiles {
 }
 
 impl BundleFiles {
-    /// The commits whose archives hold the content that these files have only placeholders (stubs) for.
+    /// The commits whose archives hold the content that these files have only placeholders (stubs)
+    /// for.
     #[doc(hidden)]
     pub fn outlined_commits(&self) -> BTreeSet<String> {
         let commits: BTreeSet<&str> =
@@ -87,7 +92,8 @@ impl BundleFiles {
         commits.into_iter().map(str::to_owned).collect()
     }
 
-    /// Loads the real content of the files that are only placeholders (stubs) for files in this commit's archive.
+    /// Loads the real content of the files that are only placeholders (stubs) for files in this
+    /// commit's archive.
     ///
     /// # Errors
     /// If the archive is damaged, or lacks one of the files.

@@ -1,5 +1,6 @@
-//! Source archives that hold only a part of their commit. A [marker](language::files::left_out) stands for each file or directory
-//! that is left out, so that nothing takes it for one that does not exist.
+//! Source archives that hold only a part of their commit. A [marker](language::files::left_out)
+//! stands for each file or directory that is left out, so that nothing takes it for one that does
+//! not exist.
 
 use super::links::folders;
 use super::{Bounds, BundleError, BundleFile, BundleFiles, GapKind};
@@ -23,8 +24,8 @@ impl BundleFiles {
         all.map(|(path, file)| (path.as_str(), file))
     }
 
-    /// Keeps the files with these paths, and replaces the rest with markers that make reading them fail. A directory in
-    /// which nothing is kept gets a single marker.
+    /// Keeps the files with these paths, and replaces the rest with markers that make reading them
+    /// fail. A directory in which nothing is kept gets a single marker.
     #[doc(hidden)]
     pub fn only(&self, paths: &BTreeSet<&str>) -> BundleFiles {
         let kept: BTreeSet<&str> = paths.iter().copied().flat_map(folders).collect();
@@ -33,8 +34,8 @@ impl BundleFiles {
         for (path, file) in &self.files {
             let (path, kind) = match folders(path).find(|it| !kept.contains(it)) {
                 Some(directory) => (directory, FileKind::Directory),
-                // Keep placeholders: one may represent a directory, such as a submodule, so a file marker would be
-                // wrong.
+                // Keep placeholders: one may represent a directory, such as a submodule, so a file
+                // marker would be wrong.
                 None if paths.contains(path.as_str()) || GapKind::of(file).is_some() => {
                     part.files.insert(path.clone(), file.clone());
                     continue;
@@ -52,7 +53,8 @@ impl BundleFiles {
         self.markers.iter().map(|(path, kind)| (path.as_str(), *kind))
     }
 
-    /// Checks that these files will stay within the limits once the content of all of them is loaded.
+    /// Checks that these files will stay within the limits once the content of all of them is
+    /// loaded.
     ///
     /// # Errors
     /// If they exceed the limits.

@@ -1,4 +1,5 @@
-//! Finds the files that an earlier unpacking has left intact. Comparing a file costs a fraction of removing and writing it.
+//! Finds the files that an earlier unpacking has left intact. Comparing a file costs a fraction of
+//! removing and writing it.
 
 use super::{BundleFile, BundleFiles};
 use std::collections::BTreeSet;
@@ -12,9 +13,10 @@ use std::time::SystemTime;
 const PROBE: &str = ".plumb-umask";
 
 impl BundleFiles {
-    /// Removes everything from `folder` that writing these files would not produce, and returns the paths of the files that remain,
-    /// whose contents [`BundleFile::reuse`] has yet to compare.
-    /// Providers may have changed the folder, so only contents and modes are trusted, and links are never followed.
+    /// Removes everything from `folder` that writing these files would not produce, and returns the
+    /// paths of the files that remain, whose contents [`BundleFile::reuse`] has yet to compare.
+    /// Providers may have changed the folder, so only contents and modes are trusted, and links are
+    /// never followed.
     ///
     /// # Errors
     /// If the folder cannot be reused.
@@ -77,8 +79,8 @@ impl BundleFile {
             && found.len() == self.content.len() as u64
     }
 
-    /// Returns whether a file of the same size has this content, and gives it the current time: programs such as make must see the
-    /// same times as in a fresh checkout.
+    /// Returns whether a file of the same size has this content, and gives it the current time:
+    /// programs such as make must see the same times as in a fresh checkout.
     pub(super) fn reuse(&self, location: &Path) -> io::Result<bool> {
         let mut file = fs::File::open(location)?;
         let mut content = vec![0; self.content.len()];

@@ -1,5 +1,5 @@
-//! Downloads GitHub repositories as archives. Lambda functions have no git, and nearly all modules of the public
-//! registry are on GitHub.
+//! Downloads GitHub repositories as archives. Lambda functions have no git, and nearly all modules
+//! of the public registry are on GitHub.
 
 use super::{LARGEST_ARCHIVE, PackageSources};
 use crate::address::PackageUrl;
@@ -23,8 +23,8 @@ const LARGEST_RESPONSE: u64 = 16 << 20;
 
 /// The revision of a GitHub repository that a git address names.
 ///
-/// The API allows sixty anonymous requests an hour, and functions share their IP addresses. Without credentials, it is therefore
-/// called only for a repository that is known to use `export-ignore`.
+/// The API allows sixty anonymous requests an hour, and functions share their IP addresses. Without
+/// credentials, it is therefore called only for a repository that is known to use `export-ignore`.
 pub(super) struct GitHubRevision<'a> {
     sources: &'a PackageSources<'a>,
     /// `OWNER/NAME`, escaped.

@@ -257,7 +257,8 @@ async fn where_others_choose_addresses_this_machine_is_not_reached() {
         scene.install().await.assert_refused("Failed to download module", problem);
     }
     assert!(server.take_visits().is_empty());
-    // An S3 server over plain HTTP is refused too, since the request would expose the caller's identity.
+    // An S3 server over plain HTTP is refused too, since the request would expose the caller's
+    // identity.
     let mut scene = call("s3::http://objects.example.com/modules/m.zip");
     scene.packages.reach = modules::Reach::Networks;
     let problem = "objects.example.com without HTTPS";

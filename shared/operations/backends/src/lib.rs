@@ -1,7 +1,9 @@
-//! The places that hold an estate's state: record [`stores`], [`terraform`]'s backends and the [`state_mirror`]. The [`resolver`] decides
-//! which of them a command uses. [`aws`] and [`signing`] have the other clients of AWS.
+//! The places that hold an estate's state: record [`stores`], [`terraform`]'s backends and the
+//! [`state_mirror`]. The [`resolver`] decides which of them a command uses. [`aws`] and [`signing`]
+//! have the other clients of AWS.
 //!
-//! This crate is internal: its interface may change in any release. `operations` re-exports the stable items.
+//! This crate is internal: its interface may change in any release. `operations` re-exports the
+//! stable items.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 

@@ -20,7 +20,8 @@ impl OtherWorkspaces {
         self.0.is_empty()
     }
 
-    /// `text`, followed by the workspaces if there are any. Neither it nor the result ends with a full stop.
+    /// `text`, followed by the workspaces if there are any. Neither it nor the result ends with a
+    /// full stop.
     pub fn after(&self, text: impl fmt::Display) -> String {
         if self.is_empty() { text.to_string() } else { format!("{text}.\n\n{self}") }
     }

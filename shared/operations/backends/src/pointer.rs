@@ -1,7 +1,9 @@
-//! The pointer: a marker that a migration or a first apply leaves in Terraform's state, to name the records that have replaced the state.
+//! The pointer: a marker that a migration or a first apply leaves in Terraform's state, to name the
+//! records that have replaced the state.
 //!
-//! It is a data resource that no configuration declares. Terraform and OpenTofu keep that when they pull, push or move a state, plan
-//! no change for it, and do not offer it to readers of outputs. They drop it when they apply. Unknown fields would survive none of this.
+//! It is a data resource that no configuration declares. Terraform and OpenTofu keep that when they
+//! pull, push or move a state, plan no change for it, and do not offer it to readers of outputs.
+//! They drop it when they apply. Unknown fields would survive none of this.
 
 use crate::state_content::parse;
 use crate::terraform::NEXT_TO_STATE;
@@ -65,7 +67,8 @@ impl Pointer {
         })
     }
 
-    /// The state file with this pointer, lineage and serial. Everything else is copied as it is. `None` if the file is not a state.
+    /// The state file with this pointer, lineage and serial. Everything else is copied as it is.
+    /// `None` if the file is not a state.
     pub(crate) fn insert(&self, file: &[u8], lineage: &str, serial: u64) -> Option<Vec<u8>> {
         let mut state: BTreeMap<String, Box<RawValue>> = parse(file)?;
         let mut resources = parse::<Resources>(file)?.resources;

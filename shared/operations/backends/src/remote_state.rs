@@ -32,19 +32,23 @@ enum Found {
     State(Result<BackendState, BackendError>),
 }
 
-/// Whether a Terraform state was migrated to an estate's records, and the outputs of those records if so.
+/// Whether a Terraform state was migrated to an estate's records, and the outputs of those records
+/// if so.
 pub(crate) enum Successor {
     /// The records' outputs, and a warning if they may be out of date.
     Records(Outputs, Option<ProviderDiagnostic>),
-    /// The state is current: it was not migrated, or Plumbline keeps it up to date as a copy of the records.
+    /// The state is current: it was not migrated, or Plumbline keeps it up to date as a copy of the
+    /// records.
     None,
-    /// No known estate has replaced the state, but it could not be read to see whether it is marked as migrated.
+    /// No known estate has replaced the state, but it could not be read to see whether it is marked
+    /// as migrated.
     Unknown(BackendError),
 }
 
-/// Reads the outputs of a Terraform state, or of the estate that the state was migrated to. That estate is either one in `plumb.toml`
-/// with the same backend, or the one whose records are next to the state. With the `local` backend, it can also be the estate in the
-/// file's directory, if the file has the default name or the estate's lineage.
+/// Reads the outputs of a Terraform state, or of the estate that the state was migrated to. That
+/// estate is either one in `plumb.toml` with the same backend, or the one whose records are next to
+/// the state. With the `local` backend, it can also be the estate in the file's directory, if the
+/// file has the default name or the estate's lineage.
 pub struct StateFiles {
     files: Arc<dyn FileSystem>,
     estates: Option<Owners>,
@@ -101,8 +105,9 @@ impl StateFiles {
         self.backends.as_ref()?.variable(name)
     }
 
-    /// Finds the records that have replaced the state of a backend's default workspace. Unlike a `terraform_remote_state` read, it does
-    /// not return the outputs of a state that is still current.
+    /// Finds the records that have replaced the state of a backend's default workspace. Unlike a
+    /// `terraform_remote_state` read, it does not return the outputs of a state that is still
+    /// current.
     pub(crate) async fn successor(
         &self,
         settings: &BackendSettings,
@@ -121,8 +126,8 @@ impl StateFiles {
         })
     }
 
-    /// Finds the source of a state's current outputs. Fails if the state was migrated to records that cannot be read, unless it is kept
-    /// up to date as a copy of them.
+    /// Finds the source of a state's current outputs. Fails if the state was migrated to records
+    /// that cannot be read, unless it is kept up to date as a copy of them.
     async fn find(
         &self,
         settings: &BackendSettings,

@@ -12,13 +12,16 @@ use engine_transaction::estate::{Estate, EstateHeader};
 use language::diagnostics::Diagnostic;
 use values::remedy::PLUMB;
 
-/// A reason to doubt that the records are current, which does not stop a command. Callers must show it.
+/// A reason to doubt that the records are current, which does not stop a command. Callers must show
+/// it.
 pub(crate) enum Caveat {
     /// The state could not be read.
     Unchecked(BackendError),
-    /// Terraform's state has objects, but it was neither migrated to these records nor written from them.
+    /// Terraform's state has objects, but it was neither migrated to these records nor written from
+    /// them.
     OtherLineage { place: String },
-    /// The records are current, but the marker in Terraform's state that names them is missing or outdated.
+    /// The records are current, but the marker in Terraform's state that names them is missing or
+    /// outdated.
     PointerOutdated { place: String },
 }
 
@@ -33,8 +36,8 @@ pub(crate) async fn check(
 ) -> Result<Option<Caveat>, RunError> {
     let (place, file) = match state {
         Ok(BackendState { place, file: Some(file) }) => (place, file),
-        // There is no state. That may be due to missing settings: without its `prefix`, a `gcs` backend is valid but names another
-        // object.
+        // There is no state. That may be due to missing settings: without its `prefix`, a `gcs`
+        // backend is valid but names another object.
         Ok(BackendState { place, .. }) => {
             if !header.has_written_pointer() || !lacks_settings(estate, header).await? {
                 return Ok(None);

@@ -1,4 +1,5 @@
-//! Compares a Terraform state file with an estate's records, to find changes that only the file has.
+//! Compares a Terraform state file with an estate's records, to find changes that only the file
+//! has.
 
 use crate::RunError;
 use crate::error::StateSourceError;
@@ -12,11 +13,14 @@ use std::sync::Arc;
 /// How a state file relates to the records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Comparison {
-    /// The records contain everything in the file, which was migrated, pushed, or written from them.
+    /// The records contain everything in the file, which was migrated, pushed, or written from
+    /// them.
     Accounted,
-    /// Another tool has changed the file since it was migrated, pushed, or written from the records.
+    /// Another tool has changed the file since it was migrated, pushed, or written from the
+    /// records.
     Changed { serial: u64 },
-    /// The file has another lineage and no [`Pointer`] that names the records, or it is not a state file.
+    /// The file has another lineage and no [`Pointer`] that names the records, or it is not a state
+    /// file.
     Unrelated,
 }
 
@@ -45,7 +49,8 @@ pub(crate) async fn compare(
     let Some(StateVersion { serial, lineage }) = parse(file) else {
         return Ok(Comparison::Unrelated);
     };
-    // `terraform init -migrate-state` gives a state a new lineage and serial, but keeps the marker that names the records.
+    // `terraform init -migrate-state` gives a state a new lineage and serial, but keeps the marker
+    // that names the records.
     let is_copy = *lineage != *header.lineage.0;
     if is_copy && Pointer::find(file).is_none_or(|it| header.handover() != Some(&*it.id)) {
         return Ok(Comparison::Unrelated);
@@ -53,7 +58,8 @@ pub(crate) async fn compare(
     if !is_copy && header.migrated_serial().is_some_and(|migrated| serial <= migrated) {
         return Ok(Comparison::Accounted);
     }
-    // Terraform never had these records' objects, so an empty state does not mean that it destroyed them.
+    // Terraform never had these records' objects, so an empty state does not mean that it destroyed
+    // them.
     let was_terraforms =
         header.migrated_serial().is_some() || !header.known_states(KnownState::Mirrored).is_empty();
     if !was_terraforms && is_empty(file) {
@@ -69,14 +75,16 @@ pub(crate) async fn compare(
     if is_known(header) || estate.read_header().await?.as_ref().is_some_and(is_known) {
         return Ok(Comparison::Accounted);
     }
-    // Both sides go through the same writer, which may order or spell a value differently from Terraform.
+    // Both sides go through the same writer, which may order or spell a value differently from
+    // Terraform.
     let theirs = state_file::read(file).ok().and_then(|state| state_file::write(&state, "").ok());
     let ours = state_as_file(estate, "").await?;
     if theirs.is_none_or(|theirs| lines(&theirs) != lines(&ours)) {
         return Ok(Comparison::Changed { serial });
     }
     match estate.note_states(header.clone(), KnownState::Superseded, &[fingerprint]).await {
-        // Read-only credentials cannot store the fingerprint. The file is then compared again next time.
+        // Read-only credentials cannot store the fingerprint. The file is then compared again next
+        // time.
         Err(EstateError::Store(error)) if error.is_denial() => {}
         noted => noted?,
     }
@@ -111,7 +119,8 @@ pub fn require_own_pointer(
     }
 }
 
-/// Whether the backend omits a setting that the estate recorded. For HCP Terraform, estates record more settings than the block has.
+/// Whether the backend omits a setting that the estate recorded. For HCP Terraform, estates record
+/// more settings than the block has.
 pub(crate) async fn lacks_settings(
     estate: &Estate,
     header: &EstateHeader,

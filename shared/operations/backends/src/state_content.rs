@@ -40,7 +40,8 @@ struct Resource<V> {
 }
 
 impl Content {
-    /// One line for each managed object and output, in an order and form that do not depend on the program that wrote the file.
+    /// One line for each managed object and output, in an order and form that do not depend on the
+    /// program that wrote the file.
     fn lines(&self) -> Vec<String> {
         let managed = self.resources.iter().filter(|resource| resource.mode == "managed");
         let objects = managed.flat_map(|resource| {

@@ -94,8 +94,8 @@ pub async fn recognize(estate: &Estate, place: &dyn MirrorPlace) -> Result<(), M
     Ok(())
 }
 
-/// Updates the mirror from the records. It replaces only a state that was migrated or written from the records. If several runs
-/// end at once, the last one leaves it up to date.
+/// Updates the mirror from the records. It replaces only a state that was migrated or written from
+/// the records. If several runs end at once, the last one leaves it up to date.
 ///
 /// # Errors
 /// If the mirror's location holds any other state, or the mirror cannot be written.
@@ -113,8 +113,9 @@ pub async fn keep(
         };
         let present = held.as_ref().map(|held| &held.content).filter(|it| !it.is_empty());
         let pointer = present.and_then(|file| Pointer::find(file));
-        // A mirror that is also the migrated Terraform state (it has a `Pointer`) stays one serial behind the records. Terraform then
-        // accepts the output of `plumb state pull` as a newer state.
+        // A mirror that is also the migrated Terraform state (it has a `Pointer`) stays one serial
+        // behind the records. Terraform then accepts the output of `plumb state pull` as a newer
+        // state.
         let lag = u64::from(pointer.is_some());
         if let Some(present) = present
             && own_serial(estate, &header, place, present).await? + lag == header.serial
@@ -135,7 +136,8 @@ pub async fn keep(
         let noted = estate.note_states(header, KnownState::Mirrored, &fingerprints).await;
         noted.map_err(RunError::from)?;
         place.write(content.into(), held).await?;
-        // Read again: another run may have changed the estate, or written an older state, meanwhile.
+        // Read again: another run may have changed the estate, or written an older state,
+        // meanwhile.
     }
     Err(MirrorError::Contended { place: place.name() })
 }

@@ -1,4 +1,5 @@
-//! The state that Terraform keeps for an estate: the facts about it, and its comparison with records.
+//! The state that Terraform keeps for an estate: the facts about it, and its comparison with
+//! records.
 
 use crate::RunError;
 use crate::decision::{Decision, Facts, Intent, State, StateFacts, Target, decide};
@@ -76,7 +77,8 @@ pub struct TerraformState {
 }
 
 impl TerraformState {
-    /// Sends no request. `name` is the estate's, and `files` resolves the paths of the `local` backend.
+    /// Sends no request. `name` is the estate's, and `files` resolves the paths of the `local`
+    /// backend.
     pub fn new(
         backend: BackendSettings,
         workspace: WorkspaceName,
@@ -89,8 +91,8 @@ impl TerraformState {
         TerraformState { backend, workspace, name, reader, files, clock, random }
     }
 
-    /// The source for a command that only shows state. Terraform's state is not read if the estate has records. `estate` is `None`
-    /// if its store does not exist.
+    /// The source for a command that only shows state. Terraform's state is not read if the estate
+    /// has records. `estate` is `None` if its store does not exist.
     ///
     /// # Errors
     /// If the records cannot be read.
@@ -234,8 +236,9 @@ impl TerraformState {
         })
     }
 
-    /// Fails if the backend's settings are known to lead to another state than the one that the records replaced. This catches changes
-    /// that [`BackendLocation::may_be`] accepts, such as an omitted setting.
+    /// Fails if the backend's settings are known to lead to another state than the one that the
+    /// records replaced. This catches changes that [`BackendLocation::may_be`] accepts, such as an
+    /// omitted setting.
     async fn refuse_other_state(
         &self,
         estate: &Estate,
@@ -256,7 +259,8 @@ impl TerraformState {
         Ok(())
     }
 
-    /// Whether the host or the organization in HCP Terraform is given, and differs from the recorded one.
+    /// Whether the host or the organization in HCP Terraform is given, and differs from the
+    /// recorded one.
     fn is_in_other_organization(&self, recorded: &BackendLocation) -> bool {
         if !self.backend.is_hcp() {
             return false;
@@ -267,7 +271,8 @@ impl TerraformState {
             || self.backend.string("hostname").is_some() && self.backend.is_on_other_host(recorded)
     }
 
-    /// A warning if the configuration uses `terraform.workspace`, and Terraform's runs had another value for it.
+    /// A warning if the configuration uses `terraform.workspace`, and Terraform's runs had another
+    /// value for it.
     pub async fn workspace_warning(&self, bundle: &Bundle) -> Option<Diagnostic> {
         let uses_value = |file: &[u8]| {
             let text = String::from_utf8_lossy(file);
@@ -294,10 +299,12 @@ impl TerraformState {
         Ok(require_own_pointer(estate.read_header().await?.as_ref(), &place, &file)?)
     }
 
-    /// Fails if this state is known not to be the one that the records of `estate` replaced. That is so if it has objects but lacks the
-    /// [`Pointer`] that the migration wrote, because a state keeps that marker when it moves.
+    /// Fails if this state is known not to be the one that the records of `estate` replaced. That
+    /// is so if it has objects but lacks the [`Pointer`] that the migration wrote, because a state
+    /// keeps that marker when it moves.
     pub async fn refuse_unrelated(&self, estate: &Estate) -> Result<(), RunError> {
-        // The header cannot be read if the estate is sealed for a move to another store. That move has already passed this check.
+        // The header cannot be read if the estate is sealed for a move to another store. That move
+        // has already passed this check.
         let Ok(Some(header)) = estate.read_header().await else { return Ok(()) };
         let Ok(BackendState { place, file: Some(file) }) = self.read().await else { return Ok(()) };
         require_own_pointer(Some(&header), &place, &file)?;
@@ -338,7 +345,8 @@ impl TerraformState {
                 problem: problem.into(),
             });
         }
-        // Every recorded setting is required. Without its prefix, a `gcs` backend would write the state's secrets to another object.
+        // Every recorded setting is required. Without its prefix, a `gcs` backend would write the
+        // state's secrets to another object.
         let recorded = estate.origin().await.map_err(RunError::from)?.and_then(|it| it.backend);
         if let Some(name) = self.missing_setting(&recorded.unwrap_or_default()) {
             let problem = format!("its setting {name:?} is missing; pass it with -backend-config");
@@ -367,7 +375,8 @@ impl TerraformState {
         LockHolder::new("plumbline", "state mirror", &*self.clock, &*self.random)
     }
 
-    /// Declares that the records replace Terraform's state as it is now. Does nothing if that state cannot be read.
+    /// Declares that the records replace Terraform's state as it is now. Does nothing if that state
+    /// cannot be read.
     ///
     /// # Errors
     /// If the records cannot be read or written.
@@ -382,8 +391,8 @@ impl TerraformState {
         Ok(())
     }
 
-    /// Whether the state can be read and was replaced by the records that `origin` describes. Either its [`Pointer`] names them, or it
-    /// has no such marker and has their lineage.
+    /// Whether the state can be read and was replaced by the records that `origin` describes.
+    /// Either its [`Pointer`] names them, or it has no such marker and has their lineage.
     pub(crate) async fn leads_to(&self, origin: &EstateOrigin) -> bool {
         let Ok(BackendState { file: Some(file), .. }) = self.read().await else { return false };
         match Pointer::find(&file) {
@@ -404,7 +413,8 @@ impl TerraformState {
         }
     }
 
-    /// The other workspaces that have a state. None if they cannot be listed, which Terraform does not always require either.
+    /// The other workspaces that have a state. None if they cannot be listed, which Terraform does
+    /// not always require either.
     pub async fn other_workspaces(&self) -> OtherWorkspaces {
         let listed = match self.path() {
             Some(_) => self.local_workspaces(),

@@ -1,4 +1,5 @@
-//! Keeps `tfe_outputs` current after a migration. The provider reads them from HCP Terraform, which does not see Plumbline's applies.
+//! Keeps `tfe_outputs` current after a migration. The provider reads them from HCP Terraform, which
+//! does not see Plumbline's applies.
 
 use crate::remote_state::{StateFiles, Successor};
 use crate::terraform::BackendSettings;
@@ -15,7 +16,8 @@ use values::{Type, Value, withheld};
 
 const OUTPUTS: &str = "tfe_outputs";
 
-/// Makes the `tfe` provider return the outputs of a migrated workspace from its records, or fail if they cannot be read.
+/// Makes the `tfe` provider return the outputs of a migrated workspace from its records, or fail if
+/// they cannot be read.
 pub fn redirect(providers: Arc<dyn Providers>, states: Arc<StateFiles>) -> Arc<dyn Providers> {
     Arc::new(RedirectingProviders { providers, states })
 }

@@ -10,7 +10,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::address::ProviderAddress;
 
-/// Everything that an operation such as plan or apply uses: an estate, the engine's environment, and the installed providers.
+/// Everything that an operation such as plan or apply uses: an estate, the engine's environment,
+/// and the installed providers.
 #[derive(Clone)]
 pub struct OperationContext {
     /// The estate whose records are read and written.

@@ -7,7 +7,8 @@ use engine_transaction::estate::{Estate, EstateError, EstateHeader};
 use language::diagnostics::Diagnostic;
 use records::contract::{self, Access, Note};
 
-/// Checks the contract, if there is one, before records are written. Returns its warnings, which only migrations show.
+/// Checks the contract, if there is one, before records are written. Returns its warnings, which
+/// only migrations show.
 ///
 /// # Errors
 /// If the store violates the contract.

@@ -1,8 +1,10 @@
 //! The operations that both the CLI and the Lambda functions perform on one estate.
 //!
-//! [`plan`], [`validate`] and [`apply`] are the main ones. Each takes an [`OperationContext`] and a request.
+//! [`plan`], [`validate`] and [`apply`] are the main ones. Each takes an [`OperationContext`] and a
+//! request.
 //!
-//! This crate is internal: its interface may change in any release. `operations` re-exports the stable items.
+//! This crate is internal: its interface may change in any release. `operations` re-exports the
+//! stable items.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 

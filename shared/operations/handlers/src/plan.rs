@@ -44,7 +44,8 @@ pub struct PlanRequest {
     pub new_estate: NewEstate,
     /// How long the plan stays valid, in seconds.
     pub expiry: i64,
-    /// Whether unchanged instances are skipped, and whether the plan records what it reads so that later plans can skip it.
+    /// Whether unchanged instances are skipped, and whether the plan records what it reads so that
+    /// later plans can skip it.
     pub refresh: RefreshSettings,
     /// The instances that are read even if they seem unchanged.
     pub suspected_drift: SuspectedDrift,

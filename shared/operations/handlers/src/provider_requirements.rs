@@ -6,7 +6,8 @@ use providers::install::{Locks, VersionConstraints};
 use std::collections::BTreeMap;
 use values::address::ProviderAddress;
 
-/// Every provider of a configuration, the builtin one included, with the constraints of all modules combined.
+/// Every provider of a configuration, the builtin one included, with the constraints of all modules
+/// combined.
 ///
 /// # Errors
 /// If a constraint is invalid.
@@ -28,8 +29,8 @@ pub fn version_constraints(
     Ok(constraints)
 }
 
-/// An error for each provider that the lock file lacks, or has in a version that the configuration does not allow. `command` says how
-/// to update the file.
+/// An error for each provider that the lock file lacks, or has in a version that the configuration
+/// does not allow. `command` says how to update the file.
 pub fn check_locks(configuration: &Configuration, locks: &Locks, command: &str) -> Diagnostics {
     let required = match version_constraints(configuration) {
         Ok(required) => required,

@@ -1,5 +1,5 @@
-//! Redacts secrets in free text. Views mask values by their marks, but a provider or provisioner may repeat a value in a
-//! message, which has to be searched.
+//! Redacts secrets in free text. Views mask values by their marks, but a provider or provisioner
+//! may repeat a value in a message, which has to be searched.
 
 mod escapes;
 mod names;
@@ -32,7 +32,8 @@ const PROVISIONER_ERROR: &str = "local-exec provisioner error";
 /// Collects the secrets that a step has seen, and removes them from text.
 #[derive(Clone, Debug, Default)]
 pub struct Redactor {
-    /// Secrets that were given as such: by the deployment, in sensitive variables, or by other estates.
+    /// Secrets that were given as such: by the deployment, in sensitive variables, or by other
+    /// estates.
     words: BTreeSet<String>,
     /// The given secrets, however short. They are recognized only as whole values.
     whole: BTreeSet<String>,
@@ -42,9 +43,11 @@ pub struct Redactor {
     observed: Arc<Observed>,
 }
 
-/// Finds out whether a text contains a secret. Unlike [`Redactor::conceal`], it does not try each secret in turn.
+/// Finds out whether a text contains a secret. Unlike [`Redactor::conceal`], it does not try each
+/// secret in turn.
 pub struct SecretDetector {
-    /// The secrets, sorted. None is a prefix of another, so a text can start only with the last secret that is not greater than it.
+    /// The secrets, sorted. None is a prefix of another, so a text can start only with the last
+    /// secret that is not greater than it.
     words: Vec<String>,
 }
 
@@ -67,7 +70,8 @@ struct Observed(Mutex<ObservedWords>);
 struct ObservedWords {
     /// Secrets from objects that providers returned.
     results: BTreeSet<String>,
-    /// Secrets from arguments and function results, which the configuration computed from other secrets.
+    /// Secrets from arguments and function results, which the configuration computed from other
+    /// secrets.
     arguments: BTreeSet<String>,
     names: Names,
 }
@@ -125,7 +129,8 @@ impl Redactor {
         self.observed.clone()
     }
 
-    /// A copy that does not share the secrets which this redactor learns through [`Redactor::observer`].
+    /// A copy that does not share the secrets which this redactor learns through
+    /// [`Redactor::observer`].
     #[must_use]
     pub fn fork(&self) -> Redactor {
         Redactor { observed: Arc::default(), ..self.clone() }
@@ -143,7 +148,8 @@ impl Redactor {
         }
     }
 
-    /// Learns the values that sensitive variables had when a plan was made: a secret may have been rotated since.
+    /// Learns the values that sensitive variables had when a plan was made: a secret may have been
+    /// rotated since.
     pub fn of_planned_variables(&mut self, module: &Module, plan: &Plan) {
         let sensitive = module.variables.values().filter(|variable| variable.sensitive);
         for value in sensitive.filter_map(|variable| plan.variables.get(&variable.name)) {
@@ -204,9 +210,11 @@ impl Redactor {
         self.names.add(resource, object);
     }
 
-    /// Learns the marked parts of a value that was given to the step, such as another estate's output.
+    /// Learns the marked parts of a value that was given to the step, such as another estate's
+    /// output.
     pub fn add_marked(&mut self, value: &Value) {
-        // A number counts only on its own. In an object, it is a port or a count that other values equal by chance.
+        // A number counts only on its own. In an object, it is a port or a count that other values
+        // equal by chance.
         let number = value.as_number().filter(|_| value.marks().is_secret());
         self.whole.extend(number.map(ToString::to_string));
         let mut open = vec![value.clone()];
@@ -218,8 +226,8 @@ impl Redactor {
         self.learn(value.clone(), false);
     }
 
-    /// Gives the display-only mark to the parts of each value that hold a secret which was given to the step. It is for values that
-    /// a program has passed on without their marks.
+    /// Gives the display-only mark to the parts of each value that hold a secret which was given to
+    /// the step. It is for values that a program has passed on without their marks.
     pub fn mark_copies<'v>(&self, values: impl IntoIterator<Item = &'v mut Value>) {
         let detector = self.detector();
         let is_secret = |text: &str| self.whole.contains(text) || detector.finds_in(text);
@@ -262,8 +270,8 @@ impl Redactor {
         let is_secret =
             |word: &&String| occurs(word) && !is_public(word, [&self.names, &observed.names]);
         let results: Vec<&String> = observed.results.iter().filter(is_secret).collect();
-        // If a secret argument contains a secret that a provider returned, only the inner secret counts, because the text around it is
-        // often what an error is about.
+        // If a secret argument contains a secret that a provider returned, only the inner secret
+        // counts, because the text around it is often what an error is about.
         let is_opaque = |word: &&String| !results.iter().any(|it| word.contains(it.as_str()));
         let mut found =
             Vec::from_iter(observed.arguments.iter().filter(is_secret).filter(is_opaque));
@@ -274,7 +282,8 @@ impl Redactor {
         found.iter().fold(text.to_owned(), |text, word| text.replace(word.as_str(), HIDDEN))
     }
 
-    /// Like [`Redactor::conceal`], for a program's whole output. Also removes what could rewrite a reader's terminal.
+    /// Like [`Redactor::conceal`], for a program's whole output. Also removes what could rewrite a
+    /// reader's terminal.
     pub fn conceal_log(&self, text: &str) -> String {
         let (mut plain, _) = escapes::without_escapes(&self.conceal(text));
         plain.retain(|character| !character.is_control() || matches!(character, '\n' | '\t'));

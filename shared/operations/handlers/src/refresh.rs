@@ -1,4 +1,5 @@
-//! Plans with `-refresh=changed`, and maintains the index that such plans need: the instances in which an earlier plan found no change.
+//! Plans with `-refresh=changed`, and maintains the index that such plans need: the instances in
+//! which an earlier plan found no change.
 
 use crate::context::OperationContext;
 use engine_apply::context::observing::Skipped;
@@ -43,7 +44,8 @@ pub struct RefreshSettings {
     pub access: IndexAccess,
 }
 
-/// Whether a plan may write the index of unchanged instances. A plan that writes it decides what later plans skip.
+/// Whether a plan may write the index of unchanged instances. A plan that writes it decides what
+/// later plans skip.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum IndexAccess {
     /// The plan only reads the index. This is for plans of untrusted code.
@@ -53,7 +55,8 @@ pub enum IndexAccess {
 }
 
 impl RefreshSettings {
-    /// Settings for a full refresh, which neither reads nor writes the index of unchanged instances.
+    /// Settings for a full refresh, which neither reads nor writes the index of unchanged
+    /// instances.
     pub const WITHOUT_INDEX: RefreshSettings =
         RefreshSettings { scope: RefreshScope::All, access: IndexAccess::Read };
 
@@ -117,7 +120,8 @@ impl RefreshSettings {
         let mut index =
             stored.or_else(|| (self.scope != RefreshScope::All).then(CleanIndex::default))?;
         for (address, record) in &reading.records {
-            // Another run's provider call may have changed the object, or may still do so, so this plan must not skip reading it.
+            // Another run's provider call may have changed the object, or may still do so, so this
+            // plan must not skip reading it.
             let is_in_flight = record.claim.as_ref().is_some_and(|claim| {
                 matches!(claim.state, ClaimState::Applying | ClaimState::Unfinished)
             });

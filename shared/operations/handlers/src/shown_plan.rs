@@ -7,8 +7,8 @@ use std::io::{self, Write};
 use views::plan_json::{PlanDocument, write_plan};
 use views::{PlanView, checks_json, configuration_json, relevant_attributes, sets};
 
-/// The view for terminals, pages and comments, which has only the outside changes that may have affected the plan. If the
-/// configuration in `bundle` cannot be loaded, it has all of them.
+/// The view for terminals, pages and comments, which has only the outside changes that may have
+/// affected the plan. If the configuration in `bundle` cannot be loaded, it has all of them.
 pub fn view<'a>(plan: &'a Plan, bundle: &Bundle) -> PlanView<'a> {
     let mut view = PlanView::new(plan);
     if !plan.drift.is_empty() {

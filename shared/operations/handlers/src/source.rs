@@ -19,7 +19,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 /// Name of the dependency lock file.
 pub const LOCK_FILE: &str = providers::install::Locks::FILE;
-/// An empty file in the bundle of an OpenTofu configuration. A saved plan is read in the dialect that it was made in.
+/// An empty file in the bundle of an OpenTofu configuration. A saved plan is read in the dialect
+/// that it was made in.
 const OPENTOFU_MARKER: &str = ".terraform/opentofu";
 
 /// A configuration with the files that it was read from.
@@ -48,7 +49,8 @@ pub fn from_directory(files: &dyn FileSystem, modules: Modules<'_>) -> (Source, 
     read(&LoadInputs::new(files), modules, Queries::Ignored)
 }
 
-/// Like [`from_directory`], with values for the variables that module sources depend on. Variable files stay out of the bundle.
+/// Like [`from_directory`], with values for the variables that module sources depend on. Variable
+/// files stay out of the bundle.
 pub fn read(
     inputs: &LoadInputs<'_>,
     modules: Modules<'_>,
@@ -104,7 +106,8 @@ pub fn read_into(
     (source, diagnostics)
 }
 
-/// Loads a configuration that was fetched together with its remote modules. If it has any, a module manifest lists them.
+/// Loads a configuration that was fetched together with its remote modules. If it has any, a module
+/// manifest lists them.
 pub fn from_fetched(inputs: &LoadInputs<'_>) -> (Source, Diagnostics) {
     let manifest = inputs.files.read(Path::new(ModuleManifest::PATH)).ok();
     let manifest = manifest.and_then(|text| ModuleManifest::parse(&text).ok());
@@ -131,8 +134,8 @@ pub fn from_bundle(bundle: &Bundle) -> (Source, Diagnostics) {
     (Source { bundle: bundle.clone(), ..source }, diagnostics)
 }
 
-/// The files that diagnostics from validating or applying a plan refer to. Those read the plan's bundle, which may number its
-/// files differently than the directory that was planned.
+/// The files that diagnostics from validating or applying a plan refer to. Those read the plan's
+/// bundle, which may number its files differently than the directory that was planned.
 pub fn sources_of(diagnostics: &Diagnostics, bundle: &Bundle) -> Arc<Sources> {
     if diagnostics.is_empty() {
         Arc::default()
@@ -162,7 +165,8 @@ pub fn configured_backend(settings: &Settings) -> ConfiguredBackend {
     }
 }
 
-/// A root module's directory, for checking whether state files exist in it. Empty states do not count.
+/// A root module's directory, for checking whether state files exist in it. Empty states do not
+/// count.
 pub struct RootFolder<'a>(pub &'a dyn FileSystem);
 
 impl ExistingFiles for RootFolder<'_> {

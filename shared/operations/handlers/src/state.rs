@@ -75,8 +75,9 @@ pub async fn shown_state(providers: &dyn Providers, state: &State) -> (ShownStat
     (shown, diagnostics)
 }
 
-/// Adds the attributes that schemas make sensitive to each object's sensitive paths, as Terraform's state files have them.
-/// Records omit these paths. Objects that cannot be decoded stay as they are, and are reported.
+/// Adds the attributes that schemas make sensitive to each object's sensitive paths, as Terraform's
+/// state files have them. Records omit these paths. Objects that cannot be decoded stay as they
+/// are, and are reported.
 pub async fn mark_sensitive_by_schema(providers: &dyn Providers, state: &mut State) -> Diagnostics {
     let (shown, diagnostics) = shown_state(providers, state).await;
     for decoded in shown.instances {

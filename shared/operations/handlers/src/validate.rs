@@ -86,7 +86,8 @@ async fn run_stages(
             check_records(saved, reading, others).iter().any(Verdict::is_reject)
         });
         if conceal_overtaken(&mut replanning, saved, recorded) && is_refused {
-            // The plan is refused anyway because its records have changed, and an error may quote a secret from one of them.
+            // The plan is refused anyway because its records have changed, and an error may quote a
+            // secret from one of them.
             errors = Diagnostics::new();
         }
         Some((replanning, errors))
@@ -160,7 +161,8 @@ pub(crate) fn with_ephemeral(saved: &SavedPlan, given: Variables) -> Cow<'_, Pla
     plan
 }
 
-/// Reads a plan's write set and read set again, and plans its changes again. The diagnostics are the errors behind a refusal.
+/// Reads a plan's write set and read set again, and plans its changes again. The diagnostics are
+/// the errors behind a refusal.
 pub(crate) async fn replan(
     engine: &Context,
     saved: &SavedPlan,

@@ -24,7 +24,8 @@ pub fn check_environment(name: &str) -> Result<(), String> {
     }
 }
 
-/// Whether Terraform reads a variable file of this name in the root module's directory without being asked to.
+/// Whether Terraform reads a variable file of this name in the root module's directory without
+/// being asked to.
 pub fn is_loaded_automatically(file_name: &str) -> bool {
     let stem = file_name.trim_end_matches(".json").strip_suffix(".tfvars");
     stem.is_some_and(|stem| stem == "terraform" || stem.ends_with(".auto"))
@@ -46,8 +47,9 @@ pub(crate) fn listed(names: &[String]) -> Result<BTreeSet<String>, String> {
     }
 }
 
-/// The environments that have a directory or at least one file of the entry, and those paths. An environment that lacks another of its
-/// files still counts, so that its runs fail instead of the estate disappearing.
+/// The environments that have a directory or at least one file of the entry, and those paths. An
+/// environment that lacks another of its files still counts, so that its runs fail instead of the
+/// estate disappearing.
 pub(crate) fn found(
     entry: &Entry,
     files: &dyn FileSystem,
@@ -95,8 +97,8 @@ pub(crate) fn found(
     }
 }
 
-/// Each name that makes `pattern` the path of something of this kind, with that path. Only valid names of environments match, so hidden
-/// files and copies such as `prod copy.tfvars` do not.
+/// Each name that makes `pattern` the path of something of this kind, with that path. Only valid
+/// names of environments match, so hidden files and copies such as `prod copy.tfvars` do not.
 fn matches(
     pattern: &str,
     kind: FileKind,

@@ -18,7 +18,8 @@ pub const PLACEHOLDER: &str = "{env}";
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct EstateTable {
     pub name: String,
-    /// The name of the `[estates.NAME]` table that defines the estate, if that table covers several environments.
+    /// The name of the `[estates.NAME]` table that defines the estate, if that table covers several
+    /// environments.
     pub pattern: Option<String>,
     /// The value of `{env}` in the table that defines the estate.
     pub environment: Option<String>,
@@ -53,7 +54,8 @@ pub struct EstateTable {
 }
 
 impl EstateTable {
-    /// Whether programs change the estate's checkout before it is loaded, so that the committed files do not show what it uses.
+    /// Whether programs change the estate's checkout before it is loaded, so that the committed
+    /// files do not show what it uses.
     pub fn is_prepared(&self) -> bool {
         self.prepare.is_some() || self.terragrunt
     }
@@ -90,12 +92,13 @@ impl EstateTable {
     }
 }
 
-/// An `[estates.NAME]` table as it is written. It defines one estate, defines one for each environment, or overrides some settings of
-/// one environment.
+/// An `[estates.NAME]` table as it is written. It defines one estate, defines one for each
+/// environment, or overrides some settings of one environment.
 #[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Entry {
-    /// The root module, relative to `plumb.toml`. Required, unless the table changes one estate of a table with `{env}`.
+    /// The root module, relative to `plumb.toml`. Required, unless the table changes one estate of
+    /// a table with `{env}`.
     pub(crate) directory: Option<String>,
     /// The [environments](docs/reference/settings.md#environments) of a name with `{env}`.
     pub(crate) environments: Option<Vec<String>>,
@@ -105,19 +108,24 @@ pub struct Entry {
     var_files: Option<Vec<String>>,
     /// Files like those of `-backend-config=FILE`, relative to `directory`.
     backend_files: Option<Vec<String>>,
-    /// Settings like those of `-backend-config=NAME=VALUE`, which override the files. Keep credentials out of both.
+    /// Settings like those of `-backend-config=NAME=VALUE`, which override the files. Keep
+    /// credentials out of both.
     #[serde(default)]
     backend_config: BTreeMap<String, String>,
-    /// Estates whose outputs it reads. A deployment [applies them first](docs/concepts/rollouts.md#dependencies).
+    /// Estates whose outputs it reads. A deployment
+    /// [applies them first](docs/concepts/rollouts.md#dependencies).
     depends_on: Option<Vec<String>>,
-    /// The command of `deployment.toml` that [prepares its checkout](docs/guides/programs.md#prepare-the-checkout).
+    /// The command of `deployment.toml` that
+    /// [prepares its checkout](docs/guides/programs.md#prepare-the-checkout).
     prepare: Option<String>,
-    /// Whether a deployment [runs Terragrunt](docs/guides/terragrunt.md#in-a-deployment) in `directory`.
+    /// Whether a deployment [runs Terragrunt](docs/guides/terragrunt.md#in-a-deployment) in
+    /// `directory`.
     terragrunt: Option<bool>,
-    /// When `plumb serve` [checks it for drift](docs/guides/drift-checks.md), as `rate(…)` or `cron(…)`, unless `deployment.toml`
-    /// has a schedule for it.
+    /// When `plumb serve` [checks it for drift](docs/guides/drift-checks.md), as `rate(…)` or
+    /// `cron(…)`, unless `deployment.toml` has a schedule for it.
     schedule: Option<String>,
-    /// Has no effect. Set [approval rules](docs/reference/deployment-toml.md#approvals) in `deployment.toml`.
+    /// Has no effect. Set [approval rules](docs/reference/deployment-toml.md#approvals) in
+    /// `deployment.toml`.
     #[schemars(extend("deprecated" = true))]
     approvals: Option<Approvals>,
     /// The policy that checks its plans.

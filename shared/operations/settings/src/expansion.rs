@@ -15,7 +15,8 @@ struct Expansion {
 }
 
 impl Project {
-    /// Moves `entries` to `estates`. Returns false if estates were left out, because they are found by their paths and there are no `files`.
+    /// Moves `entries` to `estates`. Returns false if estates were left out, because they are found
+    /// by their paths and there are no `files`.
     pub(crate) fn define_estates(
         &mut self,
         files: Option<&dyn FileSystem>,

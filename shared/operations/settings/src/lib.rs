@@ -1,11 +1,13 @@
 //! `plumb.toml`, which configures a project's stores and estates.
 //!
-//! The file is in the estates' directory or an ancestor of it. Unknown keys are errors, because a misspelt security setting would
-//! otherwise be silently ignored.
+//! The file is in the estates' directory or an ancestor of it. Unknown keys are errors, because a
+//! misspelt security setting would otherwise be silently ignored.
 //!
-//! The comments in types that derive `JsonSchema` are for users: they become `docs/reference/plumb-toml.md` and the file's schema.
+//! The comments in types that derive `JsonSchema` are for users: they become
+//! `docs/reference/plumb-toml.md` and the file's schema.
 //!
-//! This crate is internal: its interface may change in any release. `operations` re-exports the stable items.
+//! This crate is internal: its interface may change in any release. `operations` re-exports the
+//! stable items.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 

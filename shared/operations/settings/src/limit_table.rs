@@ -26,7 +26,8 @@ pub(crate) struct Written {
     provider: Option<String>,
     /// Types of resources and data sources, in which `*` matches any text. Defaults to all types.
     types: Option<Vec<String>>,
-    /// The most calls at once. It never raises [the concurrency](docs/reference/providers.md#concurrency).
+    /// The most calls at once. It never raises
+    /// [the concurrency](docs/reference/providers.md#concurrency).
     concurrency: Option<NonZeroUsize>,
     /// The most calls that start in a second.
     calls_per_second: Option<NonZeroU32>,

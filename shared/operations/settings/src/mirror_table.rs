@@ -11,8 +11,8 @@ use std::path::PathBuf;
 const FORMS: &str =
     r#""backend", or a table with exactly one of path = FILE and s3 = { bucket, key }"#;
 
-/// The location of an estate's state mirror. At most one field is set. With neither, which is written `mirror = "backend"`, the
-/// mirror is the state in the estate's own backend.
+/// The location of an estate's state mirror. At most one field is set. With neither, which is
+/// written `mirror = "backend"`, the mirror is the state in the estate's own backend.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct MirrorTable {
     /// A file, relative to the estate's directory.

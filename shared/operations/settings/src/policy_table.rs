@@ -17,8 +17,9 @@ const QUERY: &str = "data.plumbline.deny";
 #[serde(deny_unknown_fields)]
 #[schemars(title = "Policy")]
 pub struct PolicyTable {
-    /// A program and its arguments. To object, it prints one objection on each line (at most 1 MB) and fails. It runs in the
-    /// directory of `plumb.toml`, with only `PATH`, `LD_LIBRARY_PATH`, `LANG`, `LC_ALL`, `TZ` and `TMPDIR`.
+    /// A program and its arguments. To object, it prints one objection on each line (at most 1 MB)
+    /// and fails. It runs in the directory of `plumb.toml`, with only `PATH`, `LD_LIBRARY_PATH`,
+    /// `LANG`, `LC_ALL`, `TZ` and `TMPDIR`.
     #[serde(default)]
     pub command: Vec<String>,
     /// An Open Policy Agent bundle.
@@ -39,8 +40,8 @@ pub struct OpaTable {
     pub program: String,
     /// The bundle: a directory, or a file from `opa build`.
     pub bundle: PathBuf,
-    /// It must give a set or list of objections, or a boolean that is true to object. An objection is a string, or an object with
-    /// `msg` and an optional `address`. An undefined result fails.
+    /// It must give a set or list of objections, or a boolean that is true to object. An objection
+    /// is a string, or an object with `msg` and an optional `address`. An undefined result fails.
     #[serde(default = "query")]
     pub query: String,
 }

@@ -24,19 +24,22 @@ use std::path::PathBuf;
 pub struct Project {
     /// The store for records: one of `dir`, `s3` and `kubernetes`.
     pub store: StoreTable,
-    /// The store for plans and source archives, if they are not kept with the records: `dir` or `s3`. A Kubernetes store needs one.
+    /// The store for plans and source archives, if they are not kept with the records: `dir` or
+    /// `s3`. A Kubernetes store needs one.
     pub artifacts: Option<ArtifactsTable>,
     /// The store in the bucket of an `s3` backend, which is used if `store` is not set.
     pub backend_store: BackendStoreTable,
     /// The settings of saved plans.
     pub plans: Plans,
-    /// Has no effect. Set [approval rules](docs/reference/deployment-toml.md#approvals) in `deployment.toml`.
+    /// Has no effect. Set [approval rules](docs/reference/deployment-toml.md#approvals) in
+    /// `deployment.toml`.
     #[schemars(extend("deprecated" = true))]
     pub approvals: Option<Approvals>,
-    /// The timeouts of [transactions](docs/internals/protocol.md). Everyone who works on an estate must use the same values.
+    /// The timeouts of [transactions](docs/internals/protocol.md). Everyone who works on an estate
+    /// must use the same values.
     pub transactions: Transactions,
-    /// [How long a provider call may take](docs/reference/durations.md#durations), by resource type or action type: `aws_db_instance
-    /// = "40m"`.
+    /// [How long a provider call may take](docs/reference/durations.md#durations), by resource type
+    /// or action type: `aws_db_instance = "40m"`.
     #[serde(deserialize_with = "durations_by_type")]
     #[schemars(with = "BTreeMap<String, crate::duration::Seconds>")]
     pub durations: DurationSettings,
@@ -53,18 +56,20 @@ pub struct Project {
     /// The estates, which [`Project::parse`] makes from `entries`.
     #[serde(skip)]
     pub estates: BTreeMap<String, EstateTable>,
-    /// The files and directories whose names gave the values of `{env}`, relative to `plumb.toml`. A copy of the repository needs all of
-    /// them to define the same estates.
+    /// The files and directories whose names gave the values of `{env}`, relative to `plumb.toml`.
+    /// A copy of the repository needs all of them to define the same estates.
     #[serde(skip)]
     pub matched_paths: BTreeSet<PathBuf>,
 }
 
 impl Project {
-    /// Parses a `plumb.toml`, and applies the overrides among the environment `variables`. Paths in `files` are relative to its folder.
-    /// Without `files`, estates whose environments are found by their paths are left out.
+    /// Parses a `plumb.toml`, and applies the overrides among the environment `variables`. Paths in
+    /// `files` are relative to its folder. Without `files`, estates whose environments are found by
+    /// their paths are left out.
     ///
     /// # Errors
-    /// If a setting is invalid, or two tables define the same estate. An error in the file includes its position, if that is known.
+    /// If a setting is invalid, or two tables define the same estate. An error in the file includes
+    /// its position, if that is known.
     pub fn parse<'v>(
         text: &str,
         variables: impl IntoIterator<Item = (&'v str, &'v str)>,
@@ -87,7 +92,8 @@ impl Project {
         Ok(project)
     }
 
-    /// Whether a `plumb.toml`, or a variable that overrides it, has a `store` table. An empty `[store.dir]` counts.
+    /// Whether a `plumb.toml`, or a variable that overrides it, has a `store` table. An empty
+    /// `[store.dir]` counts.
     pub fn names_store<'v>(
         text: &str,
         variables: impl IntoIterator<Item = (&'v str, &'v str)>,

@@ -87,8 +87,8 @@ pub struct S3Table {
 pub struct KubernetesTable {
     /// The namespace, which has to exist.
     pub namespace: String,
-    /// The kubeconfig file, relative to `plumb.toml`. Defaults to the first file in `KUBECONFIG`, then `~/.kube/config`, then the
-    /// Pod's service account.
+    /// The kubeconfig file, relative to `plumb.toml`. Defaults to the first file in `KUBECONFIG`,
+    /// then `~/.kube/config`, then the Pod's service account.
     pub kubeconfig: Option<PathBuf>,
     /// The kubeconfig context to use.
     pub context: Option<String>,
@@ -119,13 +119,16 @@ pub enum ArtifactsTable {
 pub struct LanguageTable {
     /// Whether `required_version` goes unchecked in all modules. Newer syntax is still refused.
     pub ignore_required_version: bool,
-    /// Whether configurations follow Terraform or OpenTofu. By default it is [detected](docs/reference/opentofu.md).
+    /// Whether configurations follow Terraform or OpenTofu. By default it is
+    /// [detected](docs/reference/opentofu.md).
     #[schemars(with = "Option<String>", extend("enum" = ["terraform", "opentofu"]))]
     pub dialect: Option<language::Dialect>,
-    /// More types of [data source with effects](docs/reference/saved-plans.md#data-sources-with-effects), which a saved plan reads
-    /// only while planning.
+    /// More types of
+    /// [data source with effects](docs/reference/saved-plans.md#data-sources-with-effects), which a
+    /// saved plan reads only while planning.
     pub read_once: Vec<String>,
-    /// Types of data source that validation reads again although that has effects, such as `external`. `read_once` takes precedence.
+    /// Types of data source that validation reads again although that has effects, such as
+    /// `external`. `read_once` takes precedence.
     pub read_again: Vec<String>,
 }
 
@@ -135,10 +138,12 @@ pub struct LanguageTable {
 pub struct Plans {
     /// How long a saved plan stays valid.
     pub expiry: Seconds,
-    /// The ARN or alias of the AWS KMS HMAC key that [signs plans](docs/reference/saved-plans.md#the-plan-key). By default, the key
-    /// is kept in a shared store, or else in `.plumb/key`.
+    /// The ARN or alias of the AWS KMS HMAC key that
+    /// [signs plans](docs/reference/saved-plans.md#the-plan-key). By default, the key is kept in a
+    /// shared store, or else in `.plumb/key`.
     pub hmac_key: Option<String>,
-    /// [Which instances a plan reads](docs/concepts/refresh-changed.md), unless the estate or `-refresh` says otherwise.
+    /// [Which instances a plan reads](docs/concepts/refresh-changed.md), unless the estate or
+    /// `-refresh` says otherwise.
     pub refresh: Refresh,
     /// The maximum time since an instance was last read for a plan to skip it.
     pub refresh_max_age: Seconds,
@@ -186,7 +191,8 @@ pub struct Approvals {
     pub required: bool,
     /// Whether the author of a change may approve it.
     pub author_may_approve: bool,
-    /// Whether [an approving review](docs/concepts/review-once.md) of a pull request approves the changes that its comment showed.
+    /// Whether [an approving review](docs/concepts/review-once.md) of a pull request approves the
+    /// changes that its comment showed.
     pub by_review: bool,
 }
 
@@ -201,7 +207,8 @@ impl Default for Approvals {
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Transactions {
-    /// How long a dead or disconnected apply counts as running; more than twice `skew`. A directory store uses an OS lock instead.
+    /// How long a dead or disconnected apply counts as running; more than twice `skew`. A directory
+    /// store uses an OS lock instead.
     pub lease: Seconds,
     /// How long a request may still take effect after its sender has died.
     #[serde(deserialize_with = "zero_or_more", serialize_with = "with_unit")]

@@ -1,4 +1,5 @@
-//! Places where state is kept: record stores, Terraform's backends, remote state and the state mirror.
+//! Places where state is kept: record stores, Terraform's backends, remote state and the state
+//! mirror.
 
 pub mod remote_state;
 pub mod state_source;

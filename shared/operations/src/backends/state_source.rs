@@ -1,4 +1,5 @@
-//! Decides which state a command uses: the estate's records, or the state that Terraform keeps for the same configuration.
+//! Decides which state a command uses: the estate's records, or the state that Terraform keeps for
+//! the same configuration.
 
 pub use backends::error::StateSourceError;
 pub use backends::state_source::StateSource;
@@ -27,7 +28,8 @@ pub struct TerraformState {
 }
 
 impl TerraformState {
-    /// Sends no request. `name` is the estate's, and `files` resolves the paths of the `local` backend.
+    /// Sends no request. `name` is the estate's, and `files` resolves the paths of the `local`
+    /// backend.
     pub fn new(
         backend: BackendSettings,
         workspace: WorkspaceName,
@@ -52,8 +54,8 @@ impl TerraformState {
         TerraformState { state, backend, workspace, new_resolver }
     }
 
-    /// The source for a command that only shows state. Terraform's state is not read if the estate has records. `estate` is `None`
-    /// if its store does not exist.
+    /// The source for a command that only shows state. Terraform's state is not read if the estate
+    /// has records. `estate` is `None` if its store does not exist.
     ///
     /// # Errors
     /// If the records cannot be read.
@@ -73,7 +75,8 @@ impl TerraformState {
         self.state.for_planning(estate, new_estate).await
     }
 
-    /// Declares that the records replace Terraform's state as it is now. Does nothing if that state cannot be read.
+    /// Declares that the records replace Terraform's state as it is now. Does nothing if that state
+    /// cannot be read.
     ///
     /// # Errors
     /// If the records cannot be read or written.
@@ -81,7 +84,8 @@ impl TerraformState {
         self.state.supersede(estate).await
     }
 
-    /// The location and estate of the records next to a state in S3, if there are any and this identity may read them.
+    /// The location and estate of the records next to a state in S3, if there are any and this
+    /// identity may read them.
     ///
     /// # Errors
     /// If the bucket cannot be read.

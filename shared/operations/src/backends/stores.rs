@@ -26,7 +26,8 @@ pub struct Stores {
 }
 
 impl Stores {
-    /// Opens the stores next to a workspace's state in the bucket of an `s3` backend. Sends no request.
+    /// Opens the stores next to a workspace's state in the bucket of an `s3` backend. Sends no
+    /// request.
     ///
     /// # Errors
     /// If the state's key is too long, or `allow_insecure` names no setting of a bucket.

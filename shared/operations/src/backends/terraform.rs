@@ -30,7 +30,8 @@ impl BackendReader {
     /// The timeout for a response.
     pub const PATIENCE: Duration = working::BackendReader::TIMEOUT;
 
-    /// Whether states in this type of backend can be read, locked and written. A `cloud` block has the type `cloud`.
+    /// Whether states in this type of backend can be read, locked and written. A `cloud` block has
+    /// the type `cloud`.
     pub fn supports(kind: &str) -> bool {
         working::BackendReader::supports(kind)
     }

@@ -15,13 +15,14 @@ pub struct ProjectFile {
     pub project: Project,
     /// The definition of each estate of the project.
     pub definitions: BTreeMap<String, EstateDefinition>,
-    /// The files and directories whose names gave the values of `{env}`, relative to `plumb.toml`. A copy of the repository needs all of
-    /// them to define the same estates.
+    /// The files and directories whose names gave the values of `{env}`, relative to `plumb.toml`.
+    /// A copy of the repository needs all of them to define the same estates.
     pub matched_paths: BTreeSet<PathBuf>,
 }
 
 impl ProjectFile {
-    /// Parses a `plumb.toml`, and applies the overrides among the environment `variables`. Paths in `files` are relative to its folder.
+    /// Parses a `plumb.toml`, and applies the overrides among the environment `variables`. Paths in
+    /// `files` are relative to its folder.
     ///
     /// # Errors
     /// If a setting is invalid, or two entries define the same estate.
@@ -49,7 +50,8 @@ impl ProjectFile {
 #[allow(missing_docs, reason = "a comment would only repeat the name")]
 pub struct EstateDefinition {
     pub name: String,
-    /// The name of the `[estates.NAME]` table that defines the estate, if that table covers several environments.
+    /// The name of the `[estates.NAME]` table that defines the estate, if that table covers several
+    /// environments.
     pub pattern: Option<String>,
     /// The value of `{env}` in the entry that defines the estate.
     pub environment: Option<String>,
@@ -79,7 +81,8 @@ impl EstateDefinition {
         }
     }
 
-    /// Whether programs change the estate's checkout before it is loaded, so that the committed files do not show what it uses.
+    /// Whether programs change the estate's checkout before it is loaded, so that the committed
+    /// files do not show what it uses.
     pub fn is_prepared(&self) -> bool {
         self.prepare.is_some() || self.terragrunt
     }
@@ -89,8 +92,8 @@ impl EstateDefinition {
         !self.backend_files.is_empty() || !self.backend_config.is_empty()
     }
 
-    /// The settings that complete a backend block. `kind` is the block's type, or `None` if the root module has no block. Paths in
-    /// `files` are relative to the estate's directory.
+    /// The settings that complete a backend block. `kind` is the block's type, or `None` if the
+    /// root module has no block. Paths in `files` are relative to the estate's directory.
     ///
     /// # Errors
     /// If a file is unreadable or invalid, or there are settings and no block.

@@ -1,4 +1,5 @@
-//! The released forms of a project and of its estates, which have fewer settings than the working ones.
+//! The released forms of a project and of its estates, which have fewer settings than the working
+//! ones.
 
 use super::duration::durations_by_type;
 use super::{
@@ -73,7 +74,8 @@ pub struct SelectedEstate {
 }
 
 impl Project {
-    /// Whether a `plumb.toml`, or a variable that overrides it, has a `store` table. An empty `[store.dir]` counts.
+    /// Whether a `plumb.toml`, or a variable that overrides it, has a `store` table. An empty
+    /// `[store.dir]` counts.
     pub fn names_store<'v>(
         text: &str,
         variables: impl IntoIterator<Item = (&'v str, &'v str)>,
@@ -81,8 +83,9 @@ impl Project {
         working::Project::names_store(text, variables)
     }
 
-    /// Parses a `plumb.toml`, and applies the overrides among the environment `variables`. Estates whose
-    /// environments are found by their files are left out; [`ProjectFile::parse`](super::ProjectFile::parse) includes them.
+    /// Parses a `plumb.toml`, and applies the overrides among the environment `variables`. Estates
+    /// whose environments are found by their files are left out;
+    /// [`ProjectFile::parse`](super::ProjectFile::parse) includes them.
     ///
     /// # Errors
     /// If a setting is invalid. An error in the file includes its position, if that is known.

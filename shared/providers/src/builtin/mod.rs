@@ -18,8 +18,8 @@ use std::sync::Arc;
 use values::Value;
 use values::address::ProviderAddress;
 
-/// The builtin provider: `terraform_data`, `data "terraform_remote_state"`, and functions that convert between values
-/// and HCL text. It creates no remote objects.
+/// The builtin provider: `terraform_data`, `data "terraform_remote_state"`, and functions that
+/// convert between values and HCL text. It creates no remote objects.
 pub struct BuiltinProvider {
     address: ProviderAddress,
     schema: Arc<ProviderSchema>,
@@ -28,7 +28,8 @@ pub struct BuiltinProvider {
 }
 
 impl BuiltinProvider {
-    /// `random` generates the ids of `terraform_data`. Without `remote_states`, reading any remote state is an error.
+    /// `random` generates the ids of `terraform_data`. Without `remote_states`, reading any remote
+    /// state is an error.
     pub fn new(
         random: Arc<dyn Random>,
         remote_states: Option<Arc<dyn RemoteStateReader>>,

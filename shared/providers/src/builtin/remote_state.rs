@@ -139,7 +139,8 @@ pub(super) async fn read(
         None => BTreeMap::new(),
     };
     let warning = match answer {
-        // The marks tell the engine which outputs to hide. It removes them before the configuration sees the values.
+        // The marks tell the engine which outputs to hide. It removes them before the configuration
+        // sees the values.
         Ok((found, warning)) => {
             outputs.extend(found);
             warning

@@ -1,7 +1,8 @@
-//! Caches facts about a provider package that are costly to compute: its schema, and the checksum of its files.
+//! Caches facts about a provider package that are costly to compute: its schema, and the checksum
+//! of its files.
 //!
-//! Every entry carries a checksum over its key and content. One that is damaged, or was written for another key or in
-//! another format, counts as absent and is written again.
+//! Every entry carries a checksum over its key and content. One that is damaged, or was written for
+//! another key or in another format, counts as absent and is written again.
 
 mod directory;
 
@@ -12,14 +13,16 @@ use aws_lc_rs::digest::{Context, SHA256, SHA256_OUTPUT_LEN};
 use bytes::Bytes;
 use std::sync::Arc;
 
-/// Part of every cache key. Increment the last number when the format of an entry changes, for example if the protocol's
-/// messages do.
+/// Part of every cache key. Increment the last number when the format of an entry changes, for
+/// example if the protocol's messages do.
 const FORMAT: &str = "plumbline 0.1.0 cache 1\n";
 
-/// Storage for cache entries. Anyone who can write to it can forge a package's cached schema or checksum.
+/// Storage for cache entries. Anyone who can write to it can forge a package's cached schema or
+/// checksum.
 #[async_trait]
 pub trait CacheStore: Send + Sync {
-    /// The entry with this name, which is a plain file name. `None` if it is absent or cannot be read.
+    /// The entry with this name, which is a plain file name. `None` if it is absent or cannot be
+    /// read.
     async fn get(&self, name: &str) -> Option<Bytes>;
 
     /// Replaces an entry. A failure only costs time later, so it is not reported.

@@ -20,7 +20,8 @@ const MAX_REDIRECTS: usize = 10;
 /// A client that verifies servers against the system's root certificates, or against given ones.
 #[derive(Clone, Debug)]
 pub struct HttpsClient {
-    /// The client, or why it cannot be built. It is built on first use, so offline work needs no root certificates.
+    /// The client, or why it cannot be built. It is built on first use, so offline work needs no
+    /// root certificates.
     client: Arc<OnceLock<Result<Client, String>>>,
     /// The servers to trust, instead of those that the system trusts.
     trust: Option<Trust>,
@@ -57,8 +58,8 @@ enum Plain {
 }
 
 impl HttpsClient {
-    /// `patience` is the timeout for each response's headers, and again for its body. For a download, it applies to
-    /// each part of the body instead of the whole.
+    /// `patience` is the timeout for each response's headers, and again for its body. For a
+    /// download, it applies to each part of the body instead of the whole.
     pub fn new(patience: Duration) -> HttpsClient {
         HttpsClient {
             client: Arc::default(),
@@ -83,15 +84,15 @@ impl HttpsClient {
         HttpsClient { client: Arc::default(), proxies, ..self }
     }
 
-    /// Also allows plain HTTP for requests without credentials. Use it for content whose checksum is known, or that its
-    /// owner publishes over HTTP.
+    /// Also allows plain HTTP for requests without credentials. Use it for content whose checksum
+    /// is known, or that its owner publishes over HTTP.
     #[must_use]
     pub fn with_plain_http(self) -> HttpsClient {
         HttpsClient { plain: Plain::WithoutSecrets, ..self }
     }
 
-    /// Forbids plain HTTP, even to this machine. Use it for URLs that others choose, so that a redirect cannot reach a
-    /// local service.
+    /// Forbids plain HTTP, even to this machine. Use it for URLs that others choose, so that a
+    /// redirect cannot reach a local service.
     #[must_use]
     pub fn https_only(self) -> HttpsClient {
         HttpsClient { plain: Plain::Nowhere, ..self }
@@ -136,7 +137,8 @@ impl HttpsClient {
         if let Some(identity) = &self.identity {
             config.client_auth_cert_resolver = Arc::new(SingleCertAndKey::from(identity.clone()));
         }
-        // Redirects are followed in `head`, which drops every header that could hold a secret. reqwest drops only a few.
+        // Redirects are followed in `head`, which drops every header that could hold a secret.
+        // reqwest drops only a few.
         let builder =
             Client::builder().tls_backend_preconfigured(config).redirect(redirect::Policy::none());
         self.proxies.configure(builder).build().map_err(io::Error::other)
@@ -236,7 +238,8 @@ impl HttpsClient {
     }
 }
 
-/// Whether a header may be sent to another host or over plain HTTP. Any other header could hold credentials.
+/// Whether a header may be sent to another host or over plain HTTP. Any other header could hold
+/// credentials.
 fn is_harmless(name: &HeaderName) -> bool {
     *name == ACCEPT || *name == USER_AGENT
 }

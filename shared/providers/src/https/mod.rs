@@ -27,9 +27,9 @@ use url::Url;
 /// Sends requests.
 #[async_trait]
 pub trait Https: Send + Sync {
-    /// Sends a request and returns a response of at most `limit` bytes. Redirects of GET requests are followed, but
-    /// headers that could hold credentials go only to the first host. The response's extensions include
-    /// [`AnsweredFrom`] if it is known.
+    /// Sends a request and returns a response of at most `limit` bytes. Redirects of GET requests
+    /// are followed, but headers that could hold credentials go only to the first host. The
+    /// response's extensions include [`AnsweredFrom`] if it is known.
     ///
     /// # Errors
     /// If no acceptable response arrived. An HTTP error status is not an error here.
@@ -39,8 +39,8 @@ pub trait Https: Send + Sync {
         limit: u64,
     ) -> Result<Response<Bytes>, HttpsError>;
 
-    /// Like [`Https::send`], but streams a successful response's body to `into` and returns its length. After an error,
-    /// discard whatever was written.
+    /// Like [`Https::send`], but streams a successful response's body to `into` and returns its
+    /// length. After an error, discard whatever was written.
     ///
     /// # Errors
     /// The same as for [`Https::send`], and if writing fails.
@@ -65,7 +65,8 @@ pub trait Https: Send + Sync {
     }
 }
 
-/// Formats a URL for display, without its user name, password and query, any of which may be secret.
+/// Formats a URL for display, without its user name, password and query, any of which may be
+/// secret.
 pub fn shown(url: &Url) -> String {
     let mut url = url.clone();
     // This fails only for URLs that cannot have credentials.

@@ -39,7 +39,8 @@ enum Exception {
         address: IpAddr,
         port: Option<u16>,
     },
-    /// Matches all hosts that end in `suffix`, which starts with a dot, and the domain itself if `itself` is set.
+    /// Matches all hosts that end in `suffix`, which starts with a dot, and the domain itself if
+    /// `itself` is set.
     Domain {
         suffix: String,
         itself: bool,
@@ -59,9 +60,9 @@ impl Proxies {
     pub const VARIABLES: [&'static str; 6] =
         ["HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy", "NO_PROXY", "no_proxy"];
 
-    /// Reads `HTTPS_PROXY` for `https:` URLs, `HTTP_PROXY` for `http:` URLs, and `NO_PROXY` for hosts to reach
-    /// directly, or their lower-case forms. This machine is always reached directly. An invalid proxy is an error only
-    /// once it would be used.
+    /// Reads `HTTPS_PROXY` for `https:` URLs, `HTTP_PROXY` for `http:` URLs, and `NO_PROXY` for
+    /// hosts to reach directly, or their lower-case forms. This machine is always reached directly.
+    /// An invalid proxy is an error only once it would be used.
     pub fn of_environment(variable: impl Fn(&str) -> Option<String>) -> Proxies {
         let set = |name: &str| {
             let value = variable(name).filter(|value| !value.is_empty());
@@ -91,7 +92,8 @@ impl Proxies {
         named.as_ref().map(Some).map_err(|why| &**why)
     }
 
-    /// The URL of the proxy for an address, for other HTTP clients. It includes the proxy's password, so do not show it.
+    /// The URL of the proxy for an address, for other HTTP clients. It includes the proxy's
+    /// password, so do not show it.
     ///
     /// # Errors
     /// If the variable that applies to the address is invalid.
@@ -99,8 +101,8 @@ impl Proxies {
         Ok(self.of(address)?.map(|proxy| proxy.url.clone()))
     }
 
-    /// Makes a client use the proxies that [`Proxies::of`] chooses, and no others. reqwest's own rules for `NO_PROXY` differ from
-    /// Terraform's.
+    /// Makes a client use the proxies that [`Proxies::of`] chooses, and no others. reqwest's own
+    /// rules for `NO_PROXY` differ from Terraform's.
     pub(super) fn configure(&self, builder: ClientBuilder) -> ClientBuilder {
         let mut builder = builder.no_proxy();
         for (scheme, named) in [("https", &self.https), ("http", &self.http)] {

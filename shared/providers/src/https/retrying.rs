@@ -5,7 +5,8 @@ use bytes::Bytes;
 use http::{HeaderMap, Request, Response, StatusCode};
 use retries::{Idempotent, Retries, Transient};
 
-/// The retries that a request gets: all of them only if its method is safe, or it has the extension [`Idempotent`].
+/// The retries that a request gets: all of them only if its method is safe, or it has the extension
+/// [`Idempotent`].
 pub fn retries_of(https: &dyn Https, request: &Request<Bytes>) -> Retries {
     let is_idempotent =
         request.method().is_safe() || request.extensions().get::<Idempotent>().is_some();
@@ -13,7 +14,8 @@ pub fn retries_of(https: &dyn Https, request: &Request<Bytes>) -> Retries {
     retries.with_first_pause(https.first_pause())
 }
 
-/// The transient failure that a response reports, if any. `code` is the error code of an AWS service.
+/// The transient failure that a response reports, if any. `code` is the error code of an AWS
+/// service.
 pub fn failure_of(
     status: StatusCode,
     code: Option<&str>,

@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use values::address::ProviderAddress;
 
-/// The parts of the CLI configuration (`~/.terraformrc`, `~/.terraform.d/*.tfrc` and `*.tfrc.json`) that concern
-/// providers and registry hosts.
+/// The parts of the CLI configuration (`~/.terraformrc`, `~/.terraform.d/*.tfrc` and `*.tfrc.json`)
+/// that concern providers and registry hosts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CliConfig {
     /// Where to install providers from, in order; `None` without a `provider_installation` block.
@@ -20,8 +20,8 @@ pub struct CliConfig {
     pub running: BTreeMap<ProviderAddress, RunningPlugin>,
     /// Where packages are kept to be shared between working directories.
     pub plugin_cache_dir: Option<PathBuf>,
-    /// Whether a cached package may be used without a lock file entry, although the new entry then covers only this
-    /// platform.
+    /// Whether a cached package may be used without a lock file entry, although the new entry then
+    /// covers only this platform.
     pub plugin_cache_may_break_dependency_lock_file: bool,
     /// The API tokens of hosts.
     pub credentials: Credentials,
@@ -117,8 +117,8 @@ impl InstallationMethod {
 }
 
 impl CliConfig {
-    /// Reads a CLI configuration, in HCL or in JSON. Settings that concern neither providers nor hosts
-    /// are skipped.
+    /// Reads a CLI configuration, in HCL or in JSON. Settings that concern neither providers nor
+    /// hosts are skipped.
     ///
     /// # Errors
     /// If the configuration is invalid. The error has the line number.
@@ -199,7 +199,8 @@ impl CliConfig {
         Ok(())
     }
 
-    /// Merges in another file's settings. If both set something, `other` wins, except for the plugin cache directory.
+    /// Merges in another file's settings. If both set something, `other` wins, except for the
+    /// plugin cache directory.
     ///
     /// # Errors
     /// If both have a `provider_installation` block, or they name different credentials helpers.
@@ -311,7 +312,8 @@ fn credentials_helper(block: &Item) -> Result<HelperSettings, ParseError> {
     })
 }
 
-/// The services of a host that are given as URLs. `login.v1` has a block of settings instead, and is skipped.
+/// The services of a host that are given as URLs. `login.v1` has a block of settings instead, and
+/// is skipped.
 fn services(host: &Item) -> Result<BTreeMap<String, String>, ParseError> {
     let services = host.member("services")?.map(Item::members).transpose()?.unwrap_or_default();
     let addressed = services.into_iter().filter(|service| service.members().is_err());

@@ -1,6 +1,7 @@
 //! The paths that an archive's entries have once they are unpacked.
 
-/// The name of the file. Terraform uses the bytes as they are, and many programs write UTF-8 without declaring it.
+/// The name of the file. Terraform uses the bytes as they are, and many programs write UTF-8
+/// without declaring it.
 pub(super) fn file_name(name: &[u8], declared: &str) -> String {
     str::from_utf8(name).unwrap_or(declared).to_owned()
 }

@@ -8,8 +8,8 @@ use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-/// A checksum of a provider package, as written in lock files: `h1:` for a package's files, packed or not, `zh:` for
-/// the archive itself.
+/// A checksum of a provider package, as written in lock files: `h1:` for a package's files, packed
+/// or not, `zh:` for the archive itself.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct PackageHash(String);
 
@@ -29,8 +29,8 @@ impl PackageHash {
         digests.collect::<io::Result<_>>().map(PackageHash::of_digests)
     }
 
-    /// `h1:` of an archive. It equals that of the unpacked files, unless the archive has directory entries, which
-    /// Terraform also counts.
+    /// `h1:` of an archive. It equals that of the unpacked files, unless the archive has directory
+    /// entries, which Terraform also counts.
     ///
     /// # Errors
     /// If the archive cannot be read.
@@ -43,8 +43,8 @@ impl PackageHash {
         digests.collect::<io::Result<_>>().map(PackageHash::of_digests)
     }
 
-    /// The `h1:` checksum that an archive's files will have once they are unpacked. `init` writes this one to the lock
-    /// file.
+    /// The `h1:` checksum that an archive's files will have once they are unpacked. `init` writes
+    /// this one to the lock file.
     ///
     /// # Errors
     /// If the archive cannot be read.

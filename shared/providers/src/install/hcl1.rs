@@ -1,7 +1,8 @@
 //! Parses HCL 1 and its JSON form, in which the CLI configuration is written.
 //!
-//! It has no expressions, line breaks are not significant, and a block is a value: `a "b" { c = 1 }` is
-//! `a = { b = { c = 1 } }`. Errors never quote a value, because it may be a token.
+//! It has no expressions, line breaks are not significant, and a block is a value:
+//! `a "b" { c = 1 }` is `a = { b = { c = 1 } }`. Errors never quote a value, because it may be a
+//! token.
 
 /// How deeply values may be nested.
 const DEPTH: usize = 32;

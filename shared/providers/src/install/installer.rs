@@ -17,8 +17,8 @@ use values::address::ProviderAddress;
 pub struct Installer {
     /// The installation methods, development overrides and plugin cache.
     pub config: CliConfig,
-    /// The mirrors to search, in order, if the CLI configuration has no installation methods. A provider that is in one
-    /// of them is not looked up in its registry.
+    /// The mirrors to search, in order, if the CLI configuration has no installation methods. A
+    /// provider that is in one of them is not looked up in its registry.
     pub implied_mirrors: Vec<PathBuf>,
     /// Where packages go: `.terraform/providers`.
     pub directory: PathBuf,
@@ -47,11 +47,11 @@ pub enum InstallMode {
     /// Locked versions are kept, and their packages must match the locked checksums.
     #[default]
     Locked,
-    /// The newest versions are chosen. If such a version is already locked, its package must still match the locked
-    /// checksums.
+    /// The newest versions are chosen. If such a version is already locked, its package must still
+    /// match the locked checksums.
     Upgrade,
-    /// Locked versions are kept. Their packages are not compared with the lock file, and their checksums are added to
-    /// it.
+    /// Locked versions are kept. Their packages are not compared with the lock file, and their
+    /// checksums are added to it.
     RecordChecksums,
 }
 
@@ -65,8 +65,8 @@ struct Chosen<'a> {
 }
 
 impl Installer {
-    /// Installs the missing providers. Returns the new lock file's content, without providers that are no longer
-    /// required.
+    /// Installs the missing providers. Returns the new lock file's content, without providers that
+    /// are no longer required.
     ///
     /// # Errors
     /// One error for each provider that failed. The others are still installed.

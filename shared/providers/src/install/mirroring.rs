@@ -1,5 +1,5 @@
-//! Builds a mirror in a directory: package archives, and the index files that let a web server offer it as a network
-//! mirror.
+//! Builds a mirror in a directory: package archives, and the index files that let a web server
+//! offer it as a network mirror.
 
 use super::blocking::blocking;
 use super::error::InstallError;
@@ -37,7 +37,8 @@ impl Installer {
     /// Adds a version's archive to a mirror, replacing any existing one.
     ///
     /// # Errors
-    /// If the archive cannot be fetched or does not match its published checksum. The mirror is then unchanged.
+    /// If the archive cannot be fetched or does not match its published checksum. The mirror is
+    /// then unchanged.
     pub async fn mirror_package(
         &self,
         mirror: &Path,

@@ -48,12 +48,14 @@ pub enum PackageError {
 }
 
 impl ProviderPackages {
-    /// Whether a provider has a development override or is already running, and so needs no lock entry or package.
+    /// Whether a provider has a development override or is already running, and so needs no lock
+    /// entry or package.
     pub fn is_under_development(&self, provider: &ProviderAddress) -> bool {
         self.dev_overrides.contains_key(provider) || self.running.contains_key(provider)
     }
 
-    /// Whether a provider's package directory exists. [`ProviderPackages::verified`] checks its content.
+    /// Whether a provider's package directory exists. [`ProviderPackages::verified`] checks its
+    /// content.
     pub fn is_present(&self, provider: &ProviderAddress) -> bool {
         if provider.is_builtin() || self.is_under_development(provider) {
             return true;
@@ -64,8 +66,8 @@ impl ProviderPackages {
         })
     }
 
-    /// Finds a provider's package and verifies it. This reads the whole package, so do not call it for every start, or
-    /// on a thread that must not block.
+    /// Finds a provider's package and verifies it. This reads the whole package, so do not call it
+    /// for every start, or on a thread that must not block.
     ///
     /// # Errors
     /// If the package is missing, does not match the lock file, or cannot be read.
@@ -73,8 +75,8 @@ impl ProviderPackages {
         self.verified_with(provider, None)
     }
 
-    /// Like [`Self::verified`], given the checksum of the files in the [locked directory](Self::locked_directory) if it is
-    /// known.
+    /// Like [`Self::verified`], given the checksum of the files in the
+    /// [locked directory](Self::locked_directory) if it is known.
     pub(crate) fn verified_with(
         &self,
         provider: &ProviderAddress,

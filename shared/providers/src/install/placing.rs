@@ -1,5 +1,6 @@
-//! Installs one package: fetches it, verifies it, unpacks it into a staging directory, and renames it into place. A
-//! crash therefore leaves a complete package or none. Disk I/O runs on blocking threads.
+//! Installs one package: fetches it, verifies it, unpacks it into a staging directory, and renames
+//! it into place. A crash therefore leaves a complete package or none. Disk I/O runs on blocking
+//! threads.
 
 use super::archive::{ArchiveFile, ArchiveSource, PackageArchive, PackageLimits, UnpackError};
 use super::blocking::blocking;
@@ -52,8 +53,8 @@ impl Placing<'_> {
         layout::package_directory(self.root, self.provider, self.version, self.platform)
     }
 
-    /// The checksum of the installed package. Returns `None` if it is missing, unreadable or has no program, and so
-    /// must be installed again.
+    /// The checksum of the installed package. Returns `None` if it is missing, unreadable or has no
+    /// program, and so must be installed again.
     pub(super) async fn installed_hash(&self) -> Option<PackageHash> {
         let target = self.target();
         if !target.is_dir() || layout::executable(&target, self.provider).is_err() {
@@ -62,8 +63,8 @@ impl Placing<'_> {
         self.hash_of(target).await.ok()
     }
 
-    /// Installs a package, replacing any existing one. It must match its source's checksum, and one of `allowed` unless
-    /// that is empty.
+    /// Installs a package, replacing any existing one. It must match its source's checksum, and one
+    /// of `allowed` unless that is empty.
     pub(super) async fn place(
         &self,
         location: &PackageLocation,
@@ -132,7 +133,8 @@ impl Placing<'_> {
         PackageArchive::open(source, self.limits).await.map_err(|error| self.unpack_error(error))
     }
 
-    /// Unpacks and verifies an archive. Its programs become executable only if it is the expected package and is `allowed`.
+    /// Unpacks and verifies an archive. Its programs become executable only if it is the expected
+    /// package and is `allowed`.
     pub(super) async fn stage(
         &self,
         staging: &Staging,
@@ -152,7 +154,8 @@ impl Placing<'_> {
         self.accept(files, checksums.files).await
     }
 
-    /// Makes the programs of a package executable, once its files are known to have the checksum `hash`.
+    /// Makes the programs of a package executable, once its files are known to have the checksum
+    /// `hash`.
     pub(super) async fn accept(
         &self,
         files: Unverified,
@@ -269,8 +272,8 @@ pub(super) enum FetchFailure {
     Download(DownloadError),
 }
 
-/// Downloads an archive to a file. Each retry starts from the beginning. No token is sent, because registries and mirrors can name any
-/// host.
+/// Downloads an archive to a file. Each retry starts from the beginning. No token is sent, because
+/// registries and mirrors can name any host.
 pub(super) async fn fetch(
     network: Option<&Network>,
     url: &url::Url,
@@ -324,7 +327,8 @@ fn replace(target: &Path, package: &Path, hash: &PackageHash) -> io::Result<()> 
     let mut again = true;
     loop {
         let Err(error) = std::fs::rename(package, target) else { return Ok(()) };
-        // In a shared cache, another process may already have installed the same package, and may be running it.
+        // In a shared cache, another process may already have installed the same package, and may
+        // be running it.
         if PackageHash::of_directory(target).is_ok_and(|there| there == *hash) {
             return Ok(());
         }

@@ -1,5 +1,5 @@
-//! Staging directories, in which packages are assembled next to their final location. Each is removed on drop or, if
-//! its process was killed, when the next one is created.
+//! Staging directories, in which packages are assembled next to their final location. Each is
+//! removed on drop or, if its process was killed, when the next one is created.
 
 use std::fs::{self, File, TryLockError};
 use std::io;
@@ -20,7 +20,8 @@ pub(super) struct Staging {
 }
 
 impl Staging {
-    /// Creates a staging directory in `parent`, creating that if necessary, and removes abandoned ones.
+    /// Creates a staging directory in `parent`, creating that if necessary, and removes abandoned
+    /// ones.
     ///
     /// # Errors
     /// If the directory cannot be created.

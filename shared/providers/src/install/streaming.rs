@@ -1,4 +1,5 @@
-//! Installs locked packages straight from their archives, which are neither stored nor held in memory.
+//! Installs locked packages straight from their archives, which are neither stored nor held in
+//! memory.
 
 use super::archive::{ArchiveSource, PackageArchive, PackageLimits};
 use super::error::InstallError;
@@ -24,13 +25,14 @@ pub struct StreamingInstaller {
     /// The largest package that is accepted.
     pub limits: PackageLimits,
     /// Receives the checksum of each installed package. Pass the same store to
-    /// [`InstalledProviders::with_checksum_store`](crate::InstalledProviders::with_checksum_store), so that the package is not
-    /// hashed again.
+    /// [`InstalledProviders::with_checksum_store`](crate::InstalledProviders::with_checksum_store),
+    /// so that the package is not hashed again.
     pub checksums: Arc<dyn CacheStore>,
 }
 
 impl StreamingInstaller {
-    /// Whether the locked package is in place and has not changed since it was hashed. This reads none of its content.
+    /// Whether the locked package is in place and has not changed since it was hashed. This reads
+    /// none of its content.
     pub async fn is_installed(&self, provider: &ProviderAddress, lock: &ProviderLock) -> bool {
         let directory = self.placing(provider, lock).target();
         let hash = remembered_hash(self.checksums.clone(), &directory).await;
@@ -50,8 +52,9 @@ impl StreamingInstaller {
         self.placing(provider, lock).open(Box::new(source)).await
     }
 
-    /// Removes the installed package of the locked version. Then reads, unpacks and hashes the archive in one pass, and moves its
-    /// files into place if the lock has their checksum or the archive's. Returns the checksum of the files.
+    /// Removes the installed package of the locked version. Then reads, unpacks and hashes the
+    /// archive in one pass, and moves its files into place if the lock has their checksum or the
+    /// archive's. Returns the checksum of the files.
     ///
     /// # Errors
     /// If the source fails, or the archive is not the locked package. None of its files remain.
@@ -71,7 +74,8 @@ impl StreamingInstaller {
         self.finish(&placing, package).await
     }
 
-    /// Verifies an archive against the lock, and writes its content to `to` in parts. Nothing is installed.
+    /// Verifies an archive against the lock, and writes its content to `to` in parts. Nothing is
+    /// installed.
     #[doc(hidden)]
     pub async fn split(
         &self,
@@ -85,8 +89,8 @@ impl StreamingInstaller {
         if list.matches(lock) { Ok(list) } else { Err(placing.lock_mismatch_error()) }
     }
 
-    /// Like [`Self::install`], from what [`Self::split`] has written. `source` may be untrusted, but **`list` must be authentic**,
-    /// because only it ties the parts to the lock's checksums.
+    /// Like [`Self::install`], from what [`Self::split`] has written. `source` may be untrusted,
+    /// but **`list` must be authentic**, because only it ties the parts to the lock's checksums.
     #[doc(hidden)]
     pub async fn install_parts(
         &self,

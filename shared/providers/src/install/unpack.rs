@@ -24,8 +24,8 @@ pub(super) struct Checksums {
     pub(super) files: PackageHash,
     /// The `zh:` checksum of the archive.
     pub(super) archive: PackageHash,
-    /// Other `h1:` checksums: that of the archive's entries, which counts directories as Terraform does, and those that earlier
-    /// versions of Plumbline computed from the declared names.
+    /// Other `h1:` checksums: that of the archive's entries, which counts directories as Terraform
+    /// does, and those that earlier versions of Plumbline computed from the declared names.
     others: [PackageHash; 3],
 }
 
@@ -91,7 +91,8 @@ impl Unverified {
 /// Unpacks and hashes an archive in one pass, into a directory that it creates.
 ///
 /// # Errors
-/// If the archive is not a valid package, or files cannot be written. Files already written are not removed.
+/// If the archive is not a valid package, or files cannot be written. Files already written are not
+/// removed.
 pub(super) async fn unpack(
     archive: PackageArchive<'_>,
     directory: PathBuf,

@@ -1,5 +1,5 @@
-//! Caches the checksum of an unpacked package, keyed by its files' metadata, so that an unchanged package is hashed
-//! only once.
+//! Caches the checksum of an unpacked package, keyed by its files' metadata, so that an unchanged
+//! package is hashed only once.
 
 use super::hash::{PackageHash, package_files};
 use crate::cache::{CacheEntry, CacheStore};
@@ -20,8 +20,8 @@ pub(crate) struct VerifiedPackages {
     pub(crate) started: Timestamp,
 }
 
-/// Every file of a package with its device, inode, size and times. No process can set the change time, and every write,
-/// rename and link moves it.
+/// Every file of a package with its device, inode, size and times. No process can set the change
+/// time, and every write, rename and link moves it.
 #[derive(PartialEq)]
 struct FileIdentities {
     listing: String,
@@ -32,8 +32,8 @@ struct FileIdentities {
 }
 
 impl VerifiedPackages {
-    /// The checksum of the package in `directory`. A cached one is used only if `locked` accepts it, so a mismatch is
-    /// always confirmed by hashing the files.
+    /// The checksum of the package in `directory`. A cached one is used only if `locked` accepts
+    /// it, so a mismatch is always confirmed by hashing the files.
     pub(crate) async fn hash(
         &self,
         directory: &Path,
@@ -66,13 +66,13 @@ async fn read_hash(entry: &CacheEntry) -> Option<PackageHash> {
     str::from_utf8(&entry.read().await?).ok()?.parse().ok()
 }
 
-/// A package that was hashed while it was written to a staging directory. Renaming that directory does not change the identity
-/// of its files.
+/// A package that was hashed while it was written to a staging directory. Renaming that directory
+/// does not change the identity of its files.
 pub(super) struct MovedPackage(FileIdentities);
 
 impl MovedPackage {
-    /// Reads the files' metadata before they are moved, so that the checksum is never cached for other files at
-    /// `target`.
+    /// Reads the files' metadata before they are moved, so that the checksum is never cached for
+    /// other files at `target`.
     pub(super) async fn before_move(staged: &Path, target: &Path) -> io::Result<MovedPackage> {
         let target = target.to_owned();
         let identify = move |staged: &Path| {
@@ -84,8 +84,8 @@ impl MovedPackage {
         off_runtime(staged, identify).await.map(MovedPackage)
     }
 
-    /// Caches the checksum. It first waits for the file system's clock to advance, so that any later write gives a file
-    /// a different change time.
+    /// Caches the checksum. It first waits for the file system's clock to advance, so that any
+    /// later write gives a file a different change time.
     pub(super) async fn remember(self, store: Arc<dyn CacheStore>, hash: &PackageHash) {
         tokio::time::sleep(self.0.tick).await;
         self.0.entry(store).write(hash.as_str().as_bytes()).await;
@@ -120,8 +120,8 @@ impl FileIdentities {
     }
 }
 
-/// Two writes within one tick of the file system's clock leave the same change time. Some file systems tick every two
-/// seconds, the others at least every ten milliseconds.
+/// Two writes within one tick of the file system's clock leave the same change time. Some file
+/// systems tick every two seconds, the others at least every ten milliseconds.
 fn clock_tick(file: &Metadata) -> Duration {
     Duration::from_millis(if file.ctime_nsec() == 0 { 2_000 } else { 20 })
 }

@@ -1,4 +1,5 @@
-//! Moves writes to a second thread, so that a large file is hashed and stored while its next part is being decompressed.
+//! Moves writes to a second thread, so that a large file is hashed and stored while its next part
+//! is being decompressed.
 
 use std::io::{self, Write};
 use std::sync::mpsc::{SyncSender, sync_channel};

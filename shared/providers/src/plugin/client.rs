@@ -64,8 +64,8 @@ impl Client {
         }
     }
 
-    /// Makes a streaming call, and passes each message to `take` until that breaks with a result. Returns `None` if the
-    /// stream ends first.
+    /// Makes a streaming call, and passes each message to `take` until that breaks with a result.
+    /// Returns `None` if the stream ends first.
     pub(super) async fn listen<Q, A, T>(
         &self,
         method: &Method,

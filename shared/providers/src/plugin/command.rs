@@ -104,8 +104,8 @@ fn end(status: ExitStatus) -> CommandEnd {
 /// Passes output on line by line, until all writers have closed the pipe.
 async fn follow(mut reader: impl AsyncRead + Unpin, output: ShowLine<'_>) {
     let emit = |line: &[u8]| output(String::from_utf8_lossy(line).trim_end_matches('\r'));
-    // Hold back an incomplete UTF-8 character until the next read. Otherwise a secret that contains it would not be
-    // recognised and masked.
+    // Hold back an incomplete UTF-8 character until the next read. Otherwise a secret that contains
+    // it would not be recognised and masked.
     let emit_partial = |line: &mut Vec<u8>| {
         let invalid = line.utf8_chunks().last().map_or(0, |chunk| chunk.invalid().len());
         let rest = line.split_off(line.len() - invalid);

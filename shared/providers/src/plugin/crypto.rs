@@ -1,8 +1,9 @@
 //! TLS primitives for plugin connections that never use AWS-LC's random number generator.
 //!
-//! By default, AWS-LC seeds that generator from CPU jitter, which costs 0.1 seconds of CPU per process. Only a build setting turns
-//! this off, and `cargo install --git` does not apply it. Here, all randomness comes from the operating system, and ECDSA nonces
-//! are derived from the key and the message (RFC 6979). AWS-LC still does everything that needs no randomness.
+//! By default, AWS-LC seeds that generator from CPU jitter, which costs 0.1 seconds of CPU per
+//! process. Only a build setting turns this off, and `cargo install --git` does not apply it. Here,
+//! all randomness comes from the operating system, and ECDSA nonces are derived from the key and
+//! the message (RFC 6979). AWS-LC still does everything that needs no randomness.
 
 use aws_lc_rs::agreement::{self, PrivateKey, UnparsedPublicKey};
 use p256::ecdsa::signature::Signer as _;

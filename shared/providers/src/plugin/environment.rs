@@ -1,5 +1,6 @@
-//! The environment variables that are known to change a provider's behaviour. The protocol does not declare them, so they are
-//! recognised by name. Credentials are left out, because they change all the time.
+//! The environment variables that are known to change a provider's behaviour. The protocol does not
+//! declare them, so they are recognised by name. Credentials are left out, because they change all
+//! the time.
 
 use aws_lc_rs::digest::{Context, SHA256};
 use std::collections::BTreeMap;
@@ -8,7 +9,8 @@ use std::path::Path;
 use tracing::level_filters::LevelFilter;
 use values::address::ProviderAddress;
 
-/// Parts of the names of feature switches, which may change a schema, such as `ARM_FIVEPOINTZERO_BETA`.
+/// Parts of the names of feature switches, which may change a schema, such as
+/// `ARM_FIVEPOINTZERO_BETA`.
 pub(super) const FEATURE_SWITCHES: &[&str] =
     &["ALPHA", "BETA", "EXPERIMENT", "FEATURE", "PREVIEW", "PROVIDER", "TF_X_"];
 
@@ -32,8 +34,9 @@ pub(super) fn digest(environment: &[(OsString, OsString)], parts: &[&str]) -> St
     hex::encode(digest.finish())
 }
 
-/// Variables that keep a provider from logging what would be discarded. HashiCorp's SDKs log at the trace level by default,
-/// which takes over half of the time of a simple call. Nothing is set if the user has set any `TF_LOG` variable.
+/// Variables that keep a provider from logging what would be discarded. HashiCorp's SDKs log at the
+/// trace level by default, which takes over half of the time of a simple call. Nothing is set if
+/// the user has set any `TF_LOG` variable.
 pub(super) fn log_levels(
     environment: &[(OsString, OsString)],
     provider: &ProviderAddress,
@@ -47,8 +50,8 @@ pub(super) fn log_levels(
     ["TF_LOG_SDK", &own].map(|name| (name.into(), level.as_str().into())).into()
 }
 
-/// The size up to which a provider's program counts as small. Providers such as null, random and tls have about 30 MB; those of
-/// cloud platforms have 100 MB or more.
+/// The size up to which a provider's program counts as small. Providers such as null, random and
+/// tls have about 30 MB; those of cloud platforms have 100 MB or more.
 const SMALL_PROGRAM: u64 = 40 << 20;
 
 /// Makes a Go provider collect garbage less often, unless the user has configured the collector.

@@ -40,7 +40,8 @@ impl Default for PluginTimeouts {
     }
 }
 
-/// Starts and tracks plugins and provisioners' commands, so that none is orphaned if this process dies.
+/// Starts and tracks plugins and provisioners' commands, so that none is orphaned if this process
+/// dies.
 pub struct PluginHost {
     watchdog: Arc<Watchdog>,
     environment: Vec<(OsString, OsString)>,
@@ -51,7 +52,8 @@ pub struct PluginHost {
 }
 
 impl PluginHost {
-    /// Creates a host whose plugins and commands inherit `environment`. Plugins also get the handshake variables.
+    /// Creates a host whose plugins and commands inherit `environment`. Plugins also get the
+    /// handshake variables.
     pub fn new(
         watchdog: WatchdogCommand,
         environment: impl IntoIterator<Item = (OsString, OsString)>,
@@ -67,8 +69,8 @@ impl PluginHost {
         }
     }
 
-    /// Sets the plugins' working directory, usually the root module's, against which they resolve relative paths. Their
-    /// programs must then have absolute paths.
+    /// Sets the plugins' working directory, usually the root module's, against which they resolve
+    /// relative paths. Their programs must then have absolute paths.
     #[must_use]
     pub fn in_directory(mut self, directory: PathBuf) -> PluginHost {
         self.directory = Some(directory);
@@ -88,7 +90,8 @@ impl PluginHost {
         environment::digest(&self.environment, environment::FEATURE_SWITCHES)
     }
 
-    /// A digest of the environment variables that may supply defaults for a provider block, such as `AWS_REGION`.
+    /// A digest of the environment variables that may supply defaults for a provider block, such as
+    /// `AWS_REGION`.
     pub(crate) fn default_arguments(&self) -> String {
         environment::digest(&self.environment, environment::DEFAULT_ARGUMENTS)
     }

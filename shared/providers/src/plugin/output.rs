@@ -38,7 +38,8 @@ fn text(line: &[u8]) -> String {
     String::from_utf8_lossy(line).trim_end_matches('\r').into()
 }
 
-/// The part of a plugin's standard error that errors quote: the start of its crash report, or else the last lines.
+/// The part of a plugin's standard error that errors quote: the start of its crash report, or else
+/// the last lines.
 #[derive(Clone, Default)]
 pub(super) struct Tail(Arc<Mutex<VecDeque<String>>>);
 
@@ -66,8 +67,8 @@ fn starts_crash(text: &str) -> bool {
     CRASH_PREFIXES.iter().any(|prefix| text.starts_with(prefix))
 }
 
-/// The part of a [`Tail`] that says why a plugin ended during a call: its crash report, or its last line if it chose to exit. The
-/// rest is its debug log, which may hold secrets.
+/// The part of a [`Tail`] that says why a plugin ended during a call: its crash report, or its last
+/// line if it chose to exit. The rest is its debug log, which may hold secrets.
 pub(super) fn cause_of_exit(tail: &str, exit: ExitStatus) -> &str {
     match exit.code() {
         _ if starts_crash(tail) => tail,

@@ -22,8 +22,8 @@ impl PluginProvider {
         }
         let answer = self.request_schema().await?;
         if let Some(kept) = kept {
-            // The provider needs the call for its own initialization. Its response is ignored, because the schema is
-            // already decoded.
+            // The provider needs the call for its own initialization. Its response is ignored,
+            // because the schema is already decoded.
             return Ok(Response::ok(kept));
         }
         let mut found = diagnostics(answer.diagnostics.clone());

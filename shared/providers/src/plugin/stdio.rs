@@ -1,7 +1,7 @@
 //! Reads the `GRPCStdio` stream of a plugin into the log.
 //!
-//! After the handshake, a Go plugin redirects its standard output and standard error to pipes that only this stream
-//! drains. If the stream is not read, the plugin blocks as soon as a pipe is full.
+//! After the handshake, a Go plugin redirects its standard output and standard error to pipes that
+//! only this stream drains. If the stream is not read, the plugin blocks as soon as a pipe is full.
 
 use super::output::{self, Tail};
 use std::time::Duration;
@@ -41,7 +41,8 @@ impl StdioReader {
         tokio::spawn(async move {
             let (stdout, stdout_lines) = tokio::io::duplex(BUFFER);
             let (stderr, stderr_lines) = tokio::io::duplex(BUFFER);
-            // A crash is reported on the process's real standard error, so these lines stay out of the tail that errors quote.
+            // A crash is reported on the process's real standard error, so these lines stay out of
+            // the tail that errors quote.
             let tail = Tail::default();
             let (copied, (), ()) = tokio::join!(
                 copy(channel, stdout, stderr, &is_closing),

@@ -1,4 +1,5 @@
-//! A provider's schema as the cache keeps it: the provider's own responses, of which each type is decoded on first use.
+//! A provider's schema as the cache keeps it: the provider's own responses, of which each type is
+//! decoded on first use.
 
 use super::schema::{provider_schema, schema, with_identities};
 use super::tfplugin6 as wire;

@@ -45,8 +45,8 @@ impl Credentials {
         self.0.extend(other.0);
     }
 
-    /// Collects tokens from the environment: `TF_TOKEN_example_com` for `example.com`, with two underscores for a dash.
-    /// Variables that name no valid host are skipped.
+    /// Collects tokens from the environment: `TF_TOKEN_example_com` for `example.com`, with two
+    /// underscores for a dash. Variables that name no valid host are skipped.
     pub fn of_environment<'v>(
         variables: impl IntoIterator<Item = (&'v str, &'v str)>,
     ) -> Credentials {

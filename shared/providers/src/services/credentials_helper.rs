@@ -71,8 +71,9 @@ pub enum HelperError {
 }
 
 impl CredentialsHelper {
-    /// Finds the newest version of the helper in `directories`; earlier directories win ties. It will run with
-    /// `environment`. Use [`CredentialsHelper::program`] to check whether it was found.
+    /// Finds the newest version of the helper in `directories`; earlier directories win ties. It
+    /// will run with `environment`. Use [`CredentialsHelper::program`] to check whether it was
+    /// found.
     pub fn find(
         settings: HelperSettings,
         directories: Vec<PathBuf>,
@@ -215,7 +216,8 @@ fn files(directory: &Path) -> Vec<PathBuf> {
     files
 }
 
-/// Returns `None` if the file is not this helper's program. Otherwise returns the version in its name, if any.
+/// Returns `None` if the file is not this helper's program. Otherwise returns the version in its
+/// name, if any.
 fn version_of(file: &Path, name: &str) -> Option<Option<Version>> {
     let file = file.file_name()?.to_str()?.to_lowercase();
     let rest = file.strip_prefix(PROGRAM)?.strip_prefix(&name.to_lowercase())?;

@@ -65,7 +65,8 @@ impl Services {
         Services { netrc, ..self }
     }
 
-    /// Sets a host's service URLs instead of discovering them, as a `host` block of the CLI configuration does.
+    /// Sets a host's service URLs instead of discovering them, as a `host` block of the CLI
+    /// configuration does.
     ///
     /// # Errors
     /// Returns the host if it does not form a valid URL.
@@ -96,8 +97,8 @@ impl Services {
     pub fn https(&self) -> &Arc<dyn Https> {
         &self.https
     }
-    /// The token for a host: a configured one, or else the helper's, which is requested once for each host. As in
-    /// Terraform, a helper that is not installed has no tokens.
+    /// The token for a host: a configured one, or else the helper's, which is requested once for
+    /// each host. As in Terraform, a helper that is not installed has no tokens.
     ///
     /// # Errors
     /// If the helper fails.
@@ -135,8 +136,8 @@ impl Services {
         Retries::of_idempotent().with_first_pause(self.pause)
     }
 
-    /// The URL of a host's service, such as `providers.v1`. It ends with a slash, so that relative URLs resolve below
-    /// it.
+    /// The URL of a host's service, such as `providers.v1`. It ends with a slash, so that relative
+    /// URLs resolve below it.
     ///
     /// # Errors
     /// If discovery fails, or the host does not offer the service.

@@ -3,8 +3,8 @@ use std::str::FromStr;
 use std::sync::Arc;
 use url::Url;
 
-/// A host name, with its port unless that is the default. It is normalized to lower case and Punycode, so that two
-/// spellings of one host are equal.
+/// A host name, with its port unless that is the default. It is normalized to lower case and
+/// Punycode, so that two spellings of one host are equal.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct HostName(Arc<str>);
 

@@ -1,7 +1,7 @@
 //! Service discovery and credentials for registry hosts.
 //!
-//! A host lists its service URLs in `/.well-known/terraform.json`: `providers.v1` for a provider registry, `modules.v1`
-//! for a module registry.
+//! A host lists its service URLs in `/.well-known/terraform.json`: `providers.v1` for a provider
+//! registry, `modules.v1` for a module registry.
 
 mod credentials;
 mod credentials_helper;

@@ -45,11 +45,12 @@ fn request(url: &Url, token: Option<HeaderValue>) -> Result<Request<Bytes>, Http
 }
 
 impl Services {
-    /// Sends a GET request with the token of `host`, if it has one, even if the service's URL is on another host. A
-    /// transient failure is retried.
+    /// Sends a GET request with the token of `host`, if it has one, even if the service's URL is on
+    /// another host. A transient failure is retried.
     ///
     /// # Errors
-    /// If no response arrived, or the token cannot be obtained. An HTTP error status is not an error here.
+    /// If no response arrived, or the token cannot be obtained. An HTTP error status is not an
+    /// error here.
     pub async fn get(
         &self,
         url: &Url,
@@ -77,11 +78,12 @@ impl Services {
         Ok(Some(value))
     }
 
-    /// Downloads a URL to `into`. It sends no token, only the host's credentials from `.netrc`. It does not retry,
-    /// because the caller must first discard any partial output.
+    /// Downloads a URL to `into`. It sends no token, only the host's credentials from `.netrc`. It
+    /// does not retry, because the caller must first discard any partial output.
     ///
     /// # Errors
-    /// If no response arrived, it was interrupted, or writing fails. An HTTP error status is not an error here.
+    /// If no response arrived, it was interrupted, or writing fails. An HTTP error status is not an
+    /// error here.
     pub async fn download(
         &self,
         url: &Url,

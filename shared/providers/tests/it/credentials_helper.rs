@@ -39,8 +39,8 @@ impl Helpers {
     fn program(&self, name: &str, script: &str) {
         let path = self.path().join(name);
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
-        // Write it from another process. A file that is open for writing cannot be run, and any child that this process
-        // forks meanwhile would inherit the open file.
+        // Write it from another process. A file that is open for writing cannot be run, and any
+        // child that this process forks meanwhile would inherit the open file.
         let mut writer = Command::new("sh")
             .args(["-c", "cat > \"$0\" && chmod 755 \"$0\""])
             .arg(path)

@@ -60,7 +60,8 @@ fn a_subkey_needs_the_signing_flag_and_its_own_signature_of_the_binding() {
     let refused = verify(file!("rotated.sig"), key!("rotated-not-for-signing"));
     assert_eq!(refused, Err(SignatureError::Unbound));
 
-    // GnuPG puts the subkey's signature last in the unhashed area of the binding, which the primary key does not sign.
+    // GnuPG puts the subkey's signature last in the unhashed area of the binding, which the primary
+    // key does not sign.
     let mut bytes = unarmored(key!("rotated"));
     let binding = bytes.len() - packets(&bytes).last().unwrap().1.len() + 2;
     let length = |at: usize| usize::from(u16::from_be_bytes([bytes[at], bytes[at + 1]]));
@@ -198,8 +199,8 @@ fn no_changed_signature_holds_and_none_makes_it_panic() {
     }
 }
 
-/// Whether an octet is not protected by the signature: it is in the unhashed area, which repeats the issuer, or in a
-/// number's bit length, which is rounded to octets.
+/// Whether an octet is not protected by the signature: it is in the unhashed area, which repeats
+/// the issuer, or in a number's bit length, which is rounded to octets.
 fn proves_nothing(signature: &[u8], at: usize) -> bool {
     let two = |at: usize| usize::from(signature[at]) << 8 | usize::from(signature[at + 1]);
     let body = if signature[0] & 3 == 0 { 2 } else { 3 };

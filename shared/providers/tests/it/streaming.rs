@@ -21,7 +21,8 @@ const PROGRAM: &str = "terraform-provider-x_v1.0.0";
 const STORED: u16 = 0;
 const DEFLATED: u16 = 8;
 
-/// An archive as Go writes it: sizes and checksums follow the content, and only the central directory has the modes.
+/// An archive as Go writes it: sizes and checksums follow the content, and only the central
+/// directory has the modes.
 fn go_archive(files: &[(&str, u16, &[u8])]) -> Vec<u8> {
     let mut archive = Vec::new();
     let mut directory = Vec::new();
@@ -229,7 +230,8 @@ async fn a_source_that_fails_is_reported_as_such_and_leaves_nothing() {
     assert!(scene.files().is_empty());
 }
 
-/// An archive of one stored file, with the offsets of its content, its data descriptor and its central directory.
+/// An archive of one stored file, with the offsets of its content, its data descriptor and its
+/// central directory.
 fn one_file() -> (Vec<u8>, [usize; 3]) {
     let content = 30 + PROGRAM.len();
     (go_archive(&[(PROGRAM, STORED, b"a program")]), [content, content + 9, content + 9 + 16])
@@ -327,7 +329,8 @@ async fn entries_that_share_their_content_are_refused() {
     assert!(reason.to_string().contains("overlap"), "{reason}");
 }
 
-/// Info-ZIP and macOS write such names. Terraform takes them as they are, and the `zip` crate as code page 437.
+/// Info-ZIP and macOS write such names. Terraform takes them as they are, and the `zip` crate as
+/// code page 437.
 #[tokio::test]
 async fn a_name_in_undeclared_utf8_matches_the_checksums_of_both_readings() {
     let files = |name: &str| {
@@ -423,7 +426,8 @@ async fn change_every_byte(archive: Vec<u8>) {
             continue;
         };
         assert_eq!(hash, PackageHash::of_directory(&scene.package()).unwrap(), "byte {at}");
-        // The `zip` crate is stricter: it also rejects damage to fields that unpacking does not use.
+        // The `zip` crate is stricter: it also rejects damage to fields that unpacking does not
+        // use.
         if let Ok(expected) = PackageHash::of_archive(&scene.root.path().join("archive.zip")) {
             assert_eq!(hash, expected, "byte {at} of {}", archive.len());
             compared += 1;

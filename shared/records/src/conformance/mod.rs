@@ -26,7 +26,8 @@ pub struct Workload {
 }
 
 impl Workload {
-    /// The workload that a store must pass to conform. Its keys fill more than two pages of any store's listing.
+    /// The workload that a store must pass to conform. Its keys fill more than two pages of any
+    /// store's listing.
     pub const FULL: Self = Self { keys: 2_500, races: 20, increments_per_writer: 125 };
 
     /// Runs fewer rounds of the concurrent-writer checks.

@@ -266,7 +266,8 @@ async fn versions_never_come_back(subject: Subject<Store>) -> Outcome {
             store.delete(&key, &present).await?;
             present = Version::absent();
         }
-        // A resource can return to an earlier state, so the content repeats. A separate field makes each body unique.
+        // A resource can return to an earlier state, so the content repeats. A separate field makes
+        // each body unique.
         let body = Bytes::from(format!("{{\"content\": {}, \"write\": {round}}}", round % 2));
         present = store.put_if_version(&key, body, &present).await?;
         require!(seen.insert(present.clone()), "the version {present} came back in round {round}");

@@ -183,7 +183,8 @@ pub async fn first_contact(
     };
     match store.delete(sentinel, &version).await {
         Ok(()) => Err(refused),
-        // Another run has already changed the estate's first record (the sentinel), so it must stay.
+        // Another run has already changed the estate's first record (the sentinel), so it must
+        // stay.
         Err(error) if error.is_conflict() => Err(refused),
         Err(cause) => Err(ContractError::SentinelKept {
             refused: Box::new(refused),

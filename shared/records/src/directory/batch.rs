@@ -1,8 +1,8 @@
 //! Group commit: concurrent changes share one lock and one sync of each folder.
 //!
-//! Bodies are written and synced without the lock. Under the lock, each change is checked again and its file is renamed or removed.
-//! The folders are synced after the lock is released, and only then is a change reported as done. A batch is not atomic: each change
-//! succeeds or fails by itself.
+//! Bodies are written and synced without the lock. Under the lock, each change is checked again and
+//! its file is renamed or removed. The folders are synced after the lock is released, and only then
+//! is a change reported as done. A batch is not atomic: each change succeeds or fails by itself.
 
 use std::collections::BTreeSet;
 use std::fs::{self, DirBuilder, File};
@@ -110,8 +110,8 @@ fn prepare(root: &Root, next: impl FnMut() -> Option<Request>) -> Vec<Prepared> 
     }
 }
 
-/// Writes a request's body to a staged file, or responds at once if it fails or needs no change. Most conflicts are
-/// found here, before anything is written or locked.
+/// Writes a request's body to a staged file, or responds at once if it fails or needs no change.
+/// Most conflicts are found here, before anything is written or locked.
 fn stage(root: &Root, request: Request) -> Option<Prepared> {
     let result = match (request.change.check(), &request.change.edit) {
         (Ok(Need::Change), Edit::Remove) => return Some(Prepared { request, staged: None }),
@@ -196,7 +196,8 @@ impl Commit<'_> {
 
     /// Releases the lock, and makes the changed folders durable.
     fn sync(self) -> Result<(), (PathBuf, io::Error)> {
-        // Open the folders while the lock is held, because another process may remove an empty one afterwards.
+        // Open the folders while the lock is held, because another process may remove an empty one
+        // afterwards.
         let opened: Vec<_> =
             self.folders.into_iter().map(|path| (File::open(&path), path)).collect();
         drop(self.lock);

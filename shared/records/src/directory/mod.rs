@@ -55,15 +55,16 @@ pub enum Opening {
 /// locks/         one file per process lock that is held
 /// ```
 ///
-/// A body's version is the start of its SHA-256. A write goes to `staging/` and is synced, then renamed into place, and
-/// then its folder is synced. A crash therefore leaves either the old body or the new one. Any tool can read and copy
-/// the files. In a copy made during a write every body is complete, but the bodies may be from different moments. Only
-/// the owner has access (files 0600, folders 0700). In key segments, bytes other than `a-z`, `0-9`, `.`, `-`, `_` and
-/// `~` are written as `%hh`. A segment whose file name would exceed 255 bytes is refused.
+/// A body's version is the start of its SHA-256. A write goes to `staging/` and is synced, then
+/// renamed into place, and then its folder is synced. A crash therefore leaves either the old body
+/// or the new one. Any tool can read and copy the files. In a copy made during a write every body
+/// is complete, but the bodies may be from different moments. Only the owner has access (files
+/// 0600, folders 0700). In key segments, bytes other than `a-z`, `0-9`, `.`, `-`, `_` and `~` are
+/// written as `%hh`. A segment whose file name would exceed 255 bytes is refused.
 ///
-/// Clones are the same store, and their concurrent writes share syncs. Operations run on the blocking threads of the caller's
-/// Tokio runtime. The directory must be on one file system with advisory locks and atomic renames.
-/// Known network file systems are refused.
+/// Clones are the same store, and their concurrent writes share syncs. Operations run on the
+/// blocking threads of the caller's Tokio runtime. The directory must be on one file system with
+/// advisory locks and atomic renames. Known network file systems are refused.
 #[derive(Clone, Debug)]
 pub struct DirectoryStore {
     tree: Tree,
@@ -75,8 +76,8 @@ impl DirectoryStore {
     /// # Errors
     ///
     /// [`StoreError::RootMissing`] if the store does not exist and `opening` does not create it,
-    /// [`StoreError::UnsupportedLayout`] if it has another version's layout, and [`StoreError::Unsuitable`] if it is on
-    /// a network file system.
+    /// [`StoreError::UnsupportedLayout`] if it has another version's layout, and
+    /// [`StoreError::Unsuitable`] if it is on a network file system.
     pub async fn open(root: impl Into<PathBuf>, opening: Opening) -> Result<Self, StoreError> {
         let root = root.into();
         let at = root.clone();
@@ -86,8 +87,9 @@ impl DirectoryStore {
 
     /// Takes the lock `name`, or returns `None` if it is already held, in this process or another.
     ///
-    /// The lock is released when the guard is dropped or the process ends, even by `kill -9`. Taking a transaction's
-    /// lock therefore proves that no live process is working on that transaction.
+    /// The lock is released when the guard is dropped or the process ends, even by `kill -9`.
+    /// Taking a transaction's lock therefore proves that no live process is working on that
+    /// transaction.
     ///
     /// # Errors
     ///

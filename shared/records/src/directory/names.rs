@@ -1,9 +1,9 @@
 //! The mapping between keys and file names.
 //!
-//! Every segment but the last is a folder. The last is a file, with a suffix that no folder name has, so that `a` and
-//! `a/b` can both exist. The bytes `a-z 0-9 . - _ ~` are written as they are, and all others as `%hh`. This keeps names
-//! distinct on file systems that fold case or normalise Unicode. No name starts with a dot or contains a path
-//! separator.
+//! Every segment but the last is a folder. The last is a file, with a suffix that no folder name
+//! has, so that `a` and `a/b` can both exist. The bytes `a-z 0-9 . - _ ~` are written as they are,
+//! and all others as `%hh`. This keeps names distinct on file systems that fold case or normalise
+//! Unicode. No name starts with a dot or contains a path separator.
 
 use std::path::{Path, PathBuf};
 
@@ -82,9 +82,9 @@ pub(super) fn flat_name(key: &Key) -> Result<String, StoreError> {
     Ok(name)
 }
 
-/// Locates the keys that start with `prefix`. Returns the folder for the prefix's complete segments, those segments as
-/// text, and the rest of the prefix, which entries of that folder must start with. Returns `None` if no valid key has
-/// the prefix.
+/// Locates the keys that start with `prefix`. Returns the folder for the prefix's complete
+/// segments, those segments as text, and the rest of the prefix, which entries of that folder must
+/// start with. Returns `None` if no valid key has the prefix.
 pub(super) fn folder_of(prefix: &str, kind: Kind) -> Option<(PathBuf, &str, &str)> {
     let (whole, rest) = match prefix.rfind('/') {
         Some(slash) => prefix.split_at(slash + 1),
@@ -100,7 +100,8 @@ pub(super) fn folder_of(prefix: &str, kind: Kind) -> Option<(PathBuf, &str, &str
     Some((path, whole, rest))
 }
 
-/// Decodes a directory entry. Returns `None` for names that this store never creates, such as other programs' files.
+/// Decodes a directory entry. Returns `None` for names that this store never creates, such as other
+/// programs' files.
 pub(super) fn parse(name: &Path, is_folder: bool, kind: Kind) -> Option<Name> {
     let name = name.to_str()?;
     let stem = if is_folder { name } else { name.strip_suffix(kind.suffix())? };
@@ -128,7 +129,8 @@ fn folder_name(segment: &str, kind: Kind) -> String {
     }
 }
 
-/// Stored file names use lower-case hexadecimal digits, so `percent-encoding`, which writes upper case, cannot produce them.
+/// Stored file names use lower-case hexadecimal digits, so `percent-encoding`, which writes upper
+/// case, cannot produce them.
 fn encode(segment: &str) -> String {
     let mut name = String::with_capacity(segment.len() + 8);
     let last = segment.len().saturating_sub(1);

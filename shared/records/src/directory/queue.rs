@@ -1,4 +1,5 @@
-//! The queue of pending changes. One blocking thread at a time writes them, in [batches](super::batch).
+//! The queue of pending changes. One blocking thread at a time writes them, in
+//! [batches](super::batch).
 
 use std::collections::VecDeque;
 use std::io;
@@ -27,7 +28,8 @@ impl WriteQueue {
         Self { root, top, waiting: Mutex::new(None) }
     }
 
-    /// Returns when the change is durable or refused. Dropping the future does not withdraw the change.
+    /// Returns when the change is durable or refused. Dropping the future does not withdraw the
+    /// change.
     pub(super) async fn submit(self: &Arc<Self>, change: Change) -> Result<(), StoreError> {
         let (request, response) = Request::new(change);
         if self.push(request) {
@@ -82,8 +84,8 @@ impl Writer {
 }
 
 impl Drop for Writer {
-    /// If the writer panicked, or its runtime shut down before it started, the waiting changes fail and the next one starts a new
-    /// writer.
+    /// If the writer panicked, or its runtime shut down before it started, the waiting changes fail
+    /// and the next one starts a new writer.
     fn drop(&mut self) {
         if !self.finished {
             self.queue.lock().take();

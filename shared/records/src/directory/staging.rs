@@ -1,8 +1,8 @@
 //! Staged files, which are written completely before they get their final name.
 //!
-//! They have their own folder on the store's file system. Listings therefore never see them, and the leftovers of
-//! killed processes can be found without walking the store. Each file is locked while in use, so one that can be locked
-//! has been abandoned.
+//! They have their own folder on the store's file system. Listings therefore never see them, and
+//! the leftovers of killed processes can be found without walking the store. Each file is locked
+//! while in use, so one that can be locked has been abandoned.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write as _};
@@ -24,7 +24,8 @@ pub(super) struct Staged {
 }
 
 impl Staged {
-    /// Writes a body, without syncing it. The error kind `NotFound` means that the folder is missing.
+    /// Writes a body, without syncing it. The error kind `NotFound` means that the folder is
+    /// missing.
     pub(super) fn write(folder: &Path, body: &[u8]) -> Result<Self, StoreError> {
         let mut staged = Self::create(folder)?;
         let failed = |source| StoreError::io(FileOperation::Write, &staged.path, source);
@@ -32,7 +33,8 @@ impl Staged {
         Ok(staged)
     }
 
-    /// Hints that the body should go to disk now. Files that are then synced one after another share their metadata writes.
+    /// Hints that the body should go to disk now. Files that are then synced one after another
+    /// share their metadata writes.
     pub(super) fn start_writeback(&self) {
         operating_system::start_writeback(&self.file);
     }
@@ -46,8 +48,8 @@ impl Staged {
     fn create(folder: &Path) -> Result<Self, StoreError> {
         static NUMBER: AtomicU64 = AtomicU64::new(0);
         loop {
-            // Processes in different containers can share the store and have the same id. On a collision, try the next
-            // number.
+            // Processes in different containers can share the store and have the same id. On a
+            // collision, try the next number.
             let number = NUMBER.fetch_add(1, Ordering::Relaxed);
             let path = folder.join(format!("{}-{number}", std::process::id()));
             let opened =
@@ -84,7 +86,8 @@ impl Drop for Staged {
     }
 }
 
-/// Removes the staged files of dead processes. Errors are ignored, because leftovers only waste disk space.
+/// Removes the staged files of dead processes. Errors are ignored, because leftovers only waste
+/// disk space.
 pub(super) fn sweep(folder: &Path) {
     let Ok(entries) = fs::read_dir(folder) else { return };
     for entry in entries.flatten() {

@@ -13,8 +13,8 @@ use sha2::{Digest, Sha256};
 /// annotations, such a Secret still stays below etcd's request limit of 1.5 MiB.
 pub const MAX_STORED_SIZE: usize = 1024 * 1024;
 
-/// The maximum stored size of a record before an apply changes its resource. A quarter of the limit is reserved, so
-/// that the resulting state still fits.
+/// The maximum stored size of a record before an apply changes its resource. A quarter of the limit
+/// is reserved, so that the resulting state still fits.
 pub const MAX_CLAIMED_SIZE: usize = MAX_STORED_SIZE / 4 * 3;
 
 /// The maximum number of Secrets that one body is split over.

@@ -1,4 +1,5 @@
-//! The connection to a cluster. The caller supplies all settings; none are read from the environment.
+//! The connection to a cluster. The caller supplies all settings; none are read from the
+//! environment.
 
 #![allow(missing_docs, reason = "some names need no comment")]
 
@@ -29,14 +30,16 @@ pub enum ClusterAccess {
     },
     /// From inside a pod, with its mounted service account token and CA certificate.
     InCluster {
-        /// The API server's address, such as `https://10.0.0.1:443`. The default is `https://kubernetes.default.svc`.
+        /// The API server's address, such as `https://10.0.0.1:443`. The default is
+        /// `https://kubernetes.default.svc`.
         server: Option<String>,
     },
 }
 
 impl ClusterAccess {
-    /// Access from a pod to the API server in `KUBERNETES_SERVICE_HOST` and `KUBERNETES_SERVICE_PORT`. Unlike the DNS name, that
-    /// address also works without cluster DNS, and Kubernetes promises a valid certificate for it.
+    /// Access from a pod to the API server in `KUBERNETES_SERVICE_HOST` and
+    /// `KUBERNETES_SERVICE_PORT`. Unlike the DNS name, that address also works without cluster DNS,
+    /// and Kubernetes promises a valid certificate for it.
     pub fn in_pod(variable: impl Fn(&str) -> Option<String>) -> Self {
         let set = |name| variable(name).filter(|value| !value.is_empty());
         let address = set("KUBERNETES_SERVICE_HOST").zip(set("KUBERNETES_SERVICE_PORT"));
@@ -143,14 +146,15 @@ pub enum ClusterError {
         problem: String,
     },
 
-    /// The client cannot be created, because of its certificates, its keys or an unsupported kind of proxy.
+    /// The client cannot be created, because of its certificates, its keys or an unsupported kind
+    /// of proxy.
     #[error("cannot connect to {server}")]
     Client { server: String, source: Box<kube::Error> },
 }
 
 impl Cluster {
-    /// Reads the kubeconfig or service account, and creates a client. No request is sent yet, but a kubeconfig's
-    /// credential command may run.
+    /// Reads the kubeconfig or service account, and creates a client. No request is sent yet, but a
+    /// kubeconfig's credential command may run.
     ///
     /// # Errors
     /// If the files do not say how to reach the cluster.
@@ -158,8 +162,9 @@ impl Cluster {
         Self::connect_through(access, |_| Ok(None)).await
     }
 
-    /// Like [`Cluster::connect`], but uses the proxy that `proxy_for` returns for the API server's address. A kubeconfig's own
-    /// `proxy-url` takes precedence, and a pod always connects directly.
+    /// Like [`Cluster::connect`], but uses the proxy that `proxy_for` returns for the API server's
+    /// address. A kubeconfig's own `proxy-url` takes precedence, and a pod always connects
+    /// directly.
     ///
     /// # Errors
     /// If the files do not say how to reach the cluster, or `proxy_for` fails.
@@ -205,8 +210,8 @@ impl Cluster {
         }
     }
 
-    /// Creates a client from a server's address, its CA certificate in kubeconfig form (base64-encoded PEM), and a
-    /// bearer token.
+    /// Creates a client from a server's address, its CA certificate in kubeconfig form
+    /// (base64-encoded PEM), and a bearer token.
     ///
     /// # Errors
     /// If the address or the authority is invalid.

@@ -1,7 +1,8 @@
 //! Turns one context of a kubeconfig into a client configuration.
 //!
-//! kube has a function for this, but it reads the proxy variables from the process's environment. It compares `NO_PROXY` with the
-//! proxy's address instead of the cluster's, and fails on a list with an empty entry.
+//! kube has a function for this, but it reads the proxy variables from the process's environment.
+//! It compares `NO_PROXY` with the proxy's address instead of the cluster's, and fails on a list
+//! with an empty entry.
 
 use std::io;
 
@@ -10,7 +11,8 @@ use kube::config::{Cluster, ExecAuthCluster, Kubeconfig, KubeconfigError, LoadDa
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 
-/// The configuration of `context`, or of the current context. It has a proxy only if the cluster sets `proxy-url`.
+/// The configuration of `context`, or of the current context. It has a proxy only if the cluster
+/// sets `proxy-url`.
 pub(super) fn client_config(
     kubeconfig: Kubeconfig,
     context: Option<&str>,

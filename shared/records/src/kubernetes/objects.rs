@@ -121,8 +121,8 @@ impl ClusterObject {
         }
     }
 
-    /// Replaces the object if it still has the `resourceVersion` in `object`, or creates it if `object` has none.
-    /// Returns false if another writer changed it first.
+    /// Replaces the object if it still has the `resourceVersion` in `object`, or creates it if
+    /// `object` has none. Returns false if another writer changed it first.
     ///
     /// # Errors
     /// As [`ClusterObject::read`].

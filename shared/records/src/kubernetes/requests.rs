@@ -71,8 +71,8 @@ impl Requests {
         }
     }
 
-    /// Reads one page of the namespace's Secrets. Without a continuation token, starts a new listing of the latest
-    /// state.
+    /// Reads one page of the namespace's Secrets. Without a continuation token, starts a new
+    /// listing of the latest state.
     pub(super) async fn page(
         &self,
         limit: u32,
@@ -140,7 +140,8 @@ impl Requests {
         }
     }
 
-    /// Deletes a Secret if it still has this version. Returns the Secret if finalizers keep it alive.
+    /// Deletes a Secret if it still has this version. Returns the Secret if finalizers keep it
+    /// alive.
     pub(super) async fn delete(
         &self,
         name: &str,
@@ -159,8 +160,8 @@ impl Requests {
         }
     }
 
-    /// Deletes a part. No version is needed, because its name determines its content. Succeeds if the part does not
-    /// exist.
+    /// Deletes a part. No version is needed, because its name determines its content. Succeeds if
+    /// the part does not exist.
     pub(super) async fn delete_part(&self, name: &str) -> Result<(), StoreError> {
         let secrets = self.secrets();
         let params = DeleteParams::default();
@@ -196,8 +197,8 @@ impl Requests {
         }
     }
 
-    /// Converts a failure to a store error. The API server returns 403 both for a missing Role and for a denial by
-    /// admission control, so this queries the authorizer to distinguish them.
+    /// Converts a failure to a store error. The API server returns 403 both for a missing Role and
+    /// for a denial by admission control, so this queries the authorizer to distinguish them.
     pub(super) async fn explain(&self, verb: &'static str, failure: Failure) -> StoreError {
         let place = self.place.clone();
         let status = match failure {
@@ -230,12 +231,14 @@ impl Requests {
                         let reason = review.reason;
                         Refusal::NotAuthorized { verb, resource, reason, place }.into()
                     }
-                    // If the access review fails too, the denial could come from either RBAC or admission control.
+                    // If the access review fails too, the denial could come from either RBAC or
+                    // admission control.
                     Err(_) => self.service(verb, status),
                 }
             }
             404 if is_of_kind(&status, "namespaces") => self.missing(),
-            // An error that names a field is a bug in our request. One without a field comes from an admission policy.
+            // An error that names a field is a bug in our request. One without a field comes from
+            // an admission policy.
             422 if causes.iter().all(|cause| cause.field.is_empty()) => {
                 Refusal::AdmissionDenied { verb, answer: status.message.clone(), place }.into()
             }
@@ -284,8 +287,9 @@ pub(super) fn is_of_kind(status: &Status, kind: &str) -> bool {
         && status.details.as_ref().is_some_and(|details| details.kind == kind)
 }
 
-/// Whether a 409 is about another object than the Secret. Quota admission returns its own conflict when it loses a race to update
-/// a ResourceQuota. For a create, only the reason `AlreadyExists` means that the name is taken.
+/// Whether a 409 is about another object than the Secret. Quota admission returns its own conflict
+/// when it loses a race to update a ResourceQuota. For a create, only the reason `AlreadyExists`
+/// means that the name is taken.
 fn is_admission_conflict(verb: &str, status: &Status) -> bool {
     let of_quota = status.details.as_ref().is_some_and(|it| it.kind == "resourcequotas");
     status.code == 409 && (of_quota || (verb == "create" && status.reason != "AlreadyExists"))

@@ -43,8 +43,8 @@ pub(super) async fn answer<T>(
     }
 }
 
-/// Describes an authentication error without the credential command's output or arguments, which may contain
-/// credentials.
+/// Describes an authentication error without the credential command's output or arguments, which
+/// may contain credentials.
 pub(super) fn without_output(error: &AuthError) -> String {
     match error {
         AuthError::AuthExecRun { out, .. } => {

@@ -513,8 +513,8 @@ impl RecordStore for KubernetesStore {
         Ok(self.read_all(prefix).await?.into_iter().collect())
     }
 
-    /// A writer links a new part from its record right after creating it, unless the write fails. An old part that no
-    /// record refers to is therefore safe to delete.
+    /// A writer links a new part from its record right after creating it, unless the write fails.
+    /// An old part that no record refers to is therefore safe to delete.
     async fn sweep_leftovers(&self, before: i64) -> Result<usize, StoreError> {
         let old: Vec<String> = {
             let leftovers = self.leftovers();

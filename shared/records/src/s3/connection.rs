@@ -19,8 +19,8 @@ use crate::StoreError;
 
 /// A bucket with the clients to reach it. Clones share connections and everything else.
 ///
-/// The region, credentials, HTTP client and time come from the caller's SDK configuration. This crate does not read the
-/// environment.
+/// The region, credentials, HTTP client and time come from the caller's SDK configuration. This
+/// crate does not read the environment.
 #[derive(Clone)]
 pub struct S3Connection {
     settings: Arc<S3Settings>,
@@ -48,8 +48,8 @@ impl fmt::Debug for S3Connection {
 }
 
 /// The custom endpoint that the SDK would use for a service, if any. It can be set for that service
-/// (`AWS_ENDPOINT_URL_S3`, or `services` in a profile) or for all services. As in the SDK, an endpoint that was set in
-/// code takes precedence.
+/// (`AWS_ENDPOINT_URL_S3`, or `services` in a profile) or for all services. As in the SDK, an
+/// endpoint that was set in code takes precedence.
 fn endpoint_of(sdk: &SdkConfig, service: &str) -> Option<String> {
     let every_service = || sdk.endpoint_url().map(ToOwned::to_owned);
     if sdk.get_origin("endpoint_url").is_client_config() {
@@ -70,8 +70,9 @@ impl S3Connection {
     ///
     /// # Errors
     ///
-    /// [`StoreError::Unsuitable`] if the settings name something that cannot hold records, such as a multi-region
-    /// access point, and [`StoreError::Refused`] if a region is needed but none is configured.
+    /// [`StoreError::Unsuitable`] if the settings name something that cannot hold records, such as
+    /// a multi-region access point, and [`StoreError::Refused`] if a region is needed but none is
+    /// configured.
     pub fn new(settings: S3Settings, sdk: &SdkConfig) -> Result<Self, StoreError> {
         let settings = settings.checked()?;
         let endpoint = settings.endpoint.clone().or_else(|| endpoint_of(sdk, "S3"));
@@ -86,8 +87,9 @@ impl S3Connection {
             (None, Some(_)) => "us-east-1".to_owned(),
             (None, None) => return Err(no_region(&settings)),
         };
-        // This crate does its own retries. Before it repeats a conditional write it must check whether the first
-        // attempt succeeded, and a throttled response must slow down the other requests too.
+        // This crate does its own retries. Before it repeats a conditional write it must check
+        // whether the first attempt succeeded, and a throttled response must slow down the other
+        // requests too.
         let retries = RetryConfig::disabled();
         let timeouts = TimeoutConfig::builder()
             .connect_timeout(settings.timeouts.connect)
@@ -103,12 +105,14 @@ impl S3Connection {
         let mut kms = aws_sdk_kms::config::Builder::from(&sdk);
         let mut sts = aws_sdk_sts::config::Builder::from(&sdk);
         if endpoint.is_some() {
-            // Many S3-compatible servers reject the checksums that the SDK now sends with every request.
+            // Many S3-compatible servers reject the checksums that the SDK now sends with every
+            // request.
             s3 = s3
                 .request_checksum_calculation(RequestChecksumCalculation::WhenRequired)
                 .response_checksum_validation(ResponseChecksumValidation::WhenRequired);
         }
-        // Override an endpoint only if the settings have one. Otherwise keep the SDK configuration's.
+        // Override an endpoint only if the settings have one. Otherwise keep the SDK
+        // configuration's.
         if settings.endpoint.is_some() {
             s3.set_endpoint_url(settings.endpoint.clone());
         }
@@ -135,7 +139,8 @@ impl S3Connection {
         })
     }
 
-    /// Returns a connection for another prefix, which shares this one's clients and concurrency limit.
+    /// Returns a connection for another prefix, which shares this one's clients and concurrency
+    /// limit.
     ///
     /// # Errors
     ///
@@ -202,7 +207,8 @@ impl S3Connection {
         self.inner.s3.config().region().map(ToString::to_string)
     }
 
-    /// Whether the service has accepted a request with the expected owner, which proves that the owner is correct.
+    /// Whether the service has accepted a request with the expected owner, which proves that the
+    /// owner is correct.
     pub(crate) fn is_owner_confirmed(&self) -> bool {
         self.inner.owner_passed.load(Ordering::Relaxed)
     }

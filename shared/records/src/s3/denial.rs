@@ -1,7 +1,7 @@
 //! Parses the principal, action, resource and policy from an AWS access-denied message.
 //!
-//! AWS uses one error code for all denials, and gives the details only in the message. Only the documented message
-//! formats are parsed. Any other message counts as a denial without details.
+//! AWS uses one error code for all denials, and gives the details only in the message. Only the
+//! documented message formats are parsed. Any other message counts as a denial without details.
 
 use crate::service_refusal::{Blame, BlameKind, Denial, PolicyKind};
 
@@ -50,8 +50,8 @@ fn is_action(text: &str) -> bool {
     text.split_once(':').is_some_and(|(service, name)| letters(service) && letters(name))
 }
 
-/// Splits off a leading ARN, which may be quoted, from the rest of the text. An ARN is quoted if its object key
-/// contains spaces.
+/// Splits off a leading ARN, which may be quoted, from the rest of the text. An ARN is quoted if
+/// its object key contains spaces.
 fn resource(text: &str) -> (Option<&str>, &str) {
     if let Some(quoted) = text.strip_prefix('"') {
         return match quoted.split_once("\" ") {

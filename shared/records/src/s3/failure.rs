@@ -1,10 +1,11 @@
 //! Converts a failed request to a store error that names its cause.
 //!
-//! The error code decides if there is one. Details that AWS gives only in the message, such as the denying policy, are
-//! parsed in `denial`. An unrecognized message gives the same cause with less detail, never a different cause.
+//! The error code decides if there is one. Details that AWS gives only in the message, such as the
+//! denying policy, are parsed in `denial`. An unrecognized message gives the same cause with less
+//! detail, never a different cause.
 //!
-//! KMS causes are checked first, because S3 also relays the errors of KMS. A denial on the key must not be reported as
-//! a denial on the bucket, or as a wrong bucket owner.
+//! KMS causes are checked first, because S3 also relays the errors of KMS. A denial on the key must
+//! not be reported as a denial on the bucket, or as a wrong bucket owner.
 
 use std::error::Error as StdError;
 use std::fmt;
@@ -37,8 +38,8 @@ pub(crate) struct Request<'a> {
 
 /// Builds the store error for a failure that will not be retried.
 ///
-/// Callers handle missing keys and conflicts first. Those reach this function only if they are unexpected for the
-/// operation.
+/// Callers handle missing keys and conflicts first. Those reach this function only if they are
+/// unexpected for the operation.
 pub(crate) fn named(
     connection: &S3Connection,
     request: Request<'_>,
@@ -132,14 +133,16 @@ fn cause(
     })
 }
 
-/// Recognizes KMS errors, whether they come from KMS itself or are relayed by S3 under its own codes.
+/// Recognizes KMS errors, whether they come from KMS itself or are relayed by S3 under its own
+/// codes.
 fn key_cause(request: Request<'_>, code: Option<&str>, words: &str) -> Option<RefusalCause> {
     let of_kms = action(request.operation).starts_with("kms:");
     let code = code?;
     let kms_code = match code.strip_prefix("KMS.") {
         Some(code) => code,
         None if of_kms => code,
-        // S3 uses one code for denials on the bucket and on the key. The action in the message distinguishes them.
+        // S3 uses one code for denials on the bucket and on the key. The action in the message
+        // distinguishes them.
         None if code == "AccessDenied" => {
             let denial = denial::parse(words)?;
             let is_key = denial.action.as_deref().is_some_and(|action| action.starts_with("kms:"));
@@ -184,9 +187,9 @@ fn key_arn(words: &str) -> Option<String> {
     words.split(word).find(is_key).map(|arn| arn.trim_end_matches('.').to_owned())
 }
 
-/// Classifies a denial. S3 gives the same bare response for a wrong expected owner as for an identity that has no
-/// access. So the owner is suspected if the message has no details, an expected owner is set, and no request has
-/// succeeded with it yet.
+/// Classifies a denial. S3 gives the same bare response for a wrong expected owner as for an
+/// identity that has no access. So the owner is suspected if the message has no details, an
+/// expected owner is set, and no request has succeeded with it yet.
 fn denied(connection: &S3Connection, request: Request<'_>, words: &str) -> RefusalCause {
     if let Some(denial) = denial::parse(words) {
         return RefusalCause::AccessDenied(denial);
@@ -210,7 +213,8 @@ fn denied(connection: &S3Connection, request: Request<'_>, words: &str) -> Refus
     }
 }
 
-/// Detects missing or unusable credentials, which the SDK reports as its own error type in the source chain.
+/// Detects missing or unusable credentials, which the SDK reports as its own error type in the
+/// source chain.
 fn credentials_problem(error: &(dyn StdError + 'static)) -> Option<RefusalCause> {
     let mut next = Some(error);
     while let Some(error) = next {

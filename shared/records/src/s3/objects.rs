@@ -23,7 +23,8 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use crate::artifact_store::slice;
 use crate::{Key, KeyFault, MAX_KEY_LENGTH, StoreError, Version};
 
-/// The slowest upload speed to allow for, in bytes per second. A write's timeout grows with its size at this rate.
+/// The slowest upload speed to allow for, in bytes per second. A write's timeout grows with its
+/// size at this rate.
 const MIN_UPLOAD_SPEED: u64 = 128 * 1024;
 
 /// The objects below a connection's prefix.
@@ -203,7 +204,8 @@ impl Objects {
         self.list_first(prefix, usize::MAX).await
     }
 
-    /// Requests pages only until they hold `limit` keys. General purpose buckets list in the order of the keys.
+    /// Requests pages only until they hold `limit` keys. General purpose buckets list in the order
+    /// of the keys.
     pub(super) async fn list_first(
         &self,
         prefix: &str,
@@ -254,8 +256,8 @@ impl Objects {
         Retries::within(self.connection.settings().timeouts.answer * 3)
     }
 
-    /// Reads an object once, without retries, for a write that does its own retrying. Returns the object's version, and
-    /// whether its content equals `written`.
+    /// Reads an object once, without retries, for a write that does its own retrying. Returns the
+    /// object's version, and whether its content equals `written`.
     pub(super) async fn read_back(
         &self,
         name: &str,
@@ -302,7 +304,8 @@ impl Objects {
         }
     }
 
-    /// Updates the concurrency limit from a response, and notes whether it confirms the expected owner.
+    /// Updates the concurrency limit from a response, and notes whether it confirms the expected
+    /// owner.
     fn record_response<T>(&self, turn: super::pacing::Turn<'_>, result: &Result<T, Failure>) {
         match result.as_ref().map_err(|failure| failure.meaning) {
             Err(Meaning::Throttled) => turn.throttled(),
@@ -336,7 +339,8 @@ impl Objects {
     }
 }
 
-/// Converts an `ETag` to a version. The quotes are removed, because some servers omit them in listings.
+/// Converts an `ETag` to a version. The quotes are removed, because some servers omit them in
+/// listings.
 pub(super) fn version_of(etag: Option<&str>) -> Result<Version, Failure> {
     match etag.map(unquoted) {
         Some(etag) if !etag.is_empty() => Ok(Version::new(etag)),

@@ -132,7 +132,8 @@ impl Retries {
         Self { began: Instant::now(), time_limit, unanswered: 0, throttled: 0, concurrent: 0 }
     }
 
-    /// Returns the delay before the next attempt, or `None` to give up. It is at least `requested`, the service's `Retry-After`.
+    /// Returns the delay before the next attempt, or `None` to give up. It is at least `requested`,
+    /// the service's `Retry-After`.
     pub(super) fn after(
         &mut self,
         meaning: Meaning,

@@ -112,8 +112,8 @@ struct Attempts {
     /// Whether an attempt may have succeeded without confirming it.
     doubt: bool,
     retries: Retries,
-    /// How often S3 reported a failed condition although the key had the expected version when it was read back. That
-    /// happens if another write is made and undone in between.
+    /// How often S3 reported a failed condition although the key had the expected version when it
+    /// was read back. That happens if another write is made and undone in between.
     spurious_conflicts: u32,
 }
 

@@ -1,4 +1,5 @@
-//! Checks that tests/it/store-messages.md quotes every error of the stores, their contracts and their connections.
+//! Checks that tests/it/store-messages.md quotes every error of the stores, their contracts and
+//! their connections.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -175,7 +176,8 @@ async fn every_error_is_on_the_page_and_the_page_says_nothing_else() {
     assert!(unseen.is_empty(), "store-messages.md says what nothing comes to: {unseen:#?}");
 }
 
-/// store-messages.md lists the settings in the order of reports, each with the risk that it guards against.
+/// store-messages.md lists the settings in the order of reports, each with the risk that it guards
+/// against.
 #[test]
 fn every_setting_is_on_the_page_with_what_it_protects() {
     for (kind, heading) in

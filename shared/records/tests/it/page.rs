@@ -1,5 +1,6 @@
-//! Compares the tables of tests/it/store-messages.md with the code's messages, word for word. In a cell, `{…}`
-//! matches any text and `<br>` separates lines. In a remedy, the lines after the advice are its commands.
+//! Compares the tables of tests/it/store-messages.md with the code's messages, word for word. In a
+//! cell, `{…}` matches any text and `<br>` separates lines. In a remedy, the lines after the advice
+//! are its commands.
 
 use records::contract::{Finding, Outcome, Remedy};
 
@@ -66,7 +67,8 @@ fn all_match(templates: &[String], texts: &[String]) -> bool {
         && templates.iter().zip(texts).all(|(template, text)| matches_template(template, text))
 }
 
-/// Whether a cell matches this remedy. A cell in italics refers to another place, and always matches.
+/// Whether a cell matches this remedy. A cell in italics refers to another place, and always
+/// matches.
 pub(crate) fn is_remedy(cell: &str, remedy: Option<&Remedy>) -> bool {
     let Some(Remedy { advice, commands }) = remedy else { return cell.is_empty() };
     if cell.starts_with('*') {

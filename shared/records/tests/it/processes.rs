@@ -34,7 +34,8 @@ fn child_output(child: &mut Child) -> impl Iterator<Item = String> + use<> {
         .filter_map(|line| line.split_once("child: ").map(|(_, rest)| rest.to_owned()))
 }
 
-/// A body whose size varies, and whose every line has its number, so that a mixture of two is detected.
+/// A body whose size varies, and whose every line has its number, so that a mixture of two is
+/// detected.
 fn body(number: u64) -> Bytes {
     let line = format!("{number}\n");
     Bytes::from(line.repeat(20_000 + usize::try_from(number % 7).unwrap() * 1_000))

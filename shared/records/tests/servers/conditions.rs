@@ -19,7 +19,8 @@ fn body(text: &'static str) -> Bytes {
     Bytes::from_static(text.as_bytes())
 }
 
-/// A store in a new bucket, behind a proxy that injects faults once the server has passed the store's probe.
+/// A store in a new bucket, behind a proxy that injects faults once the server has passed the
+/// store's probe.
 async fn behind(
     server: Server,
     change: impl FnOnce(&mut S3Settings),

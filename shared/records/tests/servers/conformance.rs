@@ -8,15 +8,16 @@ use records::{ArtifactStore, RecordStore};
 
 use crate::server::{Server, connection, is_soak};
 
-/// Asserts that the only violations are a server's known faults: SeaweedFS treats `\` as `/`. Keys of estates contain no
-/// backslash.
+/// Asserts that the only violations are a server's known faults: SeaweedFS treats `\` as `/`. Keys
+/// of estates contain no backslash.
 #[track_caller]
 fn assert_breaks_only(report: &Report, known: &[&str]) {
     let violated: Vec<_> = report.violations().map(|(property, _)| property).collect();
     assert_eq!(violated, known, "\n{report}");
 }
 
-/// Pagination is tested on only one server, because that is enough to show that the store follows it.
+/// Pagination is tested on only one server, because that is enough to show that the store follows
+/// it.
 fn workload(server: Server) -> Workload {
     match server {
         _ if is_soak() => Workload::FULL,

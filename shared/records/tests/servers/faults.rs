@@ -1,4 +1,5 @@
-//! Random faults between writers and their server: no write is lost, and a reported conflict never changed anything.
+//! Random faults between writers and their server: no write is lost, and a reported conflict never
+//! changed anything.
 
 use std::collections::HashSet;
 use std::time::{Duration, Instant};
@@ -69,8 +70,8 @@ async fn add(store: &S3Store, line: &str, account: &mut Account) {
     panic!("{line} was never written");
 }
 
-/// The response timeout: far above this machine's current latency, but short enough that lost responses do not slow the
-/// test.
+/// The response timeout: far above this machine's current latency, but short enough that lost
+/// responses do not slow the test.
 async fn response_timeout(direct: &S3Store) -> Duration {
     let key = Key::new("shared").unwrap();
     let mut slowest = Duration::ZERO;

@@ -12,7 +12,8 @@ use records::s3::{S3Connection, S3Settings};
 pub(crate) enum Server {
     SeaweedFs,
     MiniStack,
-    /// MiniStack that checks signatures and policies. Its root access key and secret are both `test`.
+    /// MiniStack that checks signatures and policies. Its root access key and secret are both
+    /// `test`.
     MiniStackIam,
     LocalStack,
 }
@@ -69,7 +70,8 @@ fn from_environment(variable: &str) -> String {
     })
 }
 
-/// An SDK configuration with the emulators' credentials and a region, independent of the user's own.
+/// An SDK configuration with the emulators' credentials and a region, independent of the user's
+/// own.
 pub(crate) fn sdk() -> SdkConfig {
     let credentials = Credentials::new(
         from_environment("STAND_INS_ACCESS_KEY"),
@@ -123,7 +125,8 @@ fn client(settings: &S3Settings) -> aws_sdk_s3::Client {
     connection(settings.clone()).s3().clone()
 }
 
-/// Creates a bucket on the server that checks policies, and a user of the same name without any permissions.
+/// Creates a bucket on the server that checks policies, and a user of the same name without any
+/// permissions.
 pub(crate) async fn user_of_bucket(purpose: &str) -> (S3Settings, SdkConfig) {
     let server = Server::MiniStackIam;
     let mut settings = server.settings(&format!("records-{purpose}-{}", std::process::id()));

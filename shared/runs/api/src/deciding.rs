@@ -100,8 +100,8 @@ impl Api<'_> {
         self.decide(request, run, body, Decision::Declined).await
     }
 
-    /// Why an approver of the estate may not approve this waiting run. This only decides what a page offers: the
-    /// approval itself is checked again.
+    /// Why an approver of the estate may not approve this waiting run. This only decides what a
+    /// page offers: the approval itself is checked again.
     pub(crate) async fn approval_refusal(
         &self,
         request: &ApiRequest,
@@ -196,8 +196,8 @@ impl Api<'_> {
             }
         };
         match recorded {
-            // The first decision counts. The run is still waiting, so the first request was interrupted before it
-            // resumed the execution. This request completes it.
+            // The first decision counts. The run is still waiting, so the first request was
+            // interrupted before it resumed the execution. This request completes it.
             Err(ApprovalError::Decided(before))
                 if before.decision == decision && before.plan_digest == *digest => {}
             recorded => drop(recorded?),
@@ -205,8 +205,8 @@ impl Api<'_> {
         Ok(())
     }
 
-    /// Refuses to approve a plan whose commit an earlier stage has not applied, unless the approver has seen that
-    /// warning and overrides it.
+    /// Refuses to approve a plan whose commit an earlier stage has not applied, unless the approver
+    /// has seen that warning and overrides it.
     pub(crate) async fn check_stages(&self, run: &Run, overrides: bool) -> Result<(), ApiError> {
         let Checked { promotion, has_grown } =
             promotion::check_again(&self.states, &self.deployment, run).await?;

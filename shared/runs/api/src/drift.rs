@@ -16,7 +16,8 @@ use views::page::{FindingActions, PageOptions, Sends, write_drift_page};
 const LISTED_CHECKS: usize = 7_000;
 
 impl Api<'_> {
-    /// Applies mute rules that have changed, and acknowledgements that have expired, since the last check.
+    /// Applies mute rules that have changed, and acknowledgements that have expired, since the last
+    /// check.
     pub(super) fn refresh_findings(&self, estate: &EstateReference, findings: &mut [Finding]) {
         let now = self.environment.clock.seconds();
         for finding in findings {
@@ -24,8 +25,8 @@ impl Api<'_> {
         }
     }
 
-    /// Whether an estate has drifted, as the drift report counts it, and its last check. Both follow its findings, which can be
-    /// acknowledged or muted after the check.
+    /// Whether an estate has drifted, as the drift report counts it, and its last check. Both
+    /// follow its findings, which can be acknowledged or muted after the check.
     pub(super) fn current_check(
         &self,
         estate: &EstateReference,
@@ -88,7 +89,8 @@ impl Api<'_> {
     }
 }
 
-/// Keeps each estate's newest checks, and its last successful one, which says whether it has drifted.
+/// Keeps each estate's newest checks, and its last successful one, which says whether it has
+/// drifted.
 fn limit_checks(report: &mut DriftReport, most: usize) {
     for estate in &mut report.estates {
         let last_successful = estate.looks.iter().position(|check| check.is_checked());

@@ -82,7 +82,8 @@ pub enum ApiError {
     /// No estate is named.
     #[error("the estate parameter is missing; add ?estate=NAME to the URL")]
     NoEstate,
-    /// A run was named without its estate, and none of the estates that the principal may read has it.
+    /// A run was named without its estate, and none of the estates that the principal may read has
+    /// it.
     #[error(
         "run {run} was not found in the estates that you can read; give the full run ID, or add \
          ?estate=NAME to the URL"
@@ -185,7 +186,8 @@ pub enum ApiError {
         "run {run} is already applying and cannot be cancelled; wait for it to finish, or stop it with `plumb stop {run}`"
     )]
     Applying { run: String },
-    /// The run has no origin (the trusted record of its request), which is where a stop request is stored.
+    /// The run has no origin (the trusted record of its request), which is where a stop request is
+    /// stored.
     #[error(
         "run {run} started before the deployment was updated, so its apply cannot be stopped; wait for it to finish"
     )]
@@ -295,7 +297,8 @@ impl ApiError {
             if matches!(**error, Deployment(_) | DeploymentEncoding(_) | NoDeployment { .. }))
     }
 
-    /// The text for the caller. Internal errors get a generic one, and their details go only to the log.
+    /// The text for the caller. Internal errors get a generic one, and their details go only to the
+    /// log.
     pub(crate) fn message(&self) -> String {
         match self.status() {
             503 if self.is_invalid_settings() => INVALID_SETTINGS.to_owned(),

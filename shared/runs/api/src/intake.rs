@@ -38,8 +38,8 @@ pub struct Receipt {
     pub matched: usize,
 }
 
-/// Marks the instances that CloudTrail events concern, and arranges for a drift check of them. A batch that concerns no estate
-/// costs at most one store request.
+/// Marks the instances that CloudTrail events concern, and arranges for a drift check of them. A
+/// batch that concerns no estate costs at most one store request.
 ///
 /// # Errors
 /// If a service fails. The same batch can be sent again.
@@ -60,7 +60,8 @@ pub async fn receive(
     }
 }
 
-/// Like [`receive`], for a sender who may report events only for the estates that `is_permitted` accepts.
+/// Like [`receive`], for a sender who may report events only for the estates that `is_permitted`
+/// accepts.
 pub(crate) async fn record_permitted(
     environment: &FunctionEnvironment,
     windows: &Windows<'_>,

@@ -1,7 +1,8 @@
-//! The HTTP API for webhooks, runs and approvals, with its pages and its [`client`]. It turns requests into executions, and
-//! never waits for a run.
+//! The HTTP API for webhooks, runs and approvals, with its pages and its [`client`]. It turns
+//! requests into executions, and never waits for a run.
 //!
-//! This crate is internal: its interface may change in any release. `runs` re-exports the stable items.
+//! This crate is internal: its interface may change in any release. `runs` re-exports the stable
+//! items.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 
@@ -111,7 +112,8 @@ impl ApiResponse {
     }
 
     pub(crate) fn json(status: u16, body: &impl serde::Serialize) -> ApiResponse {
-        // Responses are plain data, which always has a JSON form. Going through a value sorts the keys.
+        // Responses are plain data, which always has a JSON form. Going through a value sorts the
+        // keys.
         let body = serde_json::to_value(body).unwrap_or_default().to_string();
         let content_type = "application/json";
         ApiResponse { status, content_type, body, own_headers: Vec::new() }

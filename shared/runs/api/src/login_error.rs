@@ -28,7 +28,8 @@ pub enum LoginError {
          deployment.toml"
     )]
     SessionTooLarge,
-    /// The issuer left the person's groups out of the token, and the person has no permissions of their own.
+    /// The issuer left the person's groups out of the token, and the person has no permissions of
+    /// their own.
     #[error(
         "the issuer left your groups out of the token, because you are in too many. In Entra ID, \
          set the groups claim to \"Groups assigned to the application\", or use app roles with \

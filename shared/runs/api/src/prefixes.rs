@@ -36,7 +36,8 @@ impl Api<'_> {
         only_match(name, readable.map(|(run, _)| run.to_string()).collect()).map(RunId::from_stored)
     }
 
-    /// The hash that starts with `name` among the recent runs of these estates, or else `name` itself.
+    /// The hash that starts with `name` among the recent runs of these estates, or else `name`
+    /// itself.
     pub(crate) async fn expand_commit(
         &self,
         name: &str,

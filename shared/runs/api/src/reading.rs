@@ -104,7 +104,8 @@ impl Api<'_> {
         Ok(state)
     }
 
-    /// The estate that the query names, which the principal must be allowed to read, or else all readable ones.
+    /// The estate that the query names, which the principal must be allowed to read, or else all
+    /// readable ones.
     pub(super) fn queried_estates(
         &self,
         request: &ApiRequest,
@@ -175,8 +176,8 @@ impl Api<'_> {
     }
 }
 
-/// The output of a run's steps, and the offset of the next part. If it is too long, that is its start and end, or the part that
-/// starts at `offset`.
+/// The output of a run's steps, and the offset of the next part. If it is too long, that is its
+/// start and end, or the part that starts at `offset`.
 fn text_part(text: String, offset: Option<&String>) -> Result<(String, Option<usize>), ApiError> {
     let Some(offset) = offset else {
         return Ok(response_size::shortened_text(&text).map_or((text, None), |it| (it, Some(0))));

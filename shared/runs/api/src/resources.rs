@@ -19,12 +19,13 @@ use std::collections::BTreeSet;
 
 /// The most resources in the results of a search.
 const MAX_RESULTS: usize = 100;
-/// The most changes of a resource whose runs are looked up. A catalog is untrusted, and could list any number.
+/// The most changes of a resource whose runs are looked up. A catalog is untrusted, and could list
+/// any number.
 const MAX_CHANGES: usize = 20;
 
 impl Api<'_> {
-    /// Checks the permissions for a resource's details. The action `resources` does not cover values or runs, so `read`
-    /// is needed too.
+    /// Checks the permissions for a resource's details. The action `resources` does not cover
+    /// values or runs, so `read` is needed too.
     fn permitted_details<'r>(
         &self,
         request: &'r ApiRequest,
@@ -128,7 +129,8 @@ impl Api<'_> {
         Ok(change)
     }
 
-    /// Searches the estates whose resources the caller may see, or the one that the query's `estate` names.
+    /// Searches the estates whose resources the caller may see, or the one that the query's
+    /// `estate` names.
     pub(super) async fn search(
         &self,
         request: &ApiRequest,

@@ -1,4 +1,5 @@
-//! Keeps responses below Lambda's limit of 6 MB, which applies after the body has been escaped as a JSON string.
+//! Keeps responses below Lambda's limit of 6 MB, which applies after the body has been escaped as a
+//! JSON string.
 
 /// The most bytes of an escaped body. The rest is for the headers.
 const LARGEST_BODY: usize = 5_900_000;
@@ -34,7 +35,8 @@ fn fitting_length(characters: impl Iterator<Item = char>, mut room: usize) -> us
     fitting.sum()
 }
 
-/// The part of a run's text that starts at `offset` and fits into a response. `None` if no character starts there.
+/// The part of a run's text that starts at `offset` and fits into a response. `None` if no
+/// character starts there.
 pub(super) fn text_from(text: &str, offset: usize) -> Option<&str> {
     let rest = text.get(offset..)?;
     rest.get(..fitting_length(rest.chars(), TEXT_ROOM))
@@ -45,7 +47,8 @@ pub(super) fn shortened_text(text: &str) -> Option<String> {
     shortened(text, TEXT_ROOM)
 }
 
-/// The start and the end of a text that is longer than `room`. A plan's summary and any error are at the end.
+/// The start and the end of a text that is longer than `room`. A plan's summary and any error are
+/// at the end.
 pub(super) fn shortened(text: &str, room: usize) -> Option<String> {
     if fitting_length(text.chars(), room) == text.len() {
         return None;

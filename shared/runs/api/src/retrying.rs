@@ -1,5 +1,5 @@
-//! Retries a run: starts a new one with the same source and options. The caller needs the permissions to submit them, but
-//! does not become an author.
+//! Retries a run: starts a new one with the same source and options. The caller needs the
+//! permissions to submit them, but does not become an author.
 
 use super::error::ApiError;
 use super::run_request::estate_of_body;
@@ -78,7 +78,8 @@ impl Api<'_> {
             origin.options = earlier.options;
             origin.wants_applied_commit = earlier.wants_applied_commit;
         }
-        // Those of a push are in `retried`, because they count only if its commit came from no pull request.
+        // Those of a push are in `retried`, because they count only if its commit came from no pull
+        // request.
         if state.kind() != RunKind::Push {
             origin.authors = earlier.authors;
         }
@@ -102,7 +103,8 @@ impl Api<'_> {
         let principal = self.permitted(request, Action::Plan, estate)?;
         let mode = if state.kind() == RunKind::Preview { Mode::Plan } else { Mode::Deploy };
         let actions = self.permitted_options(request, estate, mode, &state.request.options)?;
-        // The person who chose the options could approve a retry by someone else that has become a rollback.
+        // The person who chose the options could approve a retry by someone else that has become a
+        // rollback.
         if mode == Mode::Deploy
             && !state.request.options.is_empty()
             && matches!(&state.request.author, Author::Principal(it) if it != principal)

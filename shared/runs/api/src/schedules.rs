@@ -6,12 +6,13 @@ use engine_model::environment::identifiers::RunId;
 use jiff::{SignedDuration, Timestamp};
 use state_machine::schedule::Schedule;
 
-/// How often a stack looks for schedules that are due. The template's `EstateSchedules` has the same interval.
+/// How often a stack looks for schedules that are due. The template's `EstateSchedules` has the
+/// same interval.
 const TICK: SignedDuration = SignedDuration::from_mins(5);
 
 impl Api<'_> {
-    /// Starts a scan for each schedule that had a time in the five minutes up to and including `tick`, an RFC 3339 time. A
-    /// repeated tick starts nothing new.
+    /// Starts a scan for each schedule that had a time in the five minutes up to and including
+    /// `tick`, an RFC 3339 time. A repeated tick starts nothing new.
     ///
     /// # Errors
     /// If `tick` is invalid or a scan cannot be started. The other scans are still started.

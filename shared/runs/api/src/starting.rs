@@ -120,7 +120,8 @@ impl Api<'_> {
         }
     }
 
-    /// The source that a request names. A day-two operation or a form defaults to the estate's branch.
+    /// The source that a request names. A day-two operation or a form defaults to the estate's
+    /// branch.
     async fn source(
         &self,
         request: &ApiRequest,
@@ -328,8 +329,8 @@ impl Api<'_> {
     }
 }
 
-/// A program gets the run's ID, and a browser goes to its page. `to_root` leads from the request's path to the API's root, which
-/// may be behind a proxy.
+/// A program gets the run's ID, and a browser goes to its page. `to_root` leads from the request's
+/// path to the API's root, which may be behind a proxy.
 pub(super) fn begun(request: &ApiRequest, to_root: &str, state: &StoredRun) -> ApiResponse {
     let run = state.id.as_str();
     let estate = in_query(state.estate.0.as_str());

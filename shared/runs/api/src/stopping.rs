@@ -30,8 +30,8 @@ impl Api<'_> {
         }
     }
 
-    /// Stores the stop request in the run's origin. Functions that run providers can read that record, but cannot
-    /// change it.
+    /// Stores the stop request in the run's origin. Functions that run providers can read that
+    /// record, but cannot change it.
     pub(super) async fn stop(
         &self,
         request: &ApiRequest,
@@ -69,7 +69,8 @@ impl Api<'_> {
         state: &Run,
         principal: &Principal,
     ) -> Result<bool, ApiError> {
-        // Do not write the state of a running apply: that would only conflict with the apply's own writes.
+        // Do not write the state of a running apply: that would only conflict with the apply's own
+        // writes.
         if state.status() == Status::Applying {
             return Ok(false);
         }

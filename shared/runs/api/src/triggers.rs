@@ -78,8 +78,9 @@ impl Api<'_> {
         Ok(received)
     }
 
-    /// Starts an execution that compares every followed branch with its estates, and starts the runs that they
-    /// lack. Repeating an `occasion`, such as a schedule's time, starts nothing new. Also cancels the runs of removed estates.
+    /// Starts an execution that compares every followed branch with its estates, and starts the
+    /// runs that they lack. Repeating an `occasion`, such as a schedule's time, starts nothing new.
+    /// Also cancels the runs of removed estates.
     ///
     /// # Errors
     /// If the execution cannot be started.

@@ -1,4 +1,5 @@
-//! Decides whether a run keeps waiting after CodeBuild has refused to start its build. The state machine asks every two minutes.
+//! Decides whether a run keeps waiting after CodeBuild has refused to start its build. The state
+//! machine asks every two minutes.
 
 use run_model::artifact;
 use run_model::codes::BUILD_QUOTA;
@@ -11,7 +12,8 @@ use run_step::output::StepOutput;
 use run_step::step::{Step, step};
 use serde::Deserialize;
 
-/// How long a run waits for other builds to end, in seconds. CodeBuild's own queue has the same limit.
+/// How long a run waits for other builds to end, in seconds. CodeBuild's own queue has the same
+/// limit.
 const LONGEST_WAIT: i64 = 8 * 60 * 60;
 const COMPUTE_TYPE_VARIABLE: &str = "PLUMB_LONG_RUNNER_COMPUTE_TYPE";
 
@@ -19,14 +21,16 @@ const COMPUTE_TYPE_VARIABLE: &str = "PLUMB_LONG_RUNNER_COMPUTE_TYPE";
 #[serde(deny_unknown_fields)]
 pub struct RefusalInvocation {
     pub run: RunReference,
-    /// The step of the run, such as plan or apply, that the refused CodeBuild build was meant to execute.
+    /// The step of the run, such as plan or apply, that the refused CodeBuild build was meant to
+    /// execute.
     pub step: StepName,
     /// The message of CodeBuild's `AccountLimitExceededException`.
     pub refusal: String,
 }
 
-/// Handles CodeBuild's refusal to start a build: responds with [`StepAnswer::LongRunner`] to request the build again, or fails the run.
-/// An apply that a person has stopped is sent back to Lambda instead: only `apply` can end its transaction, and that needs no build.
+/// Handles CodeBuild's refusal to start a build: responds with [`StepAnswer::LongRunner`] to
+/// request the build again, or fails the run. An apply that a person has stopped is sent back to
+/// Lambda instead: only `apply` can end its transaction, and that needs no build.
 ///
 /// # Errors
 /// If a retry may succeed.
@@ -60,7 +64,8 @@ async fn decide(step: &mut Step<'_>, name: StepName, refusal: &str) -> Result<An
         "The {name} step waits for other builds to end, because the account has reached the CodeBuild quota \"{quota}\"."
     ));
     let digest = artifact::digest(waiting.clone().into_parts().0.as_bytes());
-    // Only the first refusal is written to the run's state, so the time since the state's last update is the length of the wait.
+    // Only the first refusal is written to the run's state, so the time since the state's last
+    // update is the length of the wait.
     if !step.state.progress.notes.iter().any(|note| note.digest == digest) {
         step.note(waiting, |_| {}).await?;
     } else if step.environment.clock.seconds() - step.state.progress.updated >= LONGEST_WAIT {
@@ -83,14 +88,14 @@ async fn fail(step: &mut Step<'_>, cause: &str, quota: &str) -> Result<Answer, S
     step.failed(BUILD_QUOTA, StepOutput::error(text)).await
 }
 
-/// The number in "Cannot have more than 1 builds in queue for the account". Only the message distinguishes an account that is busy
-/// from one that may run no builds.
+/// The number in "Cannot have more than 1 builds in queue for the account". Only the message
+/// distinguishes an account that is busy from one that may run no builds.
 fn allowed_builds(refusal: &str) -> Option<u32> {
     refusal.split_once("more than ")?.1.split(' ').next()?.parse().ok()
 }
 
-/// The name in Service Quotas of CodeBuild's limit on concurrent builds. The name depends on the builds' CPU architecture, which is
-/// the same as that of this Lambda function.
+/// The name in Service Quotas of CodeBuild's limit on concurrent builds. The name depends on the
+/// builds' CPU architecture, which is the same as that of this Lambda function.
 fn quota_name(environment: &FunctionEnvironment) -> String {
     let platform = if cfg!(target_arch = "aarch64") { "ARM" } else { "Linux" };
     let size = match environment.variables.get(COMPUTE_TYPE_VARIABLE).map(String::as_str) {

@@ -1,4 +1,5 @@
-//! Routes each request that the state machine sends to the `report` Lambda function to its handler. `plumb serve` uses the same code.
+//! Routes each request that the state machine sends to the `report` Lambda function to its handler.
+//! `plumb serve` uses the same code.
 
 use crate::build_quota::{RefusalInvocation, after_refusal};
 use crate::effects::end_wait;
@@ -55,11 +56,12 @@ pub struct AnnounceInvocation {
     machine: String,
 }
 
-/// A request together with the state machine's ARN. The wrapper is needed because the request types are public and cannot gain a field
-/// without breaking their callers.
+/// A request together with the state machine's ARN. The wrapper is needed because the request types
+/// are public and cannot gain a field without breaking their callers.
 #[derive(Debug, Deserialize)]
 pub struct WithMachine<T> {
-    /// The ARN of the state machine. An execution that began before an update of the deployment does not name it.
+    /// The ARN of the state machine. An execution that began before an update of the deployment
+    /// does not name it.
     machine: Option<String>,
     #[serde(flatten)]
     pub invocation: T,
@@ -96,8 +98,9 @@ pub enum Response {
         wait_seconds: i64,
     },
     Order(OrderAnswer),
-    /// The run has to wait for other estates. The flag tells the state machine to make a provisional plan meanwhile, which a person can
-    /// approve in advance. Executions that were started by a release without this feature ignore the flag.
+    /// The run has to wait for other estates. The flag tells the state machine to make a
+    /// provisional plan meanwhile, which a person can approve in advance. Executions that were
+    /// started by a release without this feature ignore the flag.
     PlanEarly {
         #[serde(flatten)]
         answer: OrderAnswer,
@@ -110,7 +113,8 @@ pub enum Response {
 }
 
 impl Response {
-    /// The result of the run's step. `None` if the request was not for a step of a run, for example if it was for a drift scan's report.
+    /// The result of the run's step. `None` if the request was not for a step of a run, for example
+    /// if it was for a drift scan's report.
     pub fn answer(&self) -> Option<&Answer> {
         match self {
             Response::Step(answer) | Response::AwaitApproval { answer, .. } => Some(answer),
@@ -124,7 +128,8 @@ impl Response {
     }
 }
 
-/// Handles the state machine's requests. The fields are the services whose implementations differ between AWS Lambda and `plumb serve`.
+/// Handles the state machine's requests. The fields are the services whose implementations differ
+/// between AWS Lambda and `plumb serve`.
 pub struct Dispatcher<'a> {
     pub environment: &'a FunctionEnvironment,
     pub hosts: &'a RepositoryHosts,
@@ -137,7 +142,8 @@ pub struct Dispatcher<'a> {
 }
 
 impl Dispatcher<'_> {
-    /// Handles one request. Returns the response and the notifications that failed, which do not affect the run.
+    /// Handles one request. Returns the response and the notifications that failed, which do not
+    /// affect the run.
     ///
     /// # Errors
     /// If the state machine has to repeat the request, or a stopped run's wait cannot be ended.
@@ -171,7 +177,8 @@ impl Dispatcher<'_> {
             Request::Order(invocation) => {
                 let action = invocation.order;
                 let run = invocation.run.clone();
-                // A run counts as held only after its early plan, so that the batched comment includes that plan.
+                // A run counts as held only after its early plan, so that the batched comment
+                // includes that plan.
                 if matches!(action, OrderAction::Wait) {
                     let outbox = self.outbox(can_start).await?;
                     failures.extend(Box::pin(outbox.present_early_plan(environment, &run)).await?);
@@ -256,8 +263,9 @@ impl Dispatcher<'_> {
         Ok((response, failures))
     }
 
-    /// Opens the sender of notifications. Batching the notifications of several estates needs a timer, which is an execution of the
-    /// state machine, so it is turned on only if this request can start executions (`can_start`).
+    /// Opens the sender of notifications. Batching the notifications of several estates needs a
+    /// timer, which is an execution of the state machine, so it is turned on only if this request
+    /// can start executions (`can_start`).
     async fn outbox(&self, can_start: bool) -> Result<Outbox, StepError> {
         let outbox = Outbox::open(self.environment, self.hosts).await?.linking_to(self.api);
         Ok(if can_start { outbox.batching() } else { outbox })
@@ -269,8 +277,9 @@ impl Dispatcher<'_> {
     }
 }
 
-/// The event to record about a run after a check of its upstream estates or after its follow-up, if any. The pull request comment and
-/// the commit status for all estates are derived from these events.
+/// The event to record about a run after a check of its upstream estates or after its follow-up, if
+/// any. The pull request comment and the commit status for all estates are derived from these
+/// events.
 fn event_of(action: OrderAction, answer: &OrderAnswer, plans_early: bool) -> Option<EventKind> {
     match (action, answer) {
         (OrderAction::Check, OrderAnswer::Waiting) if plans_early => Some(EventKind::Joined),

@@ -1,6 +1,8 @@
-//! Collects the drifted objects that drift checks found, for the drift report that covers all estates.
+//! Collects the drifted objects that drift checks found, for the drift report that covers all
+//! estates.
 //!
-//! The output of each check is read once. One cache record keeps the objects, within a size limit that the estates share.
+//! The output of each check is read once. One cache record keeps the objects, within a size limit
+//! that the estates share.
 
 use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};
@@ -20,7 +22,8 @@ use views::run_report::{ChangeReport, DiffRow, StepReport};
 
 /// The size limit of all objects in the cache, in bytes.
 const ROOM: usize = 2 << 20;
-/// Each estate's minimum share of the cache of drifted objects, in bytes, however many other estates have drifted.
+/// Each estate's minimum share of the cache of drifted objects, in bytes, however many other
+/// estates have drifted.
 const LEAST_ROOM: usize = 1 << 10;
 const ATTRIBUTES_OMITTED: &str = "Attributes are omitted to limit the report size. See the run.";
 
@@ -35,7 +38,8 @@ pub enum DriftError {
     Environment(Box<FunctionEnvironmentError>),
 }
 
-/// A drift check that found drift. `objects` may be shorter than `total` if the cache had no room for all drifted objects.
+/// A drift check that found drift. `objects` may be shorter than `total` if the cache had no room
+/// for all drifted objects.
 #[derive(Clone, Debug)]
 struct Check {
     run: String,
@@ -43,7 +47,8 @@ struct Check {
     objects: Vec<ChangeReport>,
 }
 
-/// The checks of one estate that found drift, newest first. An object that several checks found is stored once.
+/// The checks of one estate that found drift, newest first. An object that several checks found is
+/// stored once.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct Findings {
     objects: Vec<ChangeReport>,
@@ -59,8 +64,8 @@ struct StoredCheck {
 }
 
 impl Findings {
-    /// Stores the checks within about `room` bytes. The names of drifted objects get space first, newest check first; their
-    /// attributes get the rest.
+    /// Stores the checks within about `room` bytes. The names of drifted objects get space first,
+    /// newest check first; their attributes get the rest.
     fn new(checks: &[Check], mut room: usize) -> Findings {
         let mut findings = Findings::default();
         let mut positions = BTreeMap::new();
@@ -128,12 +133,14 @@ fn drifted_runs(summary: &EstateSummary) -> impl Iterator<Item = &str> {
     drifted.map(|check| check.run.as_str())
 }
 
-/// The drift results of the requested estates, for the drift report. The caller has to add the links to the checks' pages.
+/// The drift results of the requested estates, for the drift report. The caller has to add the
+/// links to the checks' pages.
 #[derive(Debug)]
 pub struct DriftOverview {
     pub estates: Vec<EstateDrift>,
-    /// The number of requested estates that `estates` lacks, because reading stopped at the limit on store requests or time. What was
-    /// read is cached, so the next request continues with the missing estates.
+    /// The number of requested estates that `estates` lacks, because reading stopped at the limit
+    /// on store requests or time. What was read is cached, so the next request continues with the
+    /// missing estates.
     pub loading: usize,
 }
 
@@ -196,7 +203,8 @@ impl DriftReader<'_> {
         Ok(cache)
     }
 
-    /// Returns `known` plus the results of the estate's drift checks that it lacks, reading as many as the request budget allows.
+    /// Returns `known` plus the results of the estate's drift checks that it lacks, reading as many
+    /// as the request budget allows.
     async fn complete(
         &self,
         estate: &EstateReference,
@@ -226,7 +234,8 @@ impl DriftReader<'_> {
         Ok(Check { run: run.to_owned(), total: objects.len(), objects })
     }
 
-    /// The objects that a check found, or none if its output has expired. A store failure is an error, so that it is not cached.
+    /// The objects that a check found, or none if its output has expired. A store failure is an
+    /// error, so that it is not cached.
     async fn read_objects(&self, state: &StoredRun) -> Result<Vec<ChangeReport>, DriftError> {
         let stores = self.environment.stores_for_notes(&state.estate.0).await;
         let stores = stores.map_err(|error| DriftError::Environment(Box::new(error)))?;

@@ -5,7 +5,8 @@ use run_step::error::StepError;
 use serde_json::json;
 use state_machine::executions::{ExecutionError, Executions};
 
-/// Calls the state machine, if there is an effect. An execution is named after its run, so it starts only once.
+/// Calls the state machine, if there is an effect. An execution is named after its run, so it
+/// starts only once.
 pub async fn perform(
     executions: &dyn Executions,
     effect: Option<Effect>,
@@ -45,7 +46,8 @@ fn error_name(stop: Stop) -> &'static str {
     }
 }
 
-/// Treats "the execution is not waiting" as success when waking an execution: another invocation has already woken it.
+/// Treats "the execution is not waiting" as success when waking an execution: another invocation
+/// has already woken it.
 pub(crate) fn unless_woken(woken: Result<(), ExecutionError>) -> Result<(), ExecutionError> {
     match woken {
         Err(ExecutionError::NotWaiting) => Ok(()),

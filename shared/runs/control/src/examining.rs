@@ -159,7 +159,8 @@ impl Examiner<'_> {
             if has_skipped {
                 range = self.compare(before, stop).await?;
             }
-            // A commit that lacks the one before it has never been the head, and lands with a merge.
+            // A commit that lacks the one before it has never been the head, and lands with a
+            // merge.
             let removed = if moves.is_empty() { whole.removed.clone() } else { Some([].into()) };
             let range = range.filter(|range| removed_by(range) == removed);
             has_skipped = range.is_none();

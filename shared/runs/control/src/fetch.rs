@@ -140,16 +140,17 @@ async fn work(
     fetched
 }
 
-/// Resolves a branch, tag or hash to a commit and records it for the run. If the step is retried after the branch has moved, it still
-/// gets the commit that was recorded first.
+/// Resolves a branch, tag or hash to a commit and records it for the run. If the step is retried
+/// after the branch has moved, it still gets the commit that was recorded first.
 async fn pin(
     step: &mut Step<'_>,
     repository: &dyn Repository,
     revision: &Revision,
 ) -> Result<Commit, StepError> {
     let found = match step.state.commit().cloned() {
-        // An earlier attempt of this step has already resolved the revision. `origin::pin` below must still run, because that attempt
-        // may have crashed after storing the commit in the run's `Origin` but before writing the run state.
+        // An earlier attempt of this step has already resolved the revision. `origin::pin` below
+        // must still run, because that attempt may have crashed after storing the commit in the
+        // run's `Origin` but before writing the run state.
         Some(commit) => commit,
         None => resolve(step, repository, revision).await?,
     };
@@ -213,8 +214,8 @@ async fn make_bundle(
     let bundle = if files == on_disk { unpacked } else { step.bundle().await? };
     let (source, mut diagnostics) = load(step, &bundle, settings);
     proposal::compare_with_configuration(step, unrelated, &bundle, &source, &links).await?;
-    // Ignore errors in a configuration that a `prepare` command or Terragrunt has yet to complete. The plan step loads it again
-    // afterwards and reports what is still wrong.
+    // Ignore errors in a configuration that a `prepare` command or Terragrunt has yet to complete.
+    // The plan step loads it again afterwards and reports what is still wrong.
     if bundle.settings.is_prepared() {
         diagnostics = Diagnostics::new();
     }
@@ -252,7 +253,8 @@ fn load(step: &Step<'_>, bundle: &OpenBundle, settings: &DeployedEstate) -> (Sou
     source::from_fetched(&inputs)
 }
 
-/// The errors for files that the estate needs and the commit lacks, and for a `prepare` command that it may not run.
+/// The errors for files that the estate needs and the commit lacks, and for a `prepare` command
+/// that it may not run.
 async fn refusals(
     step: &Step<'_>,
     bundle: &OpenBundle,

@@ -11,8 +11,8 @@ use run_store::events::Calls;
 use run_store::states::{RunStateError, RunStates};
 use views::findings::{Finding, FindingKind};
 
-/// Merges the result of a finished drift check into the estate's stored drift findings. Sets the run's `has_changes` to whether any
-/// finding needs attention afterwards.
+/// Merges the result of a finished drift check into the estate's stored drift findings. Sets the
+/// run's `has_changes` to whether any finding needs attention afterwards.
 pub(crate) async fn settle(
     environment: &FunctionEnvironment,
     states: &RunStates,
@@ -38,7 +38,8 @@ pub(crate) async fn settle(
     }
 }
 
-/// Merges a drift check into the estate's findings. Returns whether any finding needs attention afterwards.
+/// Merges a drift check into the estate's findings. Returns whether any finding needs attention
+/// afterwards.
 async fn record_check(
     states: &RunStates,
     deployment: &Deployment,

@@ -1,6 +1,8 @@
-//! The trusted steps, which run no providers: fetch, render, ordering, review, drift findings and notifications.
+//! The trusted steps, which run no providers: fetch, render, ordering, review, drift findings and
+//! notifications.
 //!
-//! This crate is internal: its interface may change in any release. `runs` re-exports the stable items.
+//! This crate is internal: its interface may change in any release. `runs` re-exports the stable
+//! items.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 

@@ -1,5 +1,6 @@
-//! Records what the fetch step learns about a run in its [`Origin`], the record that providers cannot write: the commit, whether that is
-//! on the estate's branch or is a rollback, and the source archive.
+//! Records what the fetch step learns about a run in its [`Origin`], the record that providers
+//! cannot write: the commit, whether that is on the estate's branch or is a rollback, and the
+//! source archive.
 
 use run_model::deployment::Deployment;
 use run_model::earlier_commits::EarlierCommits;
@@ -15,8 +16,8 @@ use run_step::step::Step;
 use run_store::promotion;
 use vcs::repository::{RefKind, Repositories, Repository};
 
-/// Records `found` as the commit that the run's branch or tag resolves to, unless an earlier attempt has recorded one. Returns the
-/// recorded commit, so that all attempts use the same.
+/// Records `found` as the commit that the run's branch or tag resolves to, unless an earlier
+/// attempt has recorded one. Returns the recorded commit, so that all attempts use the same.
 pub(crate) async fn pin(step: &mut Step<'_>, found: Commit) -> Result<Commit, StepError> {
     step.change_origin(|origin| {
         origin.commit.get_or_insert_with(|| found.clone());
@@ -30,12 +31,14 @@ pub(crate) async fn pin(step: &mut Step<'_>, found: Commit) -> Result<Commit, St
     Ok(commit)
 }
 
-/// If `undone` is set, marks the run as a rollback that undoes that applied commit. Once a run is marked, it stays marked.
+/// If `undone` is set, marks the run as a rollback that undoes that applied commit. Once a run is
+/// marked, it stays marked.
 pub(crate) async fn record_rollback(
     step: &mut Step<'_>,
     undone: Option<String>,
 ) -> Result<(), StepError> {
-    // An earlier attempt may have recorded the rollback in the `Origin` and crashed before it wrote the run's state.
+    // An earlier attempt may have recorded the rollback in the `Origin` and crashed before it wrote
+    // the run's state.
     let Some(undone) = step.origin()?.rollback.clone().or(undone) else { return Ok(()) };
     let title = match step.origin()?.rollback_title.clone() {
         None => step.states.title_of(&step.run.estate, &undone).await?,
@@ -49,8 +52,8 @@ pub(crate) async fn record_rollback(
     step.note(StepOutput::default(), |state| label(state.request_copy_mut())).await
 }
 
-/// The hold that a run's plan is under: the estate's, unless the run's request decides about it, or else the one that the run has
-/// inherited.
+/// The hold that a run's plan is under: the estate's, unless the run's request decides about it, or
+/// else the one that the run has inherited.
 pub(crate) fn hold_of(origin: &Origin, ledger: &Ledger) -> Option<HoldReason> {
     let hold = ledger.hold_on(&origin.facts()).filter(|_| origin.kind().plans_and_applies());
     hold.or_else(|| origin.hold.clone())
@@ -77,7 +80,8 @@ pub(crate) async fn record_hold(step: &mut Step<'_>, ledger: &Ledger) -> Result<
     step.change_origin(|it| (it.hold, it.overruled_hold) = (hold.clone(), overruled.clone())).await
 }
 
-/// Checks again which earlier stages lack the run's commit, because one may have rolled back while the run was planning.
+/// Checks again which earlier stages lack the run's commit, because one may have rolled back while
+/// the run was planning.
 pub(crate) async fn check_stages_again(
     step: &mut Step<'_>,
     deployment: &Deployment,
@@ -91,7 +95,8 @@ pub(crate) async fn check_stages_again(
     Ok(())
 }
 
-/// Records the earlier, unapplied commits whose changes this run also applies, so that a resource's history can name their authors.
+/// Records the earlier, unapplied commits whose changes this run also applies, so that a resource's
+/// history can name their authors.
 pub(crate) async fn record_earlier_commits(
     step: &mut Step<'_>,
     earlier: EarlierCommits,
@@ -103,8 +108,8 @@ pub(crate) async fn record_earlier_commits(
     step.change_origin(record).await
 }
 
-/// Switches the run to the latest commit of its pull request, if the run's request asks for that. The commit in `known` may be outdated,
-/// because the webhook of a later commit may have been lost.
+/// Switches the run to the latest commit of its pull request, if the run's request asks for that.
+/// The commit in `known` may be outdated, because the webhook of a later commit may have been lost.
 pub(crate) async fn follow_pull_request(
     step: &mut Step<'_>,
     repository: &dyn Repository,
@@ -114,7 +119,8 @@ pub(crate) async fn follow_pull_request(
     let Some(number) = known.pull_request.filter(|_| wants_latest) else { return Ok(known) };
     let sha = match repository.pull_request_head(number).await {
         Err(error) if error.is_retryable() => return Err(RepositoryError::from(error).into()),
-        // The token may lack access to pull requests. The last commit from a webhook is planned in that case.
+        // The token may lack access to pull requests. The last commit from a webhook is planned in
+        // that case.
         sha => sha.unwrap_or_default(),
     };
     let latest = Commit { sha: sha.unwrap_or_else(|| known.sha.clone()), ..known };
@@ -133,8 +139,8 @@ pub(crate) async fn follow_pull_request(
     Ok(origin.commit.unwrap_or(latest))
 }
 
-/// Records in the run's trusted `Origin` which source archive the fetch step has stored, and whether its commit is on the estate's
-/// branch.
+/// Records in the run's trusted `Origin` which source archive the fetch step has stored, and
+/// whether its commit is on the estate's branch.
 pub(crate) async fn record_archive(
     step: &mut Step<'_>,
     repositories: &dyn Repositories,
@@ -155,15 +161,15 @@ async fn is_on_branch(step: &Step<'_>, repositories: &dyn Repositories) -> Resul
     let plan_only = origin.kind() == RunKind::Preview;
     Ok(match &origin.source {
         RunSource::Bundle(_) => false,
-        // Resolving the revision has already refused any commit that is not on the branch, except for a plan-only run of a named branch
-        // or tag. So only that case needs a check here.
+        // Resolving the revision has already refused any commit that is not on the branch, except
+        // for a plan-only run of a named branch or tag. So only that case needs a check here.
         RunSource::Revision(revision) => match &revision.name {
             RevisionName::Ref(name) if plan_only => *name == revision.branch,
             RevisionName::Ref(_) | RevisionName::Hash(_) => true,
         },
         RunSource::Commit(commit) if commit.pull_request.is_some() => false,
-        // In a plan-only run, the commit counts as on the branch only if it is the branch's head. A merge queue's commit, for example,
-        // names the branch but is not on it yet.
+        // In a plan-only run, the commit counts as on the branch only if it is the branch's head. A
+        // merge queue's commit, for example, names the branch but is not on it yet.
         RunSource::Commit(commit) if plan_only => {
             let repository = repositories.open(&commit.repository).await?;
             let head = repository.commit_at(RefKind::Branch, &commit.branch).await;

@@ -1,5 +1,6 @@
-//! The render step: turns a plan file into the text and page data that people see. It runs in the `report` Lambda function, which starts
-//! no providers, so a configuration cannot tamper with what an approver is shown.
+//! The render step: turns a plan file into the text and page data that people see. It runs in the
+//! `report` Lambda function, which starts no providers, so a configuration cannot tamper with what
+//! an approver is shown.
 
 mod automatic_revert;
 mod early_approval;
@@ -41,25 +42,27 @@ use values::address::ResourceMode;
 use vcs::host::RepositoryHosts;
 use views::run_report::{Fingerprints, Message, StepReport};
 
-/// The length limit, in bytes, of the text in which a pull request's plan says where it ran (Lambda or CodeBuild). The text is
-/// untrusted, so a longer one is dropped.
+/// The length limit, in bytes, of the text in which a pull request's plan says where it ran (Lambda
+/// or CodeBuild). The text is untrusted, so a longer one is dropped.
 const LONGEST_LOCATION: usize = 512;
 
 /// The input of [`render`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RenderInvocation {
-    /// The run whose plan is rendered. This reference comes from the `api` or `fetch` Lambda function, so it can be trusted.
+    /// The run whose plan is rendered. This reference comes from the `api` or `fetch` Lambda
+    /// function, so it can be trusted.
     #[serde(rename = "render")]
     pub run: RunReference,
-    /// The response of the `plan` or `preview` Lambda function. It is untrusted, because those functions run the configuration's
-    /// providers.
+    /// The response of the `plan` or `preview` Lambda function. It is untrusted, because those
+    /// functions run the configuration's providers.
     #[serde(default)]
     pub response: Value,
 }
 
-/// Checks a run's plan against its recorded request, renders it, and decides whether the run waits for an approval. For a plan-only run,
-/// it also copies the messages from planning into the run's state. With `hosts`, a pull request's review can approve the plan.
+/// Checks a run's plan against its recorded request, renders it, and decides whether the run waits
+/// for an approval. For a plan-only run, it also copies the messages from planning into the run's
+/// state. With `hosts`, a pull request's review can approve the plan.
 ///
 /// # Errors
 /// On a transient failure. Other failures are returned as an [`Answer`].
@@ -122,7 +125,8 @@ async fn render_signed(
         Box::pin(origin::check_stages_again(step, deployment)).await?;
     }
     let policy = deployment.approvals(&step.run.estate.0);
-    // A run that applies an earlier run's plan (`Mode::Apply`) needs no approval: requesting it was the approval.
+    // A run that applies an earlier run's plan (`Mode::Apply`) needs no approval: requesting it was
+    // the approval.
     let mut needs_approval =
         step.state.kind().plans_and_applies() && step.origin()?.needs_approval(policy);
     let mut authorship = None;
@@ -150,7 +154,8 @@ async fn render_signed(
         needs_approval =
             !Box::pin(early_approval::approves(step, deployment, &early, &plan)).await?;
     }
-    // Only a person who sees the warning can approve a run that is held, or whose commit an earlier stage has not applied.
+    // Only a person who sees the warning can approve a run that is held, or whose commit an earlier
+    // stage has not applied.
     if needs_approval && step.origin()?.hold.is_none() && !step.origin()?.needs_override() {
         if let Some(contributions) = &contributions {
             needs_approval =
@@ -254,8 +259,8 @@ struct RenderedPart {
     fingerprints: Fingerprints,
 }
 
-/// Renders a plan as text and as data for pages, and stores both. The caller must then set the returned record's `plan` or `preview`
-/// field to say which file was rendered.
+/// Renders a plan as text and as data for pages, and stores both. The caller must then set the
+/// returned record's `plan` or `preview` field to say which file was rendered.
 async fn rendering(
     step: &Step<'_>,
     plan: &SavedPlan,
@@ -289,7 +294,8 @@ async fn rendering(
     Ok(rendering)
 }
 
-/// Adds paragraphs to the run's text output and to its report. Callers use it to explain why the run has to wait for an approval.
+/// Adds paragraphs to the run's text output and to its report. Callers use it to explain why the
+/// run has to wait for an approval.
 async fn note_paragraphs(step: &mut Step<'_>, paragraphs: Vec<String>) -> Result<(), StepError> {
     let text = paragraphs.join("\n") + "\n";
     let messages = paragraphs.into_iter().map(|text| Message { error: false, text });
@@ -297,8 +303,8 @@ async fn note_paragraphs(step: &mut Step<'_>, paragraphs: Vec<String>) -> Result
     step.store_note(&text, serde_json::to_vec(&part).ok(), |_| {}).await
 }
 
-/// Stores the run's rendered plan, or returns the one that an earlier attempt has stored. Fails if that one is of a different plan, so
-/// that a run never shows two plans.
+/// Stores the run's rendered plan, or returns the one that an earlier attempt has stored. Fails if
+/// that one is of a different plan, so that a run never shows two plans.
 async fn record(step: &Step<'_>, rendering: Rendering) -> Result<Rendering, StepError> {
     let plan = rendering.plan.clone();
     let preview = rendering.preview.clone();
@@ -310,8 +316,8 @@ async fn record(step: &Step<'_>, rendering: Rendering) -> Result<Rendering, Step
     }
 }
 
-/// Renders a run's signed plan unless that has been done. It is needed for callers that report a run right after planning it, without
-/// calling [`render`].
+/// Renders a run's signed plan unless that has been done. It is needed for callers that report a
+/// run right after planning it, without calling [`render`].
 pub(crate) async fn ensure_rendered(
     environment: &FunctionEnvironment,
     run: &RunReference,

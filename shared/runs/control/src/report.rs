@@ -27,12 +27,12 @@ pub struct Reported {
     pub failures: Vec<NotifyError>,
 }
 
-/// Records a run's status and sends its notifications. `notifiers` returns the recipients for the run's state, and `api` is the
-/// address of the deployment's API.
+/// Records a run's status and sends its notifications. `notifiers` returns the recipients for the
+/// run's state, and `api` is the address of the deployment's API.
 ///
 /// # Errors
-/// If the state cannot be read or written. [`StepError::Cancelled`] or [`StepError::Superseded`] if the run would wait for an
-/// approval but was stopped.
+/// If the state cannot be read or written. [`StepError::Cancelled`] or [`StepError::Superseded`] if
+/// the run would wait for an approval but was stopped.
 pub async fn report<F>(
     environment: &FunctionEnvironment,
     invocation: ReportInvocation,
@@ -48,7 +48,8 @@ where
         findings::settle(environment, &states, &run).await?;
     }
     if outcome == Outcome::Applied {
-        // Ignore a failure to render the plan. The apply has already happened, so it must be reported even if its plan cannot be shown.
+        // Ignore a failure to render the plan. The apply has already happened, so it must be
+        // reported even if its plan cannot be shown.
         let _ = ensure_rendered(environment, &run).await;
     }
     if outcome == Outcome::Failed {
@@ -98,8 +99,8 @@ async fn compose(
     if let Some(pages) = deployment.page_address() {
         report.link = Some(link::link(pages, &report.estate, &report.run));
     }
-    // This must come last. It stores a hash of the pull request comment that this report produces, so any later change to the report
-    // would make the posted comment look edited.
+    // This must come last. It stores a hash of the pull request comment that this report produces,
+    // so any later change to the report would make the posted comment look edited.
     review::prepare_comment(states, &deployment, state, &mut report).await?;
     Ok(report)
 }

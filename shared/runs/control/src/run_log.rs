@@ -1,5 +1,5 @@
-//! Reads the progress logs of a run's steps. Callers must get the `Run` from `RunStates::with_rendering`, which removes references to
-//! logs that a provider may have forged.
+//! Reads the progress logs of a run's steps. Callers must get the `Run` from
+//! `RunStates::with_rendering`, which removes references to logs that a provider may have forged.
 
 use crate::notify::annotations::{postscript, preface};
 use crate::run_output::{note_text, read_note, without_controls};
@@ -8,10 +8,12 @@ use futures::future::join_all;
 use run_model::progress::{LONGEST_FAILURE, MAX_FAILURES, ProgressLog};
 use run_model::run::Run;
 
-/// The most stored chunks of one progress log that are read. A genuine log never has more, so this only limits the cost of a forged one.
+/// The most stored chunks of one progress log that are read. A genuine log never has more, so this
+/// only limits the cost of a forged one.
 const MAX_PARTS: usize = 16;
 
-/// The full log of a run as `plumb logs` prints it: the output of its steps, interleaved with their progress lines.
+/// The full log of a run as `plumb logs` prints it: the output of its steps, interleaved with their
+/// progress lines.
 pub async fn run_log(state: &Run, stores: &Stores, api: Option<&str>) -> String {
     let mut text = without_controls(&preface(state));
     let mut logs: Vec<&ProgressLog> = state.progress.logs.iter().collect();
@@ -22,8 +24,9 @@ pub async fn run_log(state: &Run, stores: &Stores, api: Option<&str>) -> String 
         let is_last = position == state.progress.notes.len();
         while let Some(log) = logs.next_if(|log| is_last || log.notes_before <= position) {
             text.push_str(&log_text(log, stores).await);
-            // Add an empty line only if a step's output follows. Otherwise the log may still grow, and its new lines would come before
-            // the empty line, so a client that follows the log would print text twice.
+            // Add an empty line only if a step's output follows. Otherwise the log may still grow,
+            // and its new lines would come before the empty line, so a client that follows the log
+            // would print text twice.
             if note.is_some() {
                 text.push('\n');
             }
@@ -35,7 +38,8 @@ pub async fn run_log(state: &Run, stores: &Stores, api: Option<&str>) -> String 
     text + &without_controls(&postscript(state, api))
 }
 
-/// The last lines of a run's progress log, in at most `room` bytes, and whether earlier lines were cut off.
+/// The last lines of a run's progress log, in at most `room` bytes, and whether earlier lines were
+/// cut off.
 pub async fn last_progress(state: &Run, stores: &Stores, room: usize) -> (String, bool) {
     let mut text = String::new();
     for log in state.progress.logs.iter().rev() {

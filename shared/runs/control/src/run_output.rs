@@ -1,4 +1,5 @@
-//! Reads what the steps of a run have stored, as text and as a report. Notifications and the API show both.
+//! Reads what the steps of a run have stored, as text and as a report. Notifications and the API
+//! show both.
 
 use crate::notify::annotations::{annotate, postscript, preface};
 use crate::notify::run_report;
@@ -14,8 +15,8 @@ use run_store::rendering::is_rendered;
 use run_store::states::RunStates;
 use views::run_report::{Fingerprints, Message, RunReport, StepReport, Tone};
 
-/// The approval or rejection of a run's plan, if there is one. A record that cannot be read counts as none, so that the run can still be
-/// reported.
+/// The approval or rejection of a run's plan, if there is one. A record that cannot be read counts
+/// as none, so that the run can still be reported.
 pub async fn find_approval(states: &RunStates, state: &Run) -> Option<Approval> {
     approval::find(states, &state.estate, &state.id).await.ok().flatten()
 }
@@ -31,7 +32,8 @@ pub async fn details(
     let bare = report.plan.is_none() && report.messages.is_empty();
     let text = match (bare, &state.progress.held_up) {
         (true, _) => notes(state, stores).await,
-        // While a step is being retried, its last error is stored only as text and not in a structured report, so add it here.
+        // While a step is being retried, its last error is stored only as text and not in a
+        // structured report, so add it here.
         (false, Some(note)) => read_note(note, stores).await.unwrap_or_default(),
         (false, None) => String::new(),
     };
@@ -43,13 +45,15 @@ pub async fn details(
     report
 }
 
-/// The structured report of the plan that a run made while waiting for other estates. `None` if there is none or it cannot be read.
+/// The structured report of the plan that a run made while waiting for other estates. `None` if
+/// there is none or it cannot be read.
 pub async fn early_part(plan: &EarlyPlan, stores: &Stores) -> Option<StepReport> {
     let part = artifact::get(&*stores.artifacts, &plan.rendering.as_ref()?.part).await.ok()?;
     serde_json::from_slice(&part).ok()
 }
 
-/// The fingerprints of the changes in `early` if it is given, and otherwise in the run's rendered plan.
+/// The fingerprints of the changes in `early` if it is given, and otherwise in the run's rendered
+/// plan.
 pub async fn fingerprints(
     run: &Run,
     early: Option<&EarlyPlan>,
@@ -62,8 +66,8 @@ pub async fn fingerprints(
     serde_json::from_slice(&artifact::get(&*stores.artifacts, part).await.ok()?).ok()
 }
 
-/// The text of the plan that a run made while waiting for other estates. Errors and warnings go before the plan, because the
-/// configuration can write them and could make them look like a plan.
+/// The text of the plan that a run made while waiting for other estates. Errors and warnings go
+/// before the plan, because the configuration can write them and could make them look like a plan.
 pub async fn early_text(plan: &EarlyPlan, stores: &Stores) -> Option<String> {
     let text = read_note(plan.rendering.as_ref()?.text.as_ref()?, stores).await?;
     let messages = plan.messages.iter().map(|it| without_controls(it.text.trim()) + "\n\n");
@@ -78,22 +82,24 @@ pub(crate) async fn parts(progress: &RunProgress, stores: &Stores) -> Vec<StepRe
     for (reference, part) in progress.parts.iter().zip(reads.await) {
         let Ok(part) = part else { continue };
         let Ok(mut part) = serde_json::from_slice::<StepReport>(&part) else { continue };
-        // If the trusted render step has stored a plan, drop any plan in the other steps' reports, because a provider could have forged
-        // it. Do so even if the rendered plan cannot be read.
+        // If the trusted render step has stored a plan, drop any plan in the other steps' reports,
+        // because a provider could have forged it. Do so even if the rendered plan cannot be read.
         part.plan.take_if(|_| has_rendering && !is_rendered(reference));
         parts.push(part);
     }
     parts
 }
 
-/// The text output of a run's steps, surrounded by notes such as its plan options, why it started and what it is waiting for.
+/// The text output of a run's steps, surrounded by notes such as its plan options, why it started
+/// and what it is waiting for.
 pub async fn run_text(state: &Run, stores: &Stores, api: Option<&str>) -> String {
     without_controls(&preface(state))
         + &notes(state, stores).await
         + &without_controls(&postscript(state, api))
 }
 
-/// The text of the steps, and the last error of a step that is being retried. Output that cannot be read is left out.
+/// The text of the steps, and the last error of a step that is being retried. Output that cannot be
+/// read is left out.
 async fn notes(state: &Run, stores: &Stores) -> String {
     let notes = state.progress.notes.iter().chain(&state.progress.held_up);
     let reads = join_all(notes.map(|note| note_text(note, stores)));
@@ -114,8 +120,8 @@ pub(crate) async fn read_note(note: &ArtifactReference, stores: &Stores) -> Opti
     Some(without_controls(&String::from_utf8_lossy(&note)))
 }
 
-/// Replaces control characters other than newline and tab with text such as `⟨U+001B⟩`. In a terminal, they could hide or overwrite the
-/// plan.
+/// Replaces control characters other than newline and tab with text such as `⟨U+001B⟩`. In a
+/// terminal, they could hide or overwrite the plan.
 pub(crate) fn without_controls(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     for character in text.replace("\r\n", "\n").chars() {

@@ -58,8 +58,9 @@ pub async fn report_sweep(
     drop(transitions);
     let looks = runs.into_iter().map(|run| seen(environment, &states, run, api));
     let looks: Vec<EstateLook> = iter(looks).buffered(AT_ONCE).try_collect().await?;
-    // Read the drift overview once to fill its caches, so that the page loads quickly for people who follow the notification. A failure
-    // is harmless, because page requests fill the caches too.
+    // Read the drift overview once to fill its caches, so that the page loads quickly for people
+    // who follow the notification. A failure is harmless, because page requests fill the caches
+    // too.
     let budget = ReadBudget::for_scan(&*environment.clock);
     let reader = DriftReader { environment, states: &states, budget };
     let _ = reader.read(&Vec::from_iter(estates)).await;
@@ -128,7 +129,8 @@ async fn seen(
 async fn ended(states: &RunStates, run: &RunReference) -> Result<StoredRun, RunStateError> {
     let state = states.stored_run(&run.estate, &run.run).await?;
     if state.status().is_final() {
-        // Update the estate's summary of runs, in case the Lambda invocation that ended this run crashed before doing so.
+        // Update the estate's summary of runs, in case the Lambda invocation that ended this run
+        // crashed before doing so.
         states.summarize(&state).await;
         return Ok(state);
     }

@@ -1,4 +1,5 @@
-//! Reports a run of a [trial](run_model::trial), which tests a deployment by applying a built-in configuration.
+//! Reports a run of a [trial](run_model::trial), which tests a deployment by applying a built-in
+//! configuration.
 
 use crate::report;
 use run_model::reference::{Answer, Outcome, ReportInvocation};
@@ -6,8 +7,9 @@ use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
 use run_store::artifact::ArtifactError;
 
-/// Records the status of a trial's run without sending notifications. If the run has ended, this also stores a marker that its execution
-/// will read and write nothing more. That holds because the state machine invokes no other Lambda function afterwards.
+/// Records the status of a trial's run without sending notifications. If the run has ended, this
+/// also stores a marker that its execution will read and write nothing more. That holds because the
+/// state machine invokes no other Lambda function afterwards.
 ///
 /// # Errors
 /// As [`report::report`].

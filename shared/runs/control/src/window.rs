@@ -1,9 +1,10 @@
-//! Collects an estate's CloudTrail events for a few seconds (a window), and then starts one drift check for all of
-//! them.
+//! Collects an estate's CloudTrail events for a few seconds (a window), and then starts one drift
+//! check for all of them.
 //!
-//! An estate has at most one open window and one check. Each window has an execution that polls [`Windows::handle`] until the check
-//! can start. The estate's [`Marks`] record lists the instances that events have named, and what has to be started. It is always
-//! written first, so a later call can finish the work of an interrupted one.
+//! An estate has at most one open window and one check. Each window has an execution that polls
+//! [`Windows::handle`] until the check can start. The estate's [`Marks`] record lists the instances
+//! that events have named, and what has to be started. It is always written first, so a later call
+//! can finish the work of an interrupted one.
 
 use engine_model::environment::clock::moment;
 use engine_model::environment::identifiers::RunId;
@@ -24,22 +25,26 @@ use serde_json::json;
 use state_machine::executions::{ExecutionError, Executions};
 use std::collections::BTreeSet;
 
-/// The shortest and longest time, in seconds, between two polls while a new drift check waits for the estate's current check or apply to
-/// end.
+/// The shortest and longest time, in seconds, between two polls while a new drift check waits for
+/// the estate's current check or apply to end.
 const POLLS: (i64, i64) = (3, 60);
-/// If the execution that waits to start a drift check is this many seconds late with its poll, it is assumed dead and is replaced.
+/// If the execution that waits to start a drift check is this many seconds late with its poll, it
+/// is assumed dead and is replaced.
 const OVERDUE: i64 = 15 * 60;
 
-/// Identifies, in the state machine, one period in which an estate's CloudTrail events are collected for a drift check.
+/// Identifies, in the state machine, one period in which an estate's CloudTrail events are
+/// collected for a drift check.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct WindowReference {
-    /// The ID of this collection period, which is also the name of the state machine execution that waits for its end.
+    /// The ID of this collection period, which is also the name of the state machine execution that
+    /// waits for its end.
     pub id: RunId,
     pub estate: EstateReference,
 }
 
-/// The payload with which the state machine asks `report` whether the drift check for some collected events can start.
+/// The payload with which the state machine asks `report` whether the drift check for some
+/// collected events can start.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct WindowInvocation {
@@ -62,7 +67,8 @@ pub enum WindowAnswer {
     },
 }
 
-/// Collects each estate's CloudTrail events for a short period (a window), and then starts one drift check for them.
+/// Collects each estate's CloudTrail events for a short period (a window), and then starts one
+/// drift check for them.
 pub struct Windows<'a> {
     pub states: &'a RunStates,
     pub deployment: &'a Deployment,
@@ -108,8 +114,9 @@ impl<'a> Windows<'a> {
         Ok(WindowAnswer::Waiting { until: moment(until) })
     }
 
-    /// After a run, copies the AWS identifiers of the estate's resources to the shared index that maps CloudTrail events to estates.
-    /// Also schedules a drift check if events for the estate are waiting for one.
+    /// After a run, copies the AWS identifiers of the estate's resources to the shared index that
+    /// maps CloudTrail events to estates. Also schedules a drift check if events for the estate are
+    /// waiting for one.
     pub(crate) async fn after_run(&self, estate: &EstateReference) -> Result<(), StepError> {
         Directory::update(self.states, self.deployment, estate).await?;
         if self.advance(estate).await?.pending.is_some() {
@@ -118,8 +125,8 @@ impl<'a> Windows<'a> {
         Ok(())
     }
 
-    /// Changes the record of the instances that CloudTrail events have named. If any instance waits for a drift check, makes sure
-    /// that an execution exists to start it.
+    /// Changes the record of the instances that CloudTrail events have named. If any instance waits
+    /// for a drift check, makes sure that an execution exists to start it.
     pub async fn change_marks<E: From<RunStateError> + From<ExecutionError>>(
         &self,
         estate: &EstateReference,
@@ -169,8 +176,8 @@ impl<'a> Windows<'a> {
         Ok(self.change(estate, close).await.map(drop)?)
     }
 
-    /// Starts the estate's recorded drift check if it has not started, or clears it if it has ended. Returns the estate's updated
-    /// record of events.
+    /// Starts the estate's recorded drift check if it has not started, or clears it if it has
+    /// ended. Returns the estate's updated record of events.
     async fn advance(&self, estate: &EstateReference) -> Result<Marks, StepError> {
         let marks = Marks::read(self.states, estate).await?;
         let Some((check, targets)) = marks.pacing.running() else { return Ok(marks) };
@@ -179,10 +186,12 @@ impl<'a> Windows<'a> {
             return Ok(marks);
         }
         let again = match (status, targets) {
-            // The drift check overlapped an apply and was superseded, so check the same instances again.
+            // The drift check overlapped an apply and was superseded, so check the same instances
+            // again.
             (Some(Status::Superseded), _) => Some(targets.clone()),
-            // The targeted drift check has failed, so check the whole estate instead. Some configurations cannot be planned with
-            // targets, such as one with a `moved` block that is not applied yet.
+            // The targeted drift check has failed, so check the whole estate instead. Some
+            // configurations cannot be planned with targets, such as one with a `moved` block that
+            // is not applied yet.
             (Some(Status::Failed), Targets::Instances(_)) => Some(Targets::WholeEstate),
             _ => None,
         };
@@ -196,7 +205,8 @@ impl<'a> Windows<'a> {
         Ok(Marks::read(self.states, estate).await?)
     }
 
-    /// Starts a check unless it has started. Returns its status, or `None` if the estate no longer has a repository.
+    /// Starts a check unless it has started. Returns its status, or `None` if the estate no longer
+    /// has a repository.
     async fn start(
         &self,
         estate: &EstateReference,
@@ -217,8 +227,9 @@ impl<'a> Windows<'a> {
         Ok(Some(state.status()))
     }
 
-    /// Whether a run is applying changes to the estate, in which case a drift check should wait. Missing an apply here is harmless,
-    /// because the drift check detects an overlapping apply itself and is then repeated.
+    /// Whether a run is applying changes to the estate, in which case a drift check should wait.
+    /// Missing an apply here is harmless, because the drift check detects an overlapping apply
+    /// itself and is then repeated.
     async fn is_applying(&self, estate: &EstateReference) -> Result<bool, RunStateError> {
         let ledger = self.states.stored_ledger(estate).await?.unwrap_or_default();
         let runs = self.states.runs_in_flight(estate, ledger.runs().iter()).await?;

@@ -53,7 +53,8 @@ impl RunReader {
     }
 }
 
-/// Words the remedies in a run's error messages as commands for that run. Pass the result to [`values::remedy::scope`].
+/// Words the remedies in a run's error messages as commands for that run. Pass the result to
+/// [`values::remedy::scope`].
 pub fn audience(state: &Run, api: Option<&str>) -> Option<Arc<dyn Audience>> {
     Some(Arc::new(RunReader::new(state, api)))
 }

@@ -24,7 +24,8 @@ pub struct BranchLog {
     moves: Vec<Move>,
     /// The last pushes that webhooks have reported, in the order of their arrival.
     deliveries: Vec<Delivery>,
-    /// The estates that have followed the branch ever since its last check. `None` before the first.
+    /// The estates that have followed the branch ever since its last check. `None` before the
+    /// first.
     followers: Option<BTreeSet<String>>,
 }
 

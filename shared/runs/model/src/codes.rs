@@ -2,7 +2,8 @@
 
 /// The code of a failed run that was not planned, because an upstream run did not succeed.
 pub const BLOCKED: &str = "blocked";
-/// The code of a run that has nothing to do because its pull request changes nothing that its estate uses.
+/// The code of a run that has nothing to do because its pull request changes nothing that its
+/// estate uses.
 pub const UNTOUCHED: &str = "untouched";
 /// The code of a run whose estate is not in its commit's `plumb.toml`, and has no records.
 pub const NOT_ENABLED: &str = "not_enabled";

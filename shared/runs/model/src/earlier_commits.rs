@@ -11,8 +11,8 @@ const MOST: usize = 10;
 pub struct EarlierCommits {
     /// The hashes of the latest ones, newest first.
     pub hashes: Vec<String>,
-    /// The logins of everyone who wrote or pushed one of the commits, the run's own included. If a commit has no login, its email addresses are
-    /// used.
+    /// The logins of everyone who wrote or pushed one of the commits, the run's own included. If a
+    /// commit has no login, its email addresses are used.
     pub authors: BTreeSet<String>,
 }
 

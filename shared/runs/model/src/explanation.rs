@@ -24,7 +24,8 @@ pub fn awaited(run: &Run<impl AnyRequest>) -> Option<String> {
         (Status::WaitingForApproval, ..) if run.unverified_request().needs_override() => {
             Some("an override".to_owned())
         }
-        // Once a plan exists, the fields below are untrusted: the plan function could have written them.
+        // Once a plan exists, the fields below are untrusted: the plan function could have written
+        // them.
         _ if progress.plan.is_some() => None,
         (Status::Fetched, Some(other), _) => Some(match &progress.held_by_stage {
             Some(stage) => format!("stage {}", plain_line(stage, SHORT_TITLE)),
@@ -45,8 +46,8 @@ pub fn explanation(state: &Run) -> Option<String> {
 
 /// Says why a run is blocked, or what it waits for.
 pub fn obstacle(state: &Run) -> Option<String> {
-    // Say nothing once a plan exists. The plan function can write these fields, and its text must not appear after the
-    // plan that an approver reads.
+    // Say nothing once a plan exists. The plan function can write these fields, and its text must
+    // not appear after the plan that an approver reads.
     if state.progress.plan.is_some() {
         return None;
     }

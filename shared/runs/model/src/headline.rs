@@ -38,7 +38,8 @@ fn rollback(origin: &Origin) -> Option<String> {
     Some(format!("Rollback from {from:.7}{title}{to}"))
 }
 
-/// What the run does, unless it simply plans its source. The values of variables are left out, because they may be sensitive.
+/// What the run does, unless it simply plans its source. The values of variables are left out,
+/// because they may be sensitive.
 fn operation(origin: &Origin) -> Option<String> {
     let options = &origin.options;
     let targets = listed(&options.targets, 1);

@@ -105,7 +105,8 @@ impl HoldReason {
     }
 }
 
-/// Reads a stored reason. Earlier releases stored `true` for any reason, or the ID of the stopped run.
+/// Reads a stored reason. Earlier releases stored `true` for any reason, or the ID of the stopped
+/// run.
 pub fn stored_reason<'de, D: Deserializer<'de>>(from: D) -> Result<Option<HoldReason>, D::Error> {
     #[derive(Deserialize)]
     #[serde(untagged)]

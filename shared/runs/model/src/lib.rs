@@ -2,7 +2,8 @@
 //! [lifecycle](run::lifecycle), a [`branch_log`], an estate's [`ledger`], and the [`deployment`]'s
 //! settings.
 //!
-//! This crate is internal: its interface may change in any release. `runs` re-exports the stable items.
+//! This crate is internal: its interface may change in any release. `runs` re-exports the stable
+//! items.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 

@@ -1,5 +1,5 @@
-//! The plan options of a run, such as `-destroy`, `-target` and `-var`. They are stored in the run's
-//! [`Origin`](crate::origin::Origin), the trusted record of its request.
+//! The plan options of a run, such as `-destroy`, `-target` and `-var`. They are stored in the
+//! run's [`Origin`](crate::origin::Origin), the trusted record of its request.
 
 mod unmatched;
 
@@ -15,8 +15,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use values::address::ResourceInstance;
 use views::product::shell_word;
 
-/// The maximum size of a run's options as JSON, in bytes. They are copied into the run's stored request, pull request comments and
-/// the journal.
+/// The maximum size of a run's options as JSON, in bytes. They are copied into the run's stored
+/// request, pull request comments and the journal.
 const LARGEST: usize = 16 << 10;
 /// Stands for the value of a variable that may be sensitive.
 const HIDDEN: &str = "VALUE";
@@ -94,13 +94,14 @@ impl RunOptions {
         RunOptions { variables: variables.collect(), ..self.clone() }
     }
 
-    /// Whether these stored options match the `requested` ones. They also match with the variables' values hidden, which is how
-    /// refused variables are stored.
+    /// Whether these stored options match the `requested` ones. They also match with the variables'
+    /// values hidden, which is how refused variables are stored.
     pub fn came_from(&self, requested: &RunOptions) -> bool {
         self == requested || *self == requested.without_values()
     }
 
-    /// Whether the run leaves part of the configuration unapplied. Such a run neither waits for other estates nor holds them up.
+    /// Whether the run leaves part of the configuration unapplied. Such a run neither waits for
+    /// other estates nor holds them up.
     pub fn is_partial(&self) -> bool {
         self.mode() != PlanMode::Normal || !self.targets.is_empty() || self.unresolved().is_some()
     }

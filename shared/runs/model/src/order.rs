@@ -27,22 +27,23 @@ pub struct RunOrder {
     /// Set if the deployment started the run for drift.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub trigger: Option<DriftTrigger>,
-    /// For a rollback, the newer commit whose changes it undoes. This is an untrusted copy of the field in
-    /// [`Origin`](crate::origin::Origin).
+    /// For a rollback, the newer commit whose changes it undoes. This is an untrusted copy of the
+    /// field in [`Origin`](crate::origin::Origin).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rollback: Option<String>,
     /// A copy of that commit's title.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) rollback_title: Option<Title>,
-    /// For a pull request that is behind its branch, whether its head or its merge was planned. Copied from the run's
-    /// [`Origin`](crate::origin::Origin).
+    /// For a pull request that is behind its branch, whether its head or its merge was planned.
+    /// Copied from the run's [`Origin`](crate::origin::Origin).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub preview_basis: Option<PreviewBasis>,
-    /// The title of its pull request or commit. This is an untrusted copy of the field in [`Origin`](crate::origin::Origin).
+    /// The title of its pull request or commit. This is an untrusted copy of the field in
+    /// [`Origin`](crate::origin::Origin).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub title: Option<Title>,
-    /// Which commits the earlier stages lack. Set once the run stops waiting for those stages. This is an untrusted copy of the
-    /// field in [`Origin`](crate::origin::Origin).
+    /// Which commits the earlier stages lack. Set once the run stops waiting for those stages. This
+    /// is an untrusted copy of the field in [`Origin`](crate::origin::Origin).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub promotion: Option<Promotion>,
     /// The earlier stage whose run it waits for, or was blocked by.
@@ -54,8 +55,8 @@ pub struct RunOrder {
     /// The run that blocked it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub blocked_by: Option<Blocker>,
-    /// The older runs that this run supersedes. Only earlier releases wrote this field; the estate's ledger now tracks superseded
-    /// runs.
+    /// The older runs that this run supersedes. Only earlier releases wrote this field; the
+    /// estate's ledger now tracks superseded runs.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub supersedes: BTreeSet<RunId>,
     /// The estates downstream, for the run of a pull request and for a run that destroys.
@@ -64,7 +65,8 @@ pub struct RunOrder {
     /// The outputs of other estates that its configuration uses.
     #[serde(skip_serializing_if = "UsedOutputs::is_all")]
     pub uses: UsedOutputs,
-    /// The upstream estates that were known when it was allowed to plan. `None` if the run does not wait for others.
+    /// The upstream estates that were known when it was allowed to plan. `None` if the run does not
+    /// wait for others.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub awaited: Option<BTreeSet<EstateReference>>,
     /// The estates whose outputs its plan read.
@@ -93,8 +95,8 @@ pub struct Cause {
     /// The run that caused the new run. The new run joins that run's rollout.
     #[serde(flatten)]
     pub after: UpstreamRun,
-    /// The estates in the chain of automatic runs that led to this one. No estate is planned twice in a chain, so a dependency cycle
-    /// cannot loop forever.
+    /// The estates in the chain of automatic runs that led to this one. No estate is planned twice
+    /// in a chain, so a dependency cycle cannot loop forever.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub chain: BTreeSet<EstateReference>,
     /// Whether both runs are previews.

@@ -1,7 +1,7 @@
 //! The origin of a run: what was requested, by whom, and which source archive was fetched for it.
 //!
-//! Functions that run providers can write run states, so no permission may depend on a state. They cannot write origins.
-//! A run that started before origins existed has none.
+//! Functions that run providers can write run states, so no permission may depend on a state. They
+//! cannot write origins. A run that started before origins existed has none.
 
 use crate::artifact::ArtifactReference;
 use crate::author::{Author, Retried};
@@ -49,7 +49,8 @@ pub struct Origin {
     /// For a retry, the ID of the API request that started it, if that had an idempotency key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request_id: Option<RunId>,
-    /// The address of the commit's author, if no webhook has described the commit. It is only for display.
+    /// The address of the commit's author, if no webhook has described the commit. It is only for
+    /// display.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub commit_author: Option<String>,
     /// The other unapplied commits that its plan includes.
@@ -113,13 +114,15 @@ pub struct Origin {
     /// Whether `fetch` takes the estate's applied commit instead of the head, if the branch has it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub wants_applied_commit: bool,
-    /// For a pull request that is behind its branch, whether the source archive is that of the merge. `commit` stays its head.
+    /// For a pull request that is behind its branch, whether the source archive is that of the
+    /// merge. `commit` stays its head.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub preview_basis: Option<PreviewBasis>,
     /// The title of its pull request, or else the subject of its commit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub title: Option<Title>,
-    /// Who asked the run to stop. If the apply has begun, the apply step is still invoked so that it can end its transaction.
+    /// Who asked the run to stop. If the apply has begun, the apply step is still invoked so that
+    /// it can end its transaction.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped_by: Option<Principal>,
     /// Which commits the earlier stages lack. Set once the run stops waiting for those stages.
@@ -127,7 +130,8 @@ pub struct Origin {
     pub promotion: Option<Promotion>,
 }
 
-/// A step was asked to do something that the run's recorded request (its [`Origin`]) does not allow.
+/// A step was asked to do something that the run's recorded request (its [`Origin`]) does not
+/// allow.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum OriginError {
@@ -248,7 +252,8 @@ impl Origin {
         self.author.login().into_iter().chain(self.authors.iter().map(String::as_str))
     }
 
-    /// The run that this one merely repeats. A retry that rolls back more than that run is a request of its own.
+    /// The run that this one merely repeats. A retry that rolls back more than that run is a
+    /// request of its own.
     pub fn repeats(&self) -> Option<&Retried> {
         self.retried.as_ref().filter(|it| self.rollback.is_none() || self.rollback == it.rollback)
     }
@@ -289,8 +294,9 @@ impl Origin {
         }
     }
 
-    /// Whether the run needs an approval. Even if the estate's policy requires none, a run needs one if it has plan options, is a
-    /// rollback, is held, or has a commit that an earlier stage lacks.
+    /// Whether the run needs an approval. Even if the estate's policy requires none, a run needs
+    /// one if it has plan options, is a rollback, is held, or has a commit that an earlier stage
+    /// lacks.
     pub fn needs_approval(&self, policy: &Approvals) -> bool {
         policy.required
             || !self.options.is_empty()
@@ -341,7 +347,8 @@ impl Origin {
         }
     }
 
-    /// Whether an earlier stage lacks the run's commit. Only a person's explicit override then approves it.
+    /// Whether an earlier stage lacks the run's commit. Only a person's explicit override then
+    /// approves it.
     pub fn needs_override(&self) -> bool {
         self.promotion.as_ref().is_some_and(Promotion::needs_override)
     }
@@ -351,8 +358,9 @@ impl Origin {
         require(self.archive.is_some() && self.archive == run.bundle, "source archive")
     }
 
-    /// Checks that the source may run with the roles of `plan`, `validate` and `apply`. A commit must be on the estate's branch. An
-    /// upload, which needs the `upload` permission, must not belong to a plan-only run.
+    /// Checks that the source may run with the roles of `plan`, `validate` and `apply`. A commit
+    /// must be on the estate's branch. An upload, which needs the `upload` permission, must not
+    /// belong to a plan-only run.
     pub fn check_trusted_source(&self) -> Result<(), OriginError> {
         let upload = matches!(self.source, RunSource::Bundle(_)) && self.mode != Mode::Plan;
         if self.on_branch || upload { Ok(()) } else { Err(OriginError::OffBranch) }
@@ -373,7 +381,8 @@ impl Origin {
         self.check_planned_as_requested(plan)
     }
 
-    /// Checks that a plan was made from this origin's archive, with the options that were requested.
+    /// Checks that a plan was made from this origin's archive, with the options that were
+    /// requested.
     pub fn check_planned_as_requested(&self, plan: &SavedPlan) -> Result<(), OriginError> {
         let options = &plan.options;
         let archive = self.archive.as_ref().map(|archive| &archive.digest);

@@ -3,7 +3,8 @@
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// A person, known by their git logins and addresses. Principals that have a login in common are one person.
+/// A person, known by their git logins and addresses. Principals that have a login in common are
+/// one person.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Person {
     logins: BTreeSet<String>,
@@ -40,16 +41,17 @@ impl Person {
     }
 }
 
-/// The authors of a plan: everyone who wrote one of its unapplied commits or their pull requests, and everyone who pushed such a
-/// commit without a pull request.
+/// The authors of a plan: everyone who wrote one of its unapplied commits or their pull requests,
+/// and everyone who pushed such a commit without a pull request.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Authorship {
     /// Their logins and addresses.
     pub logins: BTreeSet<String>,
-    /// Whether the run's own commit came from a pull request. If so, the person who pushed it only merged it and does not count as
-    /// an author.
+    /// Whether the run's own commit came from a pull request. If so, the person who pushed it only
+    /// merged it and does not count as an author.
     pub is_merged: bool,
-    /// The commits that came from a pull request. For any other commit, a late webhook may still name the pusher.
+    /// The commits that came from a pull request. For any other commit, a late webhook may still
+    /// name the pusher.
     #[serde(default)]
     pub merged_commits: BTreeSet<String>,
 }

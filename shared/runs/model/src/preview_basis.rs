@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 /// The characters of a commit hash that are shown.
 const SHORT_HASH: usize = 7;
 
-/// Which files a pull request's preview planned. A run has no such value if the pull request contains the head of its branch,
-/// because merging would not change its files.
+/// Which files a pull request's preview planned. A run has no such value if the pull request
+/// contains the head of its branch, because merging would not change its files.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PreviewBasis {
@@ -15,8 +15,8 @@ pub enum PreviewBasis {
         /// The host's merge commit.
         commit: String,
         base: String,
-        /// The earlier commit of the branch that the host has merged into, if its merge is outdated. The branch's changes from
-        /// there to `base` are added.
+        /// The earlier commit of the branch that the host has merged into, if its merge is
+        /// outdated. The branch's changes from there to `base` are added.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         outdated_base: Option<String>,
     },
@@ -31,7 +31,8 @@ pub enum NotMerged {
     Conflict,
     /// The host has no merge commit of the current heads.
     NotOffered,
-    /// A review of the merged plan would also approve commits that are not part of the pull request.
+    /// A review of the merged plan would also approve commits that are not part of the pull
+    /// request.
     UnappliedCommits,
 }
 

@@ -1,4 +1,5 @@
-//! What the steps of a run have recorded. Functions that run providers can write all of it, so no permission depends on it.
+//! What the steps of a run have recorded. Functions that run providers can write all of it, so no
+//! permission depends on it.
 
 use crate::artifact::ArtifactReference;
 use crate::counts::PlanCounts;
@@ -22,8 +23,8 @@ pub struct RunProgress {
     /// The machine-readable reason why the run failed or was rejected.
     pub code: Option<String>,
     pub execution: Option<String>,
-    /// The token that resumes the waiting execution. It is never shown, because anyone who may send task results to the state
-    /// machine could use it.
+    /// The token that resumes the waiting execution. It is never shown, because anyone who may send
+    /// task results to the state machine could use it.
     pub task_token: Option<String>,
 
     /// The source archive, once it has been fetched.
@@ -31,7 +32,8 @@ pub struct RunProgress {
     pub plan: Option<PlanReference>,
     /// `None` until the run has planned.
     pub changes: Option<PlanCounts>,
-    /// Whether the plan changes anything, or found drift. The counts do not say: they leave out outputs and findings.
+    /// Whether the plan changes anything, or found drift. The counts do not say: they leave out
+    /// outputs and findings.
     pub has_changes: bool,
     /// The findings of a drift check.
     pub findings: Option<ArtifactReference>,
@@ -57,7 +59,8 @@ pub struct RunProgress {
     pub downstream: BTreeSet<EstateReference>,
     /// The outputs of other estates that its configuration uses.
     pub uses: UsedOutputs,
-    /// The upstream estates that were known when it was allowed to plan. `None` if the run does not wait for others.
+    /// The upstream estates that were known when it was allowed to plan. `None` if the run does not
+    /// wait for others.
     pub awaited: Option<BTreeSet<EstateReference>>,
     /// The estates whose outputs its plan read.
     pub read: BTreeSet<EstateReference>,
@@ -67,7 +70,8 @@ pub struct RunProgress {
     pub planned_after: BTreeSet<EstateReference>,
 }
 
-/// The lines that one invocation of a step prints for each resource. Its full text is the artifacts in `parts`, followed by `tail`.
+/// The lines that one invocation of a step prints for each resource. Its full text is the artifacts
+/// in `parts`, followed by `tail`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProgressLog {
     pub step: StepName,
@@ -75,7 +79,8 @@ pub struct ProgressLog {
     pub notes_before: usize,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub parts: Vec<ArtifactReference>,
-    /// The newest lines. They are stored in the run's state instead of an artifact, so that appending takes one write.
+    /// The newest lines. They are stored in the run's state instead of an artifact, so that
+    /// appending takes one write.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub tail: String,
     /// The lines that report failures, until the step's diagnostics replace them.

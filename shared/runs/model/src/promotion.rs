@@ -15,7 +15,8 @@ const SHORT_HASH: usize = 7;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Promotion {
-    /// The estates of earlier stages that have not applied the commit. If there are any, an approval must override them.
+    /// The estates of earlier stages that have not applied the commit. If there are any, an
+    /// approval must override them.
     pub gaps: Vec<Gap>,
     /// The number of such estates that are not listed.
     pub unlisted: usize,
@@ -40,13 +41,15 @@ pub enum GapReason {
     Behind,
     /// The earlier stage's estate has rolled the commits back.
     RolledBack,
-    /// The commits were rejected or failed in the earlier stage's estate, and a later commit has reverted them.
+    /// The commits were rejected or failed in the earlier stage's estate, and a later commit has
+    /// reverted them.
     Reverted,
     /// The run was planned before the estate was in an earlier stage.
     NotChecked,
     /// The earlier stage's estate has no applied commit.
     NothingApplied,
-    /// The host cannot compare its applied commit with the run's, or does not list the files that differ.
+    /// The host cannot compare its applied commit with the run's, or does not list the files that
+    /// differ.
     Unknown,
     /// The run's source is an upload.
     Upload,
@@ -65,7 +68,8 @@ impl Promotion {
         !self.gaps.is_empty()
     }
 
-    /// Adds estates that lack the commit. They go to the front of the list, because it is cut off after [`MAX_GAPS`] entries.
+    /// Adds estates that lack the commit. They go to the front of the list, because it is cut off
+    /// after [`MAX_GAPS`] entries.
     pub fn add(&mut self, gaps: Vec<Gap>) {
         self.gaps.retain(|old| gaps.iter().all(|new| new.estate != old.estate));
         self.gaps.splice(0..0, gaps);
@@ -73,7 +77,8 @@ impl Promotion {
         self.gaps.truncate(MAX_GAPS);
     }
 
-    /// A warning for the approver that lists the estates of earlier stages that lack the commit. `None` if there are none.
+    /// A warning for the approver that lists the estates of earlier stages that lack the commit.
+    /// `None` if there are none.
     pub fn warning(&self) -> Option<String> {
         if !self.needs_override() {
             return None;
@@ -90,7 +95,8 @@ impl Promotion {
 }
 
 impl Gap {
-    /// Describes an estate that lacks `commits`, which are full hashes, oldest first. Only the newest few are kept.
+    /// Describes an estate that lacks `commits`, which are full hashes, oldest first. Only the
+    /// newest few are kept.
     pub fn new(
         estate: EstateReference,
         stage: String,

@@ -1,4 +1,5 @@
-//! The pushes to a pull request that webhooks have reported. Hosts deliver them in any order, and may lose or repeat one.
+//! The pushes to a pull request that webhooks have reported. Hosts deliver them in any order, and
+//! may lose or repeat one.
 
 use serde::{Deserialize, Serialize};
 
@@ -27,15 +28,17 @@ impl Pushes {
         }
     }
 
-    /// Whether each delivery has followed from the one before it and brought a new commit, so that none can be late.
+    /// Whether each delivery has followed from the one before it and brought a new commit, so that
+    /// none can be late.
     pub fn are_in_order(&self) -> bool {
         let follows = |pair: &[Push]| pair[1].before.as_ref() == Some(&pair[0].after);
         let is_new = |(at, push): (usize, &Push)| self.position(&push.after) == Some(at);
         self.0.windows(2).all(follows) && self.0.iter().enumerate().all(is_new)
     }
 
-    /// How often the last delivery's push has happened before. A webhook that is only delivered again does not follow from the one
-    /// before it. If the host names no previous commits, every return to a commit counts.
+    /// How often the last delivery's push has happened before. A webhook that is only delivered
+    /// again does not follow from the one before it. If the host names no previous commits, every
+    /// return to a commit counts.
     pub fn repetition(&self) -> usize {
         let Some(last) = self.0.last() else { return 0 };
         let same = (0..self.0.len()).filter(|at| self.0[*at] == *last);
@@ -55,8 +58,8 @@ impl Pushes {
         self.0.len()
     }
 
-    /// Whether a commit is no longer the pull request's head. `head` is what the host says, if it does. It may lag behind its
-    /// webhooks, and then names a commit that they have replaced.
+    /// Whether a commit is no longer the pull request's head. `head` is what the host says, if it
+    /// does. It may lag behind its webhooks, and then names a commit that they have replaced.
     pub fn is_outdated(&self, commit: &str, head: Option<&str>) -> bool {
         match head {
             Some(head) => head != commit && (self.is_replaced(commit) || !self.is_replaced(head)),

@@ -111,7 +111,8 @@ pub enum Answer {
     },
     /// The invocation ran out of time. Invoking the step again resumes it.
     Continue { run: RunReference },
-    /// Another invocation or transaction is in progress, or a resumed apply is waiting out an error. Retry the step later.
+    /// Another invocation or transaction is in progress, or a resumed apply is waiting out an
+    /// error. Retry the step later.
     Busy {
         run: RunReference,
         /// When to retry, in RFC 3339 format for the state machine's `Wait` state.

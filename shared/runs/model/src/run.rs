@@ -1,7 +1,8 @@
 //! A run: its request, its progress and its status.
 //!
-//! Functions that run providers can write a run's state, which has a copy of its request, but not its [`Origin`]. So a state is read
-//! as a [`StoredRun`], and becomes a [`Run`] once its request is taken from the origin.
+//! Functions that run providers can write a run's state, which has a copy of its request, but not
+//! its [`Origin`]. So a state is read as a [`StoredRun`], and becomes a [`Run`] once its request is
+//! taken from the origin.
 
 pub mod lifecycle;
 mod stored;
@@ -40,7 +41,8 @@ pub struct Run<R = Origin> {
     write_id: WriteId,
 }
 
-/// The request of either a [`Run`] or a [`StoredRun`], for code that lists or resumes runs and grants nothing.
+/// The request of either a [`Run`] or a [`StoredRun`], for code that lists or resumes runs and
+/// grants nothing.
 pub trait AnyRequest: Send + Sync {
     fn unverified(&self) -> &Origin;
 }
@@ -65,7 +67,8 @@ impl<R> Run<R> {
         self.superseded_by.as_ref()
     }
 
-    /// Whether it was cancelled or superseded. No further step starts, but it may not have ended yet.
+    /// Whether it was cancelled or superseded. No further step starts, but it may not have ended
+    /// yet.
     pub fn is_stopped(&self) -> bool {
         self.cancelled_by.is_some() || self.superseded_by.is_some()
     }
@@ -88,8 +91,8 @@ impl<R: AnyRequest> Run<R> {
         }
     }
 
-    /// The run's options as shown to people. Values of variables are hidden until the run has a plan, because only planning checks
-    /// that none of them is sensitive.
+    /// The run's options as shown to people. Values of variables are hidden until the run has a
+    /// plan, because only planning checks that none of them is sensitive.
     pub fn shown_options(&self) -> RunOptions {
         let options = &self.unverified_request().options;
         match self.progress.changes {
@@ -100,7 +103,8 @@ impl<R: AnyRequest> Run<R> {
 }
 
 impl Run {
-    /// The request, if it was stored as an origin. A run of a release that stored none has only the copy in its state.
+    /// The request, if it was stored as an origin. A run of a release that stored none has only the
+    /// copy in its state.
     pub fn origin(&self) -> Option<&Origin> {
         self.has_origin.then_some(&self.request)
     }

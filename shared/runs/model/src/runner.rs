@@ -93,7 +93,8 @@ pub enum BuildTimeout {
     Unknown,
 }
 
-/// One invocation of a step: where it runs, how much time it has, and whether it can hand over to a long runner.
+/// One invocation of a step: where it runs, how much time it has, and whether it can hand over to a
+/// long runner.
 #[derive(Clone, Debug)]
 pub struct Runner {
     pub compute: Compute,

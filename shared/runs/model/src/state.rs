@@ -1,6 +1,7 @@
 //! The stored form of a run's state, and the parameters of a new run.
 //!
-//! [`RunState`] is a released type with public fields. Working code uses a [`Run`](crate::run::Run) instead.
+//! [`RunState`] is a released type with public fields. Working code uses a [`Run`](crate::run::Run)
+//! instead.
 
 use crate::artifact::ArtifactReference;
 use crate::author::Author;
@@ -103,7 +104,8 @@ pub struct RunState {
     /// The findings of a drift check.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub findings: Option<ArtifactReference>,
-    /// A copy of the run's plan options, for lists of runs. The trusted ones are in its [`Origin`](crate::origin::Origin).
+    /// A copy of the run's plan options, for lists of runs. The trusted ones are in its
+    /// [`Origin`](crate::origin::Origin).
     #[serde(default, skip_serializing_if = "RunOptions::is_empty")]
     pub options: RunOptions,
     /// Its place among the runs of other estates.

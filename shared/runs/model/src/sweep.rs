@@ -70,7 +70,8 @@ pub enum ReportAnswer {
     Sweep(SweepAnswer),
 }
 
-/// Summarises a finished drift check. `drifted` has the drifted objects whose details have not expired, and is returned unchanged.
+/// Summarises a finished drift check. `drifted` has the drifted objects whose details have not
+/// expired, and is returned unchanged.
 pub fn look(
     state: &Run<impl AnyRequest>,
     drifted: Vec<ChangeReport>,

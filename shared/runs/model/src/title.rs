@@ -6,12 +6,12 @@ use views::product::plain_line;
 
 /// The most characters that are kept.
 const LONGEST: usize = 120;
-/// The prefixes of the messages that GitHub and GitLab give to merge commits. The next line of such a message is the pull request's
-/// title.
+/// The prefixes of the messages that GitHub and GitLab give to merge commits. The next line of such
+/// a message is the pull request's title.
 const MERGE_SUBJECTS: [&str; 2] = ["Merge pull request #", "Merge branch '"];
 
-/// A commit's subject or a pull request's title: one short line without invisible characters. Its author chose the text, so it
-/// must still be escaped wherever it is shown.
+/// A commit's subject or a pull request's title: one short line without invisible characters. Its
+/// author chose the text, so it must still be escaped wherever it is shown.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "String")]
 pub struct Title(String);

@@ -1,7 +1,7 @@
 //! The kinds of runs that the deployment starts for drift by itself.
 //!
-//! A run's trigger is stored in its trusted `Origin`, and no request can set it. Do not identify such a run by its author: a
-//! principal may have the same name.
+//! A run's trigger is stored in its trusted `Origin`, and no request can set it. Do not identify
+//! such a run by its author: a principal may have the same name.
 
 use crate::author::Author;
 use crate::reference::Mode;

@@ -15,7 +15,8 @@ const REMOTE_STATE: &str = "terraform_remote_state";
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum UsedOutputs {
-    /// Any output may be used: an expression takes all of them, or the configuration has not been seen.
+    /// Any output may be used: an expression takes all of them, or the configuration has not been
+    /// seen.
     #[default]
     All,
     /// Only these.
@@ -29,7 +30,8 @@ impl UsedOutputs {
         let mut traversals = Vec::new();
         for (name, text) in &configuration.files {
             let written = String::from_utf8_lossy(text);
-            // `tfe_outputs` also reads another estate's outputs. Its uses are not analysed, so assume that all outputs are used.
+            // `tfe_outputs` also reads another estate's outputs. Its uses are not analysed, so
+            // assume that all outputs are used.
             if written.contains("tfe_outputs") {
                 return UsedOutputs::All;
             }

@@ -1,4 +1,5 @@
-//! The parts of a repository that a plan depends on. All paths are relative to the repository's root.
+//! The parts of a repository that a plan depends on. All paths are relative to the repository's
+//! root.
 
 use crate::changed_paths::ChangedPaths;
 use serde::{Deserialize, Serialize};
@@ -9,7 +10,8 @@ use std::path::{Path, PathBuf};
 
 /// The most bytes of paths in a list. A longer one is replaced by the whole repository.
 const LONGEST: usize = 128 << 10;
-/// The most subdirectories that are named for a listed directory. With more, everything below it counts as used.
+/// The most subdirectories that are named for a listed directory. With more, everything below it
+/// counts as used.
 const MAX_SUBDIRECTORIES: usize = 100;
 /// The most links in a row that are followed, as when a commit is unpacked.
 const LONGEST_CHAIN: usize = 16;
@@ -18,8 +20,9 @@ const LONGEST_CHAIN: usize = 16;
 pub struct UsedPaths {
     /// Files, and directories with everything below them. They need not exist.
     whole: BTreeSet<PathBuf>,
-    /// The directories that were searched for a pattern, each with the subdirectories that it had. Its files count as used, and so
-    /// does any new subdirectory. An existing one counts only if it was searched too.
+    /// The directories that were searched for a pattern, each with the subdirectories that it had.
+    /// Its files count as used, and so does any new subdirectory. An existing one counts only if it
+    /// was searched too.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     listed: BTreeMap<PathBuf, BTreeSet<String>>,
 }
@@ -30,7 +33,8 @@ pub struct PlanUsage {
     pub paths: UsedPaths,
     /// The paths that functions have read and arguments have named. Earlier releases lack it.
     pub read: Option<UsedPaths>,
-    /// False if the plan has failed, covers only some resources, or leaves a file for the apply to find.
+    /// False if the plan has failed, covers only some resources, or leaves a file for the apply to
+    /// find.
     pub is_complete: bool,
 }
 

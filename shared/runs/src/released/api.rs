@@ -40,8 +40,8 @@ impl<'a> Api<'a> {
         self.0.handle(request)
     }
 
-    /// Handles the login's own routes and reads the session cookie. Call it before [`Api::answer`], once for each `Api`. Returns a
-    /// response if the request needs no further handling.
+    /// Handles the login's own routes and reads the session cookie. Call it before [`Api::answer`],
+    /// once for each `Api`. Returns a response if the request needs no further handling.
     pub async fn authenticate(
         &mut self,
         request: &mut ApiRequest,
@@ -65,13 +65,14 @@ impl<'a> Api<'a> {
         self.0.finish_all().await
     }
 
-    /// Starts a drift scan for each schedule that had a time in the five minutes up to and including `tick`, an RFC 3339 time.
+    /// Starts a drift scan for each schedule that had a time in the five minutes up to and
+    /// including `tick`, an RFC 3339 time.
     pub async fn start_due_scans(&self, tick: &str) -> Result<Vec<RunId>, ApiError> {
         self.0.start_due_scans(tick).await
     }
 
-    /// Starts the drift scan that is scheduled for `time`. It covers the named estates, or else every estate that has a repository and
-    /// no schedule of its own.
+    /// Starts the drift scan that is scheduled for `time`. It covers the named estates, or else
+    /// every estate that has a repository and no schedule of its own.
     pub async fn look_for_drift(
         &self,
         time: &str,

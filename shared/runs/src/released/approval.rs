@@ -7,8 +7,9 @@ use run_model::state::RunState;
 use run_store::approval::{self as working, ApprovalError, Decision};
 use run_store::states::RunStates;
 
-/// Checks that the run is waiting for approval of the plan with this digest, and that an approver is not an author of the change.
-/// Authors may decline. The caller must also check [`Deployment::permits`].
+/// Checks that the run is waiting for approval of the plan with this digest, and that an approver
+/// is not an author of the change. Authors may decline. The caller must also check
+/// [`Deployment::permits`].
 pub async fn check<'s>(
     states: &RunStates,
     deployment: &Deployment,

@@ -27,7 +27,8 @@ pub struct Deployment {
     pub principals: BTreeMap<String, PrincipalTable>,
     /// The default approval rules.
     pub approvals: Approvals,
-    /// The places that `fetch` may download providers from. Without any, runs use only what is already in the mirror.
+    /// The places that `fetch` may download providers from. Without any, runs use only what is
+    /// already in the mirror.
     pub provider_sources: Vec<ProviderSource>,
     /// The recipients of notifications.
     pub notifications: Notifications,
@@ -37,7 +38,8 @@ pub struct Deployment {
     pub durations: DurationSettings,
     /// Browser login, if it is enabled.
     pub login: Option<LoginTable>,
-    /// The caller of the current request, if a token describes them. They have the permissions of their groups.
+    /// The caller of the current request, if a token describes them. They have the permissions of
+    /// their groups.
     pub caller: Option<Identity>,
 }
 
@@ -112,7 +114,8 @@ impl Deployment {
         working::principal_entry(&self.principals, principal)
     }
 
-    /// Whether a principal may do something to an estate, by its own entry or that of one of its groups.
+    /// Whether a principal may do something to an estate, by its own entry or that of one of its
+    /// groups.
     pub fn permits(&self, principal: &Principal, action: Action, estate: &EstateName) -> bool {
         self.without_estates().permits(principal, action, estate)
     }
@@ -153,7 +156,8 @@ impl TryFrom<working::Deployment> for Deployment {
     type Error = DeploymentError;
 
     fn try_from(mut all: working::Deployment) -> Result<Deployment, DeploymentError> {
-        // The stages are dropped here, and settings that were deserialized without `parse` do not have their approval rules yet.
+        // The stages are dropped here, and settings that were deserialized without `parse` do not
+        // have their approval rules yet.
         all.require_own_approvals();
         let repositories = all.repositories.into_iter().map(|(name, table)| {
             let table =

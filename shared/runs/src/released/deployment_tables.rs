@@ -1,4 +1,5 @@
-//! The tables of `deployment.toml` that have gained settings since their release, or contain one that has.
+//! The tables of `deployment.toml` that have gained settings since their release, or contain one
+//! that has.
 
 use engine::durations::DurationSettings;
 use engine::stages::Waiver;
@@ -7,8 +8,9 @@ use run_model::deployment::{self as working, DriftSchedule, Input, ModulesTable}
 use serde::{Deserialize, Deserializer, de};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Declares a copy of a working table with only the released fields. It is read as the working table is, and converts to one in which
-/// the later settings have their defaults. `$steps` gives its tables for planning and applying.
+/// Declares a copy of a working table with only the released fields. It is read as the working
+/// table is, and converts to one in which the later settings have their defaults. `$steps` gives
+/// its tables for planning and applying.
 macro_rules! frozen {
     ($(#[$attribute:meta])* $name:ident { $($field:ident: $type:ty,)* } $steps:expr) => {
         $(#[$attribute])*
@@ -77,7 +79,8 @@ frozen! {
     |table| vec![table]
 }
 
-/// Fails if a step has variables of its own. [`AccessTable`] cannot hold them, and an apply would get other values without them.
+/// Fails if a step has variables of its own. [`AccessTable`] cannot hold them, and an apply would
+/// get other values without them.
 pub(super) fn refuse_variables<'a, E: de::Error>(
     steps: impl IntoIterator<Item = &'a working::AccessTable>,
 ) -> Result<(), E> {

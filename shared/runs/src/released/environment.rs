@@ -33,7 +33,8 @@ use values::address::ProviderAddress;
 
 /// The resources and settings that the process gives to a function.
 pub struct FunctionEnvironment {
-    /// The environment's variables. Those that start with `PLUMB__` say where the stores are and which key authenticates plans.
+    /// The environment's variables. Those that start with `PLUMB__` say where the stores are and
+    /// which key authenticates plans.
     pub variables: BTreeMap<String, String>,
     /// The environment that providers inherit.
     pub inherited: Vec<(OsString, OsString)>,

@@ -29,7 +29,8 @@ pub async fn receive_in(
     intake::receive(&environment.working(), states, executions, events).await
 }
 
-/// Collects each estate's CloudTrail events for a short period (a window), and then starts one drift check for them.
+/// Collects each estate's CloudTrail events for a short period (a window), and then starts one
+/// drift check for them.
 pub struct Windows<'a> {
     states: &'a RunStates,
     deployment: &'a Deployment,

@@ -1,4 +1,5 @@
-//! The released items that differ from the working ones: frozen copies of types, and wrappers of what mentions them.
+//! The released items that differ from the working ones: frozen copies of types, and wrappers of
+//! what mentions them.
 
 pub(crate) mod api;
 pub(crate) mod approval;

@@ -11,7 +11,8 @@ use run_model::state::RunState;
 use run_step::error::StepError;
 use std::sync::Arc;
 
-/// All recipients of a run's report, with an error for each that cannot be reached. A drift check has none.
+/// All recipients of a run's report, with an error for each that cannot be reached. A drift check
+/// has none.
 pub async fn recipients(
     hosts: &RepositoryHosts,
     https: Arc<dyn Https>,
@@ -35,7 +36,8 @@ pub async fn listeners(
 pub struct Outbox(working::Outbox);
 
 impl Outbox {
-    /// Creates an outbox that sends notifications to the git hosts and chat channels in the deployment's settings.
+    /// Creates an outbox that sends notifications to the git hosts and chat channels in the
+    /// deployment's settings.
     pub async fn open(
         environment: &FunctionEnvironment,
         hosts: &RepositoryHosts,
@@ -54,7 +56,8 @@ impl Outbox {
         Ok(Outbox(working::Outbox::new(hosts, states)))
     }
 
-    /// All recipients of a run's report. Unlike [`recipients`], this includes the chat channels, and notifies the git host with retries.
+    /// All recipients of a run's report. Unlike [`recipients`], this includes the chat channels,
+    /// and notifies the git host with retries.
     pub async fn recipients(
         &self,
         sdk: &SdkConfig,

@@ -7,7 +7,8 @@ use run_step::error::StepError;
 use run_store::states::RunStates;
 use state_machine::executions::Executions;
 
-/// Makes runs wait for their upstream estates and earlier stages, and starts the runs that follow from a finished run.
+/// Makes runs wait for their upstream estates and earlier stages, and starts the runs that follow
+/// from a finished run.
 pub struct Coordinator<'a>(working::Coordinator<'a>);
 
 impl<'a> Coordinator<'a> {
@@ -19,8 +20,9 @@ impl<'a> Coordinator<'a> {
         working::Coordinator::open(&environment.working(), executions).await.map(Coordinator)
     }
 
-    /// Creates a coordinator from a store of runs that is already open. Unlike [`Coordinator::open`], it does not enforce rollout
-    /// stages, because a [`Deployment`] does not contain their settings.
+    /// Creates a coordinator from a store of runs that is already open. Unlike
+    /// [`Coordinator::open`], it does not enforce rollout stages, because a [`Deployment`] does not
+    /// contain their settings.
     pub fn new(
         states: RunStates,
         deployment: Deployment,

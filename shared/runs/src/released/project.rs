@@ -31,7 +31,8 @@ pub struct OpenBundle {
 }
 
 impl OpenBundle {
-    /// The files that a configuration may read, relative to the root module: the repository and the step's temporary directory.
+    /// The files that a configuration may read, relative to the root module: the repository and the
+    /// step's temporary directory.
     pub fn files(&self) -> Arc<dyn FileSystem> {
         self.working().files()
     }
@@ -162,7 +163,8 @@ impl DeploymentStores<'_> {
     }
 }
 
-/// The instances that a plan has to refresh, if it starts at `now` outside a deployment, in a store that a deployment may use too.
+/// The instances that a plan has to refresh, if it starts at `now` outside a deployment, in a store
+/// that a deployment may use too.
 pub async fn suspected_drift_in(
     stores: &DeploymentStores<'_>,
     estate: &EstateReference,

@@ -92,7 +92,8 @@ impl Route {
     /// The route of a method and path.
     ///
     /// # Errors
-    /// If there is no such route, or this enum has no variant for it. `Api::answer` serves those routes too.
+    /// If there is no such route, or this enum has no variant for it. `Api::answer` serves those
+    /// routes too.
     pub fn of(method: &str, path: &str) -> Result<Route, ApiError> {
         Ok(match working::Route::of(method, path)? {
             working::Route::GitHubWebhook => Route::GitHubWebhook,

@@ -1,4 +1,5 @@
-//! The released functions that take the stored form of a run's state, where the working ones take a [`Run`].
+//! The released functions that take the stored form of a run's state, where the working ones take a
+//! [`Run`].
 
 use run_model::run::{Run, StoredRun};
 use run_model::state::RunState;

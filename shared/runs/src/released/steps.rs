@@ -1,4 +1,5 @@
-//! The steps of a run. Each returns an error for a transient failure, and a response for everything else.
+//! The steps of a run. Each returns an error for a transient failure, and a response for everything
+//! else.
 
 use super::environment::FunctionEnvironment;
 use super::repositories::RepositoryHosts;
@@ -53,7 +54,8 @@ pub async fn plan_on(
     run_worker::plan::plan_on(&environment.working(), invocation, runner).await
 }
 
-/// Checks a run's plan against its recorded request, renders it, and decides whether the run waits for an approval.
+/// Checks a run's plan against its recorded request, renders it, and decides whether the run waits
+/// for an approval.
 pub async fn render(
     environment: &FunctionEnvironment,
     invocation: RenderInvocation,

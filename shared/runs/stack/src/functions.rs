@@ -32,9 +32,11 @@ pub struct Function {
 enum Kind {
     /// Handles requests. The state machine does not invoke it.
     Api,
-    /// A step that runs no code of a repository. Its function and its own permissions are written by hand.
+    /// A step that runs no code of a repository. Its function and its own permissions are written
+    /// by hand.
     Control,
-    /// A step that runs providers and has a long runner, with its traits and its description. All its resources are generated.
+    /// A step that runs providers and has a long runner, with its traits and its description. All
+    /// its resources are generated.
     Worker(&'static [Trait], &'static str),
 }
 
@@ -64,7 +66,8 @@ impl Function {
         matches!(self.kind, Worker(..))
     }
 
-    /// Whether the function meets a condition such as `worker !applies`. Every word must hold, and `!` negates one.
+    /// Whether the function meets a condition such as `worker !applies`. Every word must hold, and
+    /// `!` negates one.
     pub(crate) fn meets(&self, condition: &str) -> Result<bool, String> {
         condition.split(' ').try_fold(true, |all, word| {
             let holds = self.is(word.trim_start_matches('!'))? != word.starts_with('!');

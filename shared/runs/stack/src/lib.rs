@@ -1,7 +1,9 @@
-//! Generates the repeated parts of `template.yaml` and `functions/run.asl.json` from the table of [`functions`] and the table of
-//! [keys](run_store::keys). Both files are edited in place, and everything else in them is written by hand.
+//! Generates the repeated parts of `template.yaml` and `functions/run.asl.json` from the table of
+//! [`functions`] and the table of [keys](run_store::keys). Both files are edited in place, and
+//! everything else in them is written by hand.
 //!
-//! Only tests use this crate: one fails if a file is out of date, and rewrites it if `UPDATE_GENERATED` is set.
+//! Only tests use this crate: one fails if a file is out of date, and rewrites it if
+//! `UPDATE_GENERATED` is set.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 

@@ -1,5 +1,5 @@
-//! Fills the `Retry` list of every state in `run.asl.json`. A state's resource decides its retriers, and their order matters: the
-//! first one that names an error handles it.
+//! Fills the `Retry` list of every state in `run.asl.json`. A state's resource decides its
+//! retriers, and their order matters: the first one that names an error handles it.
 
 #[derive(Clone, Copy)]
 struct Retrier {
@@ -89,7 +89,8 @@ fn retriers(state: &str, resource: &str) -> Option<Vec<Retrier>> {
         ("PlanEarly", _) => {
             vec![THROTTLED, UNAVAILABLE, INACTIVE, retry(&["Runtime.OutOfMemory"], 15, 1)]
         }
-        // Nothing else starts the runs of a pull request, so this state outlasts a rate limit of an hour.
+        // Nothing else starts the runs of a pull request, so this state outlasts a rate limit of an
+        // hour.
         ("StartRuns", _) => vec![
             THROTTLED,
             Retrier { attempts: 60, ..UNAVAILABLE.max_delay(300) },
@@ -107,8 +108,8 @@ fn retriers(state: &str, resource: &str) -> Option<Vec<Retrier>> {
     })
 }
 
-/// Returns the definition with all its retriers up to date. It must be indented by two spaces for each level, and a state's
-/// `Resource` must come before its `Retry`.
+/// Returns the definition with all its retriers up to date. It must be indented by two spaces for
+/// each level, and a state's `Resource` must come before its `Retry`.
 pub fn generate(definition: &str) -> Result<String, String> {
     let lines: Vec<&str> = definition.lines().collect();
     let mut generated = String::new();
@@ -135,7 +136,8 @@ pub fn generate(definition: &str) -> Result<String, String> {
     Ok(generated)
 }
 
-/// The name and the resource of the state that `lines` end in. `indent` is that of the state's fields.
+/// The name and the resource of the state that `lines` end in. `indent` is that of the state's
+/// fields.
 fn enclosing_state<'a>(lines: &[&'a str], indent: &str) -> (&'a str, &'a str) {
     let mut resource = "";
     for line in lines.iter().rev() {

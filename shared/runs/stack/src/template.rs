@@ -1,19 +1,20 @@
 //! Fills the blocks of `template.yaml` between `# BEGIN GENERATED BLOCK` and `# END GENERATED`.
 //!
-//! | Block | Content |
-//! |---|---|
-//! | `each CONDITION: TEXT` | `TEXT` for each function that meets the condition. It is one line, or the name of a file in `fragments` |
-//! | `roles CONDITION` | The property `Roles`, with the roles of those functions |
-//! | `patterns ACCESS ROLE...[: LINE]` | A list item, or `LINE`, for each pattern in the table of keys that gives all these roles that access |
-//! | `protected_keys denied`, `protected_keys open` | The keys of protected estates, for each set |
-//! | `protected_entries` | The constraints of the parameter `ProtectedEstates` |
-//! | `expiry` | The lifecycle rules of the table of keys |
+//! - `each CONDITION: TEXT`: `TEXT` for each function that meets the condition. It is one line, or
+//!   the name of a file in `fragments`.
+//! - `roles CONDITION`: the property `Roles`, with the roles of those functions.
+//! - `patterns ACCESS ROLE...[: LINE]`: a list item, or `LINE`, for each pattern in the table of
+//!   keys that gives all these roles that access.
+//! - `protected_keys denied`, `protected_keys open`: the keys of protected estates, for each set.
+//! - `protected_entries`: the constraints of the parameter `ProtectedEstates`.
+//! - `expiry`: the lifecycle rules of the table of keys.
 //!
 //! A list item for a protected worker depends on `HasProtectedEstates`, unless the block's
 //! condition says `protected`.
 //!
-//! In a fragment, the lines between `#if CONDITION` and `#end` are only for functions that meet the condition, and `#insert BLOCK`
-//! stands for a block. `#if` does not nest. The conditions and the placeholders of a function are in `functions.rs`.
+//! In a fragment, the lines between `#if CONDITION` and `#end` are only for functions that meet the
+//! condition, and `#insert BLOCK` stands for a block. `#if` does not nest. The conditions and the
+//! placeholders of a function are in `functions.rs`.
 
 use crate::functions::{Function, of_both_sets};
 use crate::protected_entries::{constraints, resources};
@@ -69,7 +70,8 @@ fn permissions(row: &Row) -> impl Iterator<Item = Permission> {
 }
 
 struct Generator {
-    /// The permissions that no block has generated yet. One that remains is misspelt, or lacks a statement.
+    /// The permissions that no block has generated yet. One that remains is misspelt, or lacks a
+    /// statement.
     unused: BTreeSet<Permission>,
 }
 

@@ -1,4 +1,5 @@
-//! The stores and results of a dry run, in which `plumb doctor` makes the first checks of a run without changing the deployment.
+//! The stores and results of a dry run, in which `plumb doctor` makes the first checks of a run
+//! without changing the deployment.
 
 use crate::environment::function::OpenBundle;
 use crate::run_settings::RunSettings;
@@ -39,7 +40,8 @@ pub enum Loaded {
     Everything,
 }
 
-/// An error or warning with its secrets redacted, for a reader that groups them instead of showing the text.
+/// An error or warning with its secrets redacted, for a reader that groups them instead of showing
+/// the text.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
     pub is_error: bool,

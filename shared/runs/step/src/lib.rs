@@ -1,6 +1,8 @@
-//! The parts that all steps of a run share: the function's [`environment`], the context of a running [`step`], and its output.
+//! The parts that all steps of a run share: the function's [`environment`], the context of a
+//! running [`step`], and its output.
 //!
-//! This crate is internal: its interface may change in any release. `runs` re-exports the stable items.
+//! This crate is internal: its interface may change in any release. `runs` re-exports the stable
+//! items.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 

@@ -1,7 +1,8 @@
 //! Hides an estate's secrets in a plan that another function renders.
 //!
-//! Providers may repeat a secret in an attribute that is not marked sensitive. Only the planning function knows the secrets, but it
-//! must not be able to edit the rendered text. It therefore lists values to mask, which is no more than `sensitive()` can do.
+//! Providers may repeat a secret in an attribute that is not marked sensitive. Only the planning
+//! function knows the secrets, but it must not be able to edit the rendered text. It therefore
+//! lists values to mask, which is no more than `sensitive()` can do.
 
 use engine_model::plan::changes::Action;
 use engine_model::plan::{ImportKey, Plan};
@@ -114,7 +115,8 @@ impl Masks {
         plan_key: &str,
     ) -> Result<Masks, ArtifactError> {
         let body = artifacts.get(&Key::new(key(plan_key))?).await?;
-        // A damaged list counts as empty. That is no risk, because anyone who can damage it can also empty it.
+        // A damaged list counts as empty. That is no risk, because anyone who can damage it can
+        // also empty it.
         Ok(body.and_then(|body| serde_json::from_slice(&body).ok()).unwrap_or_default())
     }
 }

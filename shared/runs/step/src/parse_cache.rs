@@ -1,4 +1,5 @@
-//! Remembers the last parse of a settings file. Such a file lists every estate, and a run needs it dozens of times.
+//! Remembers the last parse of a settings file. Such a file lists every estate, and a run needs it
+//! dozens of times.
 
 use std::sync::{Mutex, PoisonError};
 

@@ -1,4 +1,5 @@
-//! The result of a preview or an early plan, which `report` reads. The configuration may have forged it.
+//! The result of a preview or an early plan, which `report` reads. The configuration may have
+//! forged it.
 
 use crate::error::StepError;
 use crate::masks::Masks;
@@ -150,7 +151,8 @@ impl PlanSigner for NoKey {
     }
 }
 
-/// The folder of a run's result. `plan` can write only among its plan files, and `preview` only outside them.
+/// The folder of a run's result. `plan` can write only among its plan files, and `preview` only
+/// outside them.
 pub fn folder(run: &RunReference) -> String {
     match run.mode {
         Mode::Plan => keys::preview_results(),

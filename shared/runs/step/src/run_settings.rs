@@ -1,4 +1,5 @@
-//! Combines an estate's entry in `deployment.toml` with its definition in the commit's `plumb.toml`.
+//! Combines an estate's entry in `deployment.toml` with its definition in the commit's
+//! `plumb.toml`.
 
 use crate::environment::function::{FunctionEnvironmentError, OpenBundle};
 use engine_model::record_format::key::EstateName;
@@ -28,14 +29,16 @@ pub enum WorkspaceSource {
 
 /// The settings of a run's estate in one phase.
 pub struct RunSettings {
-    /// The deployment's entry, with the phase's variables, and with the commit's workspace unless it names one.
+    /// The deployment's entry, with the phase's variables, and with the commit's workspace unless
+    /// it names one.
     pub estate: DeployedEstate,
     pub workspace_source: WorkspaceSource,
 }
 
 impl RunSettings {
     /// # Errors
-    /// If either file lacks the estate, or the commit's workspace leads to the records of another estate.
+    /// If either file lacks the estate, or the commit's workspace leads to the records of another
+    /// estate.
     pub fn new(
         deployment: &Deployment,
         bundle: &OpenBundle,
@@ -61,7 +64,8 @@ impl RunSettings {
         Ok(RunSettings { estate, workspace_source })
     }
 
-    /// Refuses a variable that differs between the phases and is not ephemeral. The apply would use the planned value.
+    /// Refuses a variable that differs between the phases and is not ephemeral. The apply would use
+    /// the planned value.
     pub fn check_variables(&self, module: &Module) -> Diagnostics {
         let declared =
             self.estate.step_variables().into_iter().filter_map(|it| module.variables.get(it));
@@ -78,8 +82,8 @@ impl RunSettings {
     }
 }
 
-/// Refuses a workspace whose records are those of another estate of the deployment. The check of `plumb.toml` is not enough, because a
-/// commit can remove the other estate from that file.
+/// Refuses a workspace whose records are those of another estate of the deployment. The check of
+/// `plumb.toml` is not enough, because a commit can remove the other estate from that file.
 fn refuse_other_estate(
     deployment: &Deployment,
     estate: &EstateName,

@@ -1,4 +1,5 @@
-//! The steps of a run, one per Lambda function. Their inputs and outputs are references to stored data.
+//! The steps of a run, one per Lambda function. Their inputs and outputs are references to stored
+//! data.
 //!
 //! A step returns an [`Answer`], from which the state machine chooses the next state. Output for
 //! people goes into a note: an artifact with sensitive values masked. A transient failure is
@@ -73,7 +74,8 @@ pub struct Step<'a> {
     pub location: Option<StepLocation>,
     /// Collects the output of a preview, which can write neither notes nor the run's state.
     pub draft: Option<Draft>,
-    /// The progress that the next note stores. It replaces the lines that were published while the engine worked.
+    /// The progress that the next note stores. It replaces the lines that were published while the
+    /// engine worked.
     pub progress: Option<FinishedProgress>,
 }
 
@@ -85,7 +87,8 @@ impl<'a> Step<'a> {
         stores: Stores,
         (estate, source): (EstateReference, RunSource),
     ) -> Result<Step<'a>, StepError> {
-        // Use the drift mode, because it fetches exactly the given source and ignores the ledger and the changed paths.
+        // Use the drift mode, because it fetches exactly the given source and ignores the ledger
+        // and the changed paths.
         let run = RunId::new(&*environment.random);
         let mode = Mode::Drift;
         let new = NewRun {
@@ -112,7 +115,8 @@ impl Step<'_> {
         self.state.origin().ok_or(OriginError::Missing)
     }
 
-    /// Changes the run's stored origin, and with it the request in `self.state`. Functions that run providers have no permission to do this.
+    /// Changes the run's stored origin, and with it the request in `self.state`. Functions that run
+    /// providers have no permission to do this.
     pub async fn change_origin(
         &mut self,
         change: impl Fn(&mut Origin) + Send + Sync,
@@ -147,7 +151,8 @@ impl Step<'_> {
         Ok(deployment.estate(&self.run.estate.0)?)
     }
 
-    /// The settings of the run's estate before the apply, from `deployment.toml` and the source archive.
+    /// The settings of the run's estate before the apply, from `deployment.toml` and the source
+    /// archive.
     pub async fn run_settings(&self, bundle: &OpenBundle) -> Result<RunSettings, StepError> {
         let deployment = self.environment.deployment().await?;
         Ok(RunSettings::new(&deployment, bundle, &self.run.estate.0, Phase::Plan)?)
@@ -182,7 +187,8 @@ impl Step<'_> {
         Ok(inputs)
     }
 
-    /// Redacts the estate's secrets from here on. Call it again after providers ran, because they may have renewed credentials.
+    /// Redacts the estate's secrets from here on. Call it again after providers ran, because they
+    /// may have renewed credentials.
     pub fn redact(&mut self, inputs: &EstateInputs) {
         inputs.secrets().iter().for_each(|secret| self.redactor.of_secret(secret));
     }
@@ -217,7 +223,8 @@ impl Step<'_> {
         self.note(output, |state| *state = lifecycle::handle(state.clone(), &event).state).await
     }
 
-    /// Stores a text and a redacted part of the report, and adds them to the run's state together with `change`.
+    /// Stores a text and a redacted part of the report, and adds them to the run's state together
+    /// with `change`.
     pub async fn store_note(
         &mut self,
         text: &str,
@@ -258,7 +265,8 @@ impl Step<'_> {
         Ok(())
     }
 
-    /// Stores the text of the finished progress, and returns its log and position. If that fails, the published lines remain.
+    /// Stores the text of the finished progress, and returns its log and position. If that fails,
+    /// the published lines remain.
     async fn store_progress(&self) -> Option<(ProgressLog, usize)> {
         let progress = self.progress.as_ref().filter(|progress| !progress.text.is_empty())?;
         let mut log = ProgressLog::new(progress.step, self.state.progress.notes.len());
@@ -370,7 +378,8 @@ async fn attempt<'a>(
     refuse_late(&step.state, &*step.environment.clock)?;
     let records = Arc::new(CountingStore::new(step.stores.records.clone()));
     step.stores.records = records.clone();
-    // The scope also boxes the future. It is large, and every caller would hold copies of it on its stack.
+    // The scope also boxes the future. It is large, and every caller would hold copies of it on its
+    // stack.
     let answer = remedy::scope(step.audience(), work(step)).await;
     workload::note(|so_far| Workload { store_trips: records.counts().total(), ..so_far });
     answer

@@ -1,4 +1,5 @@
-//! Finds the paths of a checkout that a plan uses: its configuration, what functions read or look for, and what arguments name.
+//! Finds the paths of a checkout that a plan uses: its configuration, what functions read or look
+//! for, and what arguments name.
 
 mod observed_files;
 mod observed_providers;
@@ -19,8 +20,9 @@ use std::sync::Arc;
 /// The directories of an estate's modules, its variable and backend files, and `plumb.toml`.
 pub fn of_configuration(bundle: &OpenBundle, configuration: &Configuration) -> UsedPaths {
     let recorder = Recorder::new(bundle);
-    // Take the directories from the `module` blocks, not from the modules that were loaded. A directory that does not exist yet must
-    // count too, because a commit that adds it affects the estate.
+    // Take the directories from the `module` blocks, not from the modules that were loaded. A
+    // directory that does not exist yet must count too, because a commit that adds it affects the
+    // estate.
     for module in configuration.modules().map(|node| &node.module) {
         for call in module.module_calls.values() {
             if let Some(ModuleSource::Local(path)) = &call.source {
@@ -63,9 +65,11 @@ impl Observer {
         paths.iter().for_each(|path| self.0.add(path));
     }
 
-    /// What was used for a plan, apart from its configuration. The caller knows whether the plan has errors.
+    /// What was used for a plan, apart from its configuration. The caller knows whether the plan
+    /// has errors.
     pub fn usage(&self, saved: &SavedPlan) -> PlanUsage {
-        // Resources are taken from the plan, because a provider is not asked about those that are known to be unchanged.
+        // Resources are taken from the plan, because a provider is not asked about those that are
+        // known to be unchanged.
         let plan = &saved.plan;
         plan.changes.resources.iter().for_each(|change| self.0.add_arguments(&change.after));
         let has_all_files = saved.inputs().is_none_or(|inputs| !inputs.has_unknown_files);

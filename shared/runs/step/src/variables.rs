@@ -19,8 +19,9 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use values::Marks;
 
-/// The inputs for loading and installing a bundle's modules. Variables have the same precedence as in [`values`], but no secret
-/// is read: module sources appear in logs, and the fetch step has no access to an estate's secrets.
+/// The inputs for loading and installing a bundle's modules. Variables have the same precedence as
+/// in [`values`], but no secret is read: module sources appear in logs, and the fetch step has no
+/// access to an estate's secrets.
 pub fn load_inputs<'a>(
     files: &'a dyn FileSystem,
     bundle: &OpenBundle,
@@ -97,7 +98,8 @@ pub fn values(
     }
     let (mut resolved, found) = given.resolve(module, sources);
     diagnostics.extend(found);
-    // Unlike `sensitive`, this mark also reaches the attributes in which a provider repeats the secret, and their records.
+    // Unlike `sensitive`, this mark also reaches the attributes in which a provider repeats the
+    // secret, and their records.
     for (name, given) in &mut resolved.values {
         let is_stored = module.variables.get(name).is_some_and(|variable| !variable.ephemeral);
         if is_stored && matches!(deployed.variables.get(&**name), Some(InputText::Secret(_))) {
@@ -107,7 +109,8 @@ pub fn values(
     (resolved, diagnostics)
 }
 
-/// Refuses the variables that a run may not set. Their values are stored in its origin and shown to everyone who may read it.
+/// Refuses the variables that a run may not set. Their values are stored in its origin and shown to
+/// everyone who may read it.
 pub fn check_requested(options: &RunOptions, module: &Module) -> Diagnostics {
     let refusals = options.variables.keys().filter_map(|name| {
         let problem = match module.variables.get(name.as_str()) {

@@ -220,7 +220,8 @@ pub fn waiting_plan<'s>(
     Ok(plan)
 }
 
-/// Refuses an approver who requested the run or is an author of its plan, unless the estate's policy sets `author_may_approve`.
+/// Refuses an approver who requested the run or is an author of its plan, unless the estate's
+/// policy sets `author_may_approve`.
 pub async fn check_author(
     states: &RunStates,
     deployment: &Deployment,
@@ -242,7 +243,8 @@ pub async fn check_author(
         if requester == principal || logins.iter().any(|login| approver.has_login(login)) {
             return Err(own(requester.as_str()));
         }
-        // A person who is logged in may have requested the run as another principal, with a token or AWS credentials.
+        // A person who is logged in may have requested the run as another principal, with a token
+        // or AWS credentials.
         needs_login |= !logins.is_empty() && deployment.identity_of(principal).is_some();
     }
     if needs_login && approver.is_unmapped() {

@@ -1,6 +1,7 @@
 //! Reads one record for each of many estates with a few requests.
 //!
-//! A cache holds a copy of every record with its version. One listing shows which copies are outdated, and only those are read.
+//! A cache holds a copy of every record with its version. One listing shows which copies are
+//! outdated, and only those are read.
 
 use crate::document::{self, Document, IfDamaged};
 use crate::states::{RunStateError, RunStates};
@@ -39,8 +40,9 @@ impl<T: Clone + PartialEq + Serialize + DeserializeOwned> Document for Cache<T> 
     const IF_DAMAGED: IfDamaged = IfDamaged::Replace;
 }
 
-/// Returns each estate's value from the cache if its record is unchanged, and from `read` otherwise. The value must change only when
-/// the record does. Costs two requests, plus those of `read` and one to save the cache.
+/// Returns each estate's value from the cache if its record is unchanged, and from `read`
+/// otherwise. The value must change only when the record does. Costs two requests, plus those of
+/// `read` and one to save the cache.
 ///
 /// The second argument of `read` says whether the record exists.
 pub(crate) async fn read_all<'e, T, F>(
@@ -60,8 +62,8 @@ where
     read_some(states, source, estates, read).await
 }
 
-/// Like [`read_all`], but `read` can leave an estate out: it returns `None` if there is nothing to read, and its future returns
-/// `None` if it gives up.
+/// Like [`read_all`], but `read` can leave an estate out: it returns `None` if there is nothing to
+/// read, and its future returns `None` if it gives up.
 pub(crate) async fn read_some<'e, T, F>(
     states: &RunStates,
     source: Source,
@@ -92,7 +94,8 @@ where
     let is_worth_saving = fresh.len() >= WORTH_SAVING;
     cache.extend(fresh.into_iter().flatten());
     if is_worth_saving {
-        // Strings and numbers always have a JSON form. If another reader has written first, its copies are as good.
+        // Strings and numbers always have a JSON form. If another reader has written first, its
+        // copies are as good.
         let body = serde_json::to_vec(&cache).unwrap_or_default();
         let _ = store.put_if_version(&source.cache, body.into(), &cache_version).await;
     }

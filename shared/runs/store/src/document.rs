@@ -35,7 +35,8 @@ impl RunStates {
         Ok(read(self.store(), key).await?.0)
     }
 
-    /// Reads a record and its version, for a caller that writes it by other rules than [`Self::change_document`].
+    /// Reads a record and its version, for a caller that writes it by other rules than
+    /// [`Self::change_document`].
     pub async fn read_json<T: DeserializeOwned>(
         &self,
         key: &Key,
@@ -44,8 +45,8 @@ impl RunStates {
         Ok(Some((decode(key, &record.body)?, record.version)))
     }
 
-    /// Changes, or creates, a document and returns it. `change` may be called several times. Nothing is written if it changes
-    /// nothing or leaves `None`.
+    /// Changes, or creates, a document and returns it. `change` may be called several times.
+    /// Nothing is written if it changes nothing or leaves `None`.
     pub async fn change_document<T: Document>(
         &self,
         key: &Key,

@@ -1,6 +1,7 @@
 //! The plan that a run makes while it waits for other estates, and its approval.
 //!
-//! An early plan is never applied. Its approval counts only if the run's final plan has the same changes.
+//! An early plan is never applied. Its approval counts only if the run's final plan has the same
+//! changes.
 
 use crate::document::Document;
 use crate::keys;
@@ -15,8 +16,8 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use views::run_report::Message;
 
-/// A plan that a run makes while it still waits for other estates, so that it can be approved in advance. Only `report` can write
-/// it. A run has at most one, and it never changes.
+/// A plan that a run makes while it still waits for other estates, so that it can be approved in
+/// advance. Only `report` can write it. A run has at most one, and it never changes.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct EarlyPlan {
     /// `None` if planning has failed.
@@ -36,8 +37,9 @@ pub struct EarlyPlan {
 
 impl Document for EarlyPlan {}
 
-/// A person's approval of the plan that a run made while it waited for other estates ([`EarlyPlan`]), with the facts that held at the
-/// time of approval. Only the `api` function writes it.
+/// A person's approval of the plan that a run made while it waited for other estates
+/// ([`EarlyPlan`]), with the facts that held at the time of approval. Only the `api` function
+/// writes it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct EarlyApproval {
@@ -45,9 +47,11 @@ pub struct EarlyApproval {
     pub principal: Principal,
     /// In seconds since the epoch.
     pub decided: i64,
-    /// The approver's git logins. They are stored because logins from a token cannot be looked up later.
+    /// The approver's git logins. They are stored because logins from a token cannot be looked up
+    /// later.
     pub logins: BTreeSet<String>,
-    /// Whether the permission came from the approver's own entry, which can be checked again, and not only from a group.
+    /// Whether the permission came from the approver's own entry, which can be checked again, and
+    /// not only from a group.
     pub has_own_permission: bool,
     /// Whether the earlier stages had applied the commit.
     pub is_promoted: bool,
@@ -66,7 +70,8 @@ impl EarlyApproval {
     }
 }
 
-/// The name of the run's stage, if it cannot be approved until the earlier stages have applied the commit.
+/// The name of the run's stage, if it cannot be approved until the earlier stages have applied the
+/// commit.
 pub fn unreached_stage<'a>(deployment: &'a Deployment, run: &Run) -> Option<&'a str> {
     let stage = deployment.stages.of(&run.estate).filter(|stage| stage.own_approval)?;
     let is_held =
@@ -83,7 +88,8 @@ impl RunStates {
         self.document(&keys::early_plan(estate, run)?).await
     }
 
-    /// Stores the plan that a run made while waiting for other estates, unless one is already stored for the run.
+    /// Stores the plan that a run made while waiting for other estates, unless one is already
+    /// stored for the run.
     pub async fn record_early_plan(
         &self,
         estate: &EstateReference,
@@ -104,8 +110,8 @@ impl RunStates {
         self.document(&keys::early_approval(estate, run)?).await
     }
 
-    /// Stores the approval of the plan that a run made while waiting for other estates. Replaces any earlier approval, which may have
-    /// become invalid.
+    /// Stores the approval of the plan that a run made while waiting for other estates. Replaces
+    /// any earlier approval, which may have become invalid.
     pub async fn record_early_approval(
         &self,
         estate: &EstateReference,

@@ -1,4 +1,5 @@
-//! A masked summary of an estate's records. `api` cannot read records, so the steps that can read them publish this summary.
+//! A masked summary of an estate's records. `api` cannot read records, so the steps that can read
+//! them publish this summary.
 
 use crate::document::Document;
 use crate::keys;
@@ -14,7 +15,8 @@ use std::collections::BTreeMap;
 use values::Value;
 use values::address::{ResourceInstance, ResourceMode};
 
-/// The most resources that are listed, and the most bytes of output values. A function's response is limited to 6 MB.
+/// The most resources that are listed, and the most bytes of output values. A function's response
+/// is limited to 6 MB.
 const MAX_RESOURCES: usize = 10_000;
 const OUTPUT_ROOM: usize = 1 << 20;
 

@@ -1,4 +1,5 @@
-//! Approves a plan that every approver is an author of, as when one of two people fixes the other's commit.
+//! Approves a plan that every approver is an author of, as when one of two people fixes the other's
+//! commit.
 //!
 //! Two of them then approve together, so that no person gets a change applied alone.
 
@@ -68,8 +69,8 @@ pub async fn check(
     if has_partner && !caller.is_unmapped() { Ok(Approver::Jointly) } else { Err(refusal) }
 }
 
-/// Records the approval of a principal who may approve [jointly](Approver::Jointly). Returns another person who has approved the
-/// same plan, if there is one.
+/// Records the approval of a principal who may approve [jointly](Approver::Jointly). Returns
+/// another person who has approved the same plan, if there is one.
 pub async fn join(
     states: &RunStates,
     deployment: &Deployment,

@@ -1,6 +1,8 @@
-//! The journal of day-two operations: who requested what of an estate. `api` writes it before it acts, and `report` before an automatic revert.
+//! The journal of day-two operations: who requested what of an estate. `api` writes it before it
+//! acts, and `report` before an automatic revert.
 //!
-//! There is one document for each estate and month. The changes that a run then makes are in the journal of the estate's records.
+//! There is one document for each estate and month. The changes that a run then makes are in the
+//! journal of the estate's records.
 
 use crate::document::Document;
 use crate::keys;
@@ -67,8 +69,8 @@ impl JournalEntry {
         }
     }
 
-    /// Adds the run that the request starts, with its options. Values of variables are left out, because it is not known yet which
-    /// are sensitive.
+    /// Adds the run that the request starts, with its options. Values of variables are left out,
+    /// because it is not known yet which are sensitive.
     pub fn starting(self, run: &RunId, options: &RunOptions) -> JournalEntry {
         JournalEntry { run: Some(run.clone()), options: options.without_values(), ..self }
     }

@@ -1,7 +1,8 @@
-//! The records of a deployment: run states, origins, approvals, ledgers, findings, events and summaries. [`keys`] lists
-//! their keys, and each module changes its records by compare-and-swap.
+//! The records of a deployment: run states, origins, approvals, ledgers, findings, events and
+//! summaries. [`keys`] lists their keys, and each module changes its records by compare-and-swap.
 //!
-//! This crate is internal: its interface may change in any release. `runs` re-exports the stable items.
+//! This crate is internal: its interface may change in any release. `runs` re-exports the stable
+//! items.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 

@@ -1,5 +1,5 @@
-//! Stores each run's [`Origin`], the trusted record of its request. Functions that run providers can read these records, but not
-//! write them.
+//! Stores each run's [`Origin`], the trusted record of its request. Functions that run providers
+//! can read these records, but not write them.
 
 use crate::keys;
 use crate::states::{Begun, RunStateError, RunStates, retry_for_run};
@@ -24,7 +24,8 @@ impl RunStates {
     /// # Errors
     /// If the store fails.
     pub async fn begin_run(&self, origin: Origin) -> Result<(StoredRun, Begun), RunStateError> {
-        // Never add an `Origin` to an existing run: its state and any approval were written without one.
+        // Never add an `Origin` to an existing run: its state and any approval were written without
+        // one.
         match self.stored_run(&origin.estate, &origin.run).await {
             Ok(state) => return Ok((state, Begun::Repeated)),
             Err(RunStateError::Absent { .. }) => {}
@@ -33,8 +34,8 @@ impl RunStates {
         let key = keys::origin(&origin.estate, &origin.run)?;
         let origin = match self.store().put_if_absent(&key, encoded(&origin)).await {
             Ok(_) => origin,
-            // An interrupted or concurrent request has written the origin first, so the state has to be built from that
-            // one.
+            // An interrupted or concurrent request has written the origin first, so the state has
+            // to be built from that one.
             Err(StoreError::Conflict { .. }) => {
                 self.origin(&origin.estate, &origin.run).await?.unwrap_or(origin)
             }
@@ -43,7 +44,8 @@ impl RunStates {
         self.create_state(origin).await
     }
 
-    /// The trusted record of a run's request. `None` if the run is from a release that stored none, or was not started by the API.
+    /// The trusted record of a run's request. `None` if the run is from a release that stored none,
+    /// or was not started by the API.
     ///
     /// # Errors
     /// If the store fails, or the origin cannot be read.
@@ -72,7 +74,8 @@ impl RunStates {
         Ok(state.verify(origin))
     }
 
-    /// Changes the trusted record of a run's request. Functions that run providers have no permission to do this.
+    /// Changes the trusted record of a run's request. Functions that run providers have no
+    /// permission to do this.
     pub async fn change_origin(
         &self,
         estate: &EstateReference,

@@ -1,5 +1,5 @@
-//! Records a run's gaps (the estates of earlier stages that lack its commit) in the run's origin. Checks them again
-//! when the run's plan is rendered and when it is approved.
+//! Records a run's gaps (the estates of earlier stages that lack its commit) in the run's origin.
+//! Checks them again when the run's plan is rendered and when it is approved.
 
 use crate::ledger::branch::Branch;
 use crate::states::{RunStateError, RunStates};
@@ -12,7 +12,8 @@ use run_model::reference::EstateReference;
 use run_model::run::{Run, StoredRun};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Records which commits the earlier stages lack: first in the run's trusted [`Origin`], then in its state.
+/// Records which commits the earlier stages lack: first in the run's trusted [`Origin`], then in
+/// its state.
 pub async fn record(
     states: &RunStates,
     run: &Run,
@@ -90,8 +91,8 @@ pub fn add_missed(
     }
 }
 
-/// Whether a run need not wait for earlier rollout stages, because it applies no new commit: its commit is already applied, or it only
-/// destroys, adopts or dismisses objects.
+/// Whether a run need not wait for earlier rollout stages, because it applies no new commit: its
+/// commit is already applied, or it only destroys, adopts or dismisses objects.
 pub fn brings_no_commit(run: &Run, ledger: &Ledger) -> bool {
     let is_applied = run.commit().is_some_and(|it| ledger.applied_commit() == Some(&it.sha));
     is_applied || run.request.options.destroy || run.request.options.unresolved().is_some()
@@ -104,8 +105,9 @@ pub struct Checked {
     pub has_grown: bool,
 }
 
-/// Updates the list of estates in earlier stages that lack the run's commit, using only the ledgers. These show rollbacks, reverted
-/// commits, and stages that were added after the run was allowed to plan.
+/// Updates the list of estates in earlier stages that lack the run's commit, using only the
+/// ledgers. These show rollbacks, reverted commits, and stages that were added after the run was
+/// allowed to plan.
 pub async fn check_again(
     states: &RunStates,
     deployment: &Deployment,
@@ -113,8 +115,9 @@ pub async fn check_again(
 ) -> Result<Checked, RunStateError> {
     let unchanged = Checked { promotion: run.request.promotion.clone(), has_grown: false };
     let earlier = deployment.earlier_estates(&run.estate);
-    // If the list of estates that lack the commit is already truncated, there is no need to add to it: an approval that overrides the
-    // order of stages also covers the estates that are not listed.
+    // If the list of estates that lack the commit is already truncated, there is no need to add to
+    // it: an approval that overrides the order of stages also covers the estates that are not
+    // listed.
     if unchanged.promotion.as_ref().map_or(earlier.is_empty(), |it| it.unlisted > 0) {
         return Ok(unchanged);
     }

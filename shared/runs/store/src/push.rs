@@ -11,8 +11,8 @@ use run_model::state::NewRun;
 use run_model::title::Title;
 
 impl RunStates {
-    /// Records the run of a push, or finds the one that an earlier delivery has recorded. If the branch makes the same move a second
-    /// time, that is a new push, and gets a new run.
+    /// Records the run of a push, or finds the one that an earlier delivery has recorded. If the
+    /// branch makes the same move a second time, that is a new push, and gets a new run.
     pub async fn begin_push(
         &self,
         new: NewRun,

@@ -49,8 +49,8 @@ impl RunStates {
         Ok(found)
     }
 
-    /// Adds the newest event-triggered drift checks to the result of [`RunStates::newest_runs`], which leaves them out. They fill at most
-    /// a fifth of the `most` entries.
+    /// Adds the newest event-triggered drift checks to the result of [`RunStates::newest_runs`],
+    /// which leaves them out. They fill at most a fifth of the `most` entries.
     pub async fn with_event_checks(
         &self,
         estate: &EstateReference,
@@ -80,7 +80,8 @@ impl RunStates {
                 entry.key.as_str().strip_prefix(&prefix).filter(|name| !name.contains('/'))?;
             name.split_once('-').map(|(_, run)| RunId::from_stored(run))
         });
-        // A request that was interrupted before it wrote the state leaves an entry, and its retry writes another.
+        // A request that was interrupted before it wrote the state leaves an entry, and its retry
+        // writes another.
         let mut seen = BTreeSet::new();
         Ok(runs.filter(|run| seen.insert(run.clone())).take(most).collect())
     }

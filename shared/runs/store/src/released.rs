@@ -1,5 +1,6 @@
-//! The released methods of [`RunStates`] that take or return the stored form of a state. They cannot live in the facade, because
-//! only this crate can add methods. Working code does not call them, which `clippy.toml` enforces.
+//! The released methods of [`RunStates`] that take or return the stored form of a state. They
+//! cannot live in the facade, because only this crate can add methods. Working code does not call
+//! them, which `clippy.toml` enforces.
 
 use crate::states::{Begun, RunStateError, RunStates};
 use engine_model::environment::identifiers::RunId;
@@ -69,7 +70,8 @@ impl RunStates {
         Ok(self.newest_runs(estate, most).await?.iter().map(RunState::from).collect())
     }
 
-    /// The newest runs of an estate, newest first, up to and including the first for which `is_last` is true.
+    /// The newest runs of an estate, newest first, up to and including the first for which
+    /// `is_last` is true.
     ///
     /// # Errors
     /// As [`RunStates::newest`].
@@ -95,8 +97,9 @@ impl RunStates {
         Ok(RunState::from(&self.read_with_rendering(estate, run).await?))
     }
 
-    /// Makes a run's state safe to show to an approver. The source and authors are taken from its trusted `Origin`, and the plan's
-    /// digest, counts and text from its rendering. A run without an `Origin` keeps its stored values.
+    /// Makes a run's state safe to show to an approver. The source and authors are taken from its
+    /// trusted `Origin`, and the plan's digest, counts and text from its rendering. A run without
+    /// an `Origin` keeps its stored values.
     ///
     /// # Errors
     /// If the store fails, or a record cannot be read.

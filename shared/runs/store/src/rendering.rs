@@ -1,4 +1,5 @@
-//! A run's plan as people see it. Only `report`, which runs no providers, can write these records and the artifacts that they name.
+//! A run's plan as people see it. Only `report`, which runs no providers, can write these records
+//! and the artifacts that they name.
 
 use crate::states::{RunStateError, RunStates};
 use crate::{approval, keys};
@@ -13,15 +14,18 @@ use run_model::run::{Run, StoredRun};
 use run_model::runner::StepName;
 use serde::{Deserialize, Serialize};
 
-/// The text and the page data of one plan, and which plan that is. A run has at most one, and it never changes.
+/// The text and the page data of one plan, and which plan that is. A run has at most one, and it
+/// never changes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Rendering {
     /// The signed plan. Its MAC was verified, and it matches the run's origin.
     pub plan: Option<PlanReference>,
-    /// The result of a preview, which contains an unsigned plan. A preview has this instead of `plan`.
+    /// The result of a preview, which contains an unsigned plan. A preview has this instead of
+    /// `plan`.
     pub preview: Option<ArtifactReference>,
-    /// The plan's change digest. `None` if the plan failed or was rejected, or if the estate had no records.
+    /// The plan's change digest. `None` if the plan failed or was rejected, or if the estate had no
+    /// records.
     pub change_digest: Option<String>,
     /// The plan's counts.
     pub changes: ChangeCounts,
@@ -38,7 +42,8 @@ pub struct Rendering {
     pub text: Option<ArtifactReference>,
     /// The plan in structured form, for pages and comments.
     pub part: ArtifactReference,
-    /// How many of the run's stored step outputs (`RunState::notes`) are shown before the plan's text.
+    /// How many of the run's stored step outputs (`RunState::notes`) are shown before the plan's
+    /// text.
     pub notes_before: usize,
     /// The authors of the plan, if they matter for its approval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -49,7 +54,8 @@ pub struct Rendering {
 }
 
 impl Rendering {
-    /// The rendering of a plan that has no text, changes nothing and needs no approval. The caller adds the rest.
+    /// The rendering of a plan that has no text, changes nothing and needs no approval. The caller
+    /// adds the rest.
     pub fn new(part: ArtifactReference, counts: PlanCounts, rendered: i64) -> Rendering {
         let (changes, record_changes) = PlanCounts::split(Some(counts));
         Rendering {
@@ -115,11 +121,12 @@ impl RunStates {
         self.with_rendering(self.stored_run(estate, run).await?).await
     }
 
-    /// Makes a run safe to show to an approver. The request is taken from its trusted `Origin`, and the plan's digest, counts and text
-    /// from its [`Rendering`]. A run without an `Origin` keeps its stored values.
+    /// Makes a run safe to show to an approver. The request is taken from its trusted `Origin`, and
+    /// the plan's digest, counts and text from its [`Rendering`]. A run without an `Origin` keeps
+    /// its stored values.
     pub async fn with_rendering(&self, mut state: StoredRun) -> Result<Run, RunStateError> {
-        // Keep only references to step output in the `notes` folder. A forged one could name a plan file, which this role can read
-        // but must not show.
+        // Keep only references to step output in the `notes` folder. A forged one could name a plan
+        // file, which this role can read but must not show.
         let is_note =
             |note: &ArtifactReference| note.key == format!("{}/{}", keys::notes(), note.digest);
         state.progress.notes.retain(is_note);
@@ -141,7 +148,8 @@ impl RunStates {
         let is_undecided = rendering.needs_approval
             && !matches!(approval::find(self, &state.estate, &state.id).await, Ok(Some(_)));
         if is_undecided {
-            // A step's output can imitate a plan, so put the real plan last, where an approver reads it.
+            // A step's output can imitate a plan, so put the real plan last, where an approver
+            // reads it.
             state.progress.notes.extend(state.progress.held_up.take());
             position = state.progress.notes.len();
         }
@@ -164,7 +172,8 @@ impl RunStates {
     }
 }
 
-/// Whether an artifact that a verified run state refers to is the rendered plan, as opposed to a step's own output.
+/// Whether an artifact that a verified run state refers to is the rendered plan, as opposed to a
+/// step's own output.
 pub fn is_rendered(artifact: &ArtifactReference) -> bool {
     artifact.key.starts_with(&keys::rendered_plans())
 }

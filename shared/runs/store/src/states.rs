@@ -1,6 +1,7 @@
 //! Stores the state of each run in one record, which is updated by compare-and-swap.
 //!
-//! Run states have their own store (`runs/`, next to `records/`), so that `api` can write them without any access to resource records.
+//! Run states have their own store (`runs/`, next to `records/`), so that `api` can write them
+//! without any access to resource records.
 
 use crate::keys;
 use crate::recent_keys::recent;
@@ -55,7 +56,8 @@ pub enum RunStateError {
     Contended { run: RunId },
 }
 
-/// Runs a compare-and-swap until its write does not conflict, at most `attempts` times. Each attempt must read the record again.
+/// Runs a compare-and-swap until its write does not conflict, at most `attempts` times. Each
+/// attempt must read the record again.
 pub(crate) async fn retry_conflicts<T, F>(
     attempts: u32,
     attempt: impl Fn() -> F,
@@ -179,7 +181,8 @@ impl RunStates {
             estate: estate.0.to_string(),
         })?;
         let state = decoded(&key, &record.body)?;
-        // Callers use the state's estate and run ID to look up its trusted request and its approval, so both must match the key.
+        // Callers use the state's estate and run ID to look up its trusted request and its
+        // approval, so both must match the key.
         if state.estate != *estate || state.id != *run {
             let problem = "it describes another run".to_owned();
             return Err(RunStateError::Unreadable { key: key.to_string(), problem });
@@ -204,7 +207,8 @@ impl RunStates {
         Ok(self.update(estate, run, transition).await?.state)
     }
 
-    /// Applies an event to a run that has not ended, and stores the result. The caller carries out its effect.
+    /// Applies an event to a run that has not ended, and stores the result. The caller carries out
+    /// its effect.
     pub async fn handle(
         &self,
         estate: &EstateReference,

@@ -1,4 +1,5 @@
-//! The stores of a deployment that belong to no estate: states of runs, settings, provider packages.
+//! The stores of a deployment that belong to no estate: states of runs, settings, provider
+//! packages.
 //!
 //! Each has its own prefix next to `records/` and `artifacts/`, so that a role can be given access
 //! to one and not another, and so that the expiry of artifacts affects none of them. On S3 they are
@@ -31,8 +32,9 @@ pub struct DeploymentStores<'a> {
 }
 
 impl<'a> DeploymentStores<'a> {
-    /// The stores of a `plumb serve` whose folder is `root`. Run states stay in that folder even if the records are in S3: another
-    /// server, or a stack, may use the same bucket, and cannot continue them.
+    /// The stores of a `plumb serve` whose folder is `root`. Run states stay in that folder even if
+    /// the records are in S3: another server, or a stack, may use the same bucket, and cannot
+    /// continue them.
     pub fn of_server(
         project: &'a Project,
         root: &'a Path,

@@ -1,5 +1,5 @@
-//! The state machine's definition: every state is reachable, every path ends with a report, and payloads hold only
-//! references.
+//! The state machine's definition: every state is reachable, every path ends with a report, and
+//! payloads hold only references.
 
 use crate::template::workers;
 use engine_model::environment::identifiers::{PlanId, RunId};
@@ -17,7 +17,8 @@ use run_worker::early_plan::PlanInvocation;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 
-/// The states that end a run, a drift scan, the reply to a comment, a window of events, a comparison of branches, and a webhook.
+/// The states that end a run, a drift scan, the reply to a comment, a window of events, a
+/// comparison of branches, and a webhook.
 const REPORTS: [&str; 6] =
     ["Report", "ReportDrift", "Deliver", "CollectEvents", "Reconcile", "StartRuns"];
 /// The states in which the response of a trusted step selects the set of workers.
@@ -29,7 +30,8 @@ const DELIVERY_SELECTORS: [&str; 4] = [
     "$.told.host.response.delivery",
     "$.told.host.response.delivery.at",
 ];
-/// The fields that a payload may select: references to a run or a drift scan, outcomes, counts, and the task token.
+/// The fields that a payload may select: references to a run or a drift scan, outcomes, counts, and
+/// the task token.
 const SELECTORS: &[&str] = &[
     "$.run",
     "$.run.run",

@@ -27,14 +27,16 @@ mod stopped_runs;
 mod template;
 mod trial;
 
-/// A folder for a store, in memory if possible: stores sync every write, and a busy disk stalls them.
+/// A folder for a store, in memory if possible: stores sync every write, and a busy disk stalls
+/// them.
 fn store_folder() -> tempfile::TempDir {
     // Without a prefix the path is as long as one in /tmp, so messages wrap at the same words.
     let in_memory = tempfile::Builder::new().prefix("").tempdir_in("/dev/shm");
     in_memory.or_else(|_| tempfile::tempdir()).unwrap()
 }
 
-/// Fails if a file of the repository differs from what was generated for it. With `UPDATE_GENERATED`, writes the file instead.
+/// Fails if a file of the repository differs from what was generated for it. With
+/// `UPDATE_GENERATED`, writes the file instead.
 fn assert_is_generated(name: &str, generated: &str) {
     let path = format!("{}/../../{name}", env!("CARGO_MANIFEST_DIR"));
     if std::fs::read_to_string(&path).unwrap_or_default() != generated {

@@ -77,7 +77,8 @@ fn blocked() -> OrderAnswer {
 }
 
 impl World {
-    /// A deployment with these estates. Each is given with the estates whose outputs a drift check has seen it read.
+    /// A deployment with these estates. Each is given with the estates whose outputs a drift check
+    /// has seen it read.
     async fn new(estates: &[(&str, &[&str])]) -> World {
         let table = |name: &str| format!("[estates.{name}]\nrepository = {REPOSITORY:?}\n");
         let tables: String = estates.iter().map(|(name, _)| table(name)).collect();
@@ -205,7 +206,8 @@ impl World {
         self.end(run, status, &[]).await;
     }
 
-    /// Whether the step that starts a run's downstream runs finishes, if its function dies at write number `last_write`.
+    /// Whether the step that starts a run's downstream runs finishes, if its function dies at write
+    /// number `last_write`.
     async fn follow_up_survives(&self, run: &RunState, last_write: u64) -> bool {
         let dead = Arc::new(Notify::new());
         let dies = dead.clone();
@@ -226,7 +228,8 @@ impl World {
         }
     }
 
-    /// The runs that have started by themselves since the last call, fetched at the head of the branch.
+    /// The runs that have started by themselves since the last call, fetched at the head of the
+    /// branch.
     async fn started<const N: usize>(&self, head: &str, expected: [&str; N]) -> [RunState; N] {
         let mut started = std::mem::take(&mut *self.machine.started.lock().unwrap());
         started.sort();
@@ -275,7 +278,8 @@ async fn a_run_waits_through_an_untouched_estate_wherever_a_function_dies() {
         world.end(&database, Status::Applied, &["endpoint"]).await;
         assert!(world.was_woken(&service));
         assert_eq!(world.check(&service).await, OrderAnswer::Success);
-        // Repeating the step that starts downstream runs starts nothing: `service` already has a run, so it needs no second one.
+        // Repeating the step that starts downstream runs starts nothing: `service` already has a
+        // run, so it needs no second one.
         for run in [&network, &database] {
             world.invoke(world.states.clone(), OrderAction::FollowUp, run).await;
         }
@@ -420,7 +424,8 @@ async fn estates_in_a_cycle_do_not_wait_for_each_other_and_come_to_rest() {
     let a = world.admitted("a", "c1").await;
     let b = world.admitted("b", "c1").await;
     world.end(&b, Status::NothingToDo, &[]).await;
-    // The plan of `b` read no other estate, which removed the cycle. A drift check that reads `a` restores it.
+    // The plan of `b` read no other estate, which removed the cycle. A drift check that reads `a`
+    // restores it.
     let check = world.begin("b", "c1", Mode::Drift, Author::Schedule, json!({})).await;
     world.change(&check, |state| state.order.read = [estate("a")].into()).await;
     world.end(&check, Status::NothingToDo, &[]).await;

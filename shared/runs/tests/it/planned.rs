@@ -8,7 +8,8 @@ use run_model::used_paths::PlanUsage;
 use run_store::states::RunStates;
 use std::path::PathBuf;
 
-/// Records that a commit was planned, and has used these paths besides those that `fetch` has found.
+/// Records that a commit was planned, and has used these paths besides those that `fetch` has
+/// found.
 pub(crate) async fn record(states: &RunStates, estate: &str, commit: &str, paths: &[&str]) {
     let paths = paths.iter().map(PathBuf::from).collect();
     let usage = &PlanUsage { paths, read: None, is_complete: true };

@@ -251,7 +251,8 @@ async fn nothing_is_sent_in_the_clear() {
     assert!(matches!(refused, Err(HttpsError::Insecure(_))), "{refused:?}");
 }
 
-/// A drift scan of `estates` estates, in which a third have drifted and a third could not be checked.
+/// A drift scan of `estates` estates, in which a third have drifted and a third could not be
+/// checked.
 fn sweep(estates: usize) -> SweepReport {
     let outcomes = [DriftOutcome::Clean, DriftOutcome::NotChecked, DriftOutcome::Drifted];
     let looks = (0..estates).map(|number| EstateLook {

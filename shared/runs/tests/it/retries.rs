@@ -35,7 +35,8 @@ fn every_function_is_retried_if_lambda_fails_or_has_to_reactivate_it() {
         ] {
             assert!(seconds_of_retries(task, error) > 0.0, "{name} does not retry {error}");
         }
-        // Lambda needs several minutes to create the network interface of an inactive function again.
+        // Lambda needs several minutes to create the network interface of an inactive function
+        // again.
         for error in ["Lambda.ResourceNotReadyException", "Lambda.CodeArtifactUserPendingException"]
         {
             assert!(seconds_of_retries(task, error) >= 300.0, "{name} gives up on {error} early");

@@ -123,7 +123,8 @@ pub(crate) fn scene(deployment: &str) -> Scene {
     Scene { folder, environment, answers: Mutex::default() }
 }
 
-/// Polls a step on a stack as large as a function's. In an unoptimized build, a step needs most of a test thread's.
+/// Polls a step on a stack as large as a function's. In an unoptimized build, a step needs most of
+/// a test thread's.
 fn on_own_stack<T>(step: impl Future<Output = T>) -> impl Future<Output = T> {
     let mut step = Box::pin(step);
     std::future::poll_fn(move |cx| stacker::grow(8 << 20, || step.as_mut().poll(cx)))

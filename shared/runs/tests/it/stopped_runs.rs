@@ -1,4 +1,5 @@
-//! Runs that start no further step: a newer push has superseded them, or they started too long after their request.
+//! Runs that start no further step: a newer push has superseded them, or they started too long
+//! after their request.
 
 use crate::steps::{FILES, scene, success};
 use engine_model::environment::identifiers::RunId;

@@ -265,7 +265,8 @@ fn the_definition_is_given_every_function_that_it_names() {
     let template = template();
     let given = template["Resources"]["Run"]["Properties"]["DefinitionSubstitutions"].clone();
     let mut given = given.as_object().unwrap().clone();
-    // The definition itself names the bucket with a drift scan's list of runs, so no input can choose another.
+    // The definition itself names the bucket with a drift scan's list of runs, so no input can
+    // choose another.
     assert_eq!(texts(&given.remove("Bucket").unwrap()), ["Bucket"]);
     assert!(definition.contains("\"Bucket\": \"${Bucket}\""));
     let both_sets = workers().flat_map(|name| [name.to_owned(), format!("Protected{name}")]);
@@ -319,6 +320,7 @@ fn a_sweep_may_start_runs_of_its_own_state_machine_and_read_its_list() {
     let list = ("s3:GetObject".to_owned(), "${Bucket.Arn}/runs/~drift/*".to_owned());
     assert_eq!(of("s3:"), BTreeSet::from([list]));
     assert!(run.acts("events:PutRule") && run.acts("kms:Decrypt"));
-    // The state machine's role must not refer to the state machine, which would be a circular dependency.
+    // The state machine's role must not refer to the state machine, which would be a circular
+    // dependency.
     assert!(!template["Resources"]["RunRole"].to_string().contains("\"Run\""));
 }

@@ -19,8 +19,9 @@ fn probe(place: Place, purpose: Purpose, result: Assumption) -> Probe {
     }
 }
 
-/// Judges a role, and returns the steps that are wrongly refused it, wrongly admitted to it, and unchecked. `results` are the attempts to
-/// assume it by preview, plan, validate and apply in Lambda, and then by the steps on the long runner.
+/// Judges a role, and returns the steps that are wrongly refused it, wrongly admitted to it, and
+/// unchecked. `results` are the attempts to assume it by preview, plan, validate and apply in
+/// Lambda, and then by the steps on the long runner.
 fn judged(purpose: Purpose, results: &[Assumption]) -> [String; 3] {
     let places = [Stage::Preview, Stage::Create, Stage::LongRunner].map(Stage::places).concat();
     let probes = places.into_iter().zip(results).map(|(at, it)| probe(at, purpose, it.clone()));

@@ -183,8 +183,8 @@ impl LocalClone {
         HostError { host: format!("the clone {}", self.folder), problem, kind }
     }
 
-    /// The path of git. Given only its name and another `PATH`, the standard library forks, at a cost that grows with this process's
-    /// memory.
+    /// The path of git. Given only its name and another `PATH`, the standard library forks, at a
+    /// cost that grows with this process's memory.
     fn program(&self) -> PathBuf {
         let path = self.environment.iter().rfind(|(name, _)| name == "PATH");
         let folders = path.into_iter().flat_map(|(_, value)| std::env::split_paths(value));

@@ -23,7 +23,8 @@ struct Signature {
     email: Option<String>,
 }
 
-/// A commit's message, and the address of its author. Each is empty if the repository does not serve it.
+/// A commit's message, and the address of its author. Each is empty if the repository does not
+/// serve it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Description {
     pub message: String,
@@ -42,8 +43,9 @@ impl From<CommitMessage> for Description {
 pub struct RangeCommit {
     /// The full hash.
     pub sha: String,
-    /// The login (not at GitLab) and address of the author, and the addresses in `Co-authored-by` trailers. The committer is not
-    /// included, because a squash or a rebase makes the person who merges the committer.
+    /// The login (not at GitLab) and address of the author, and the addresses in `Co-authored-by`
+    /// trailers. The committer is not included, because a squash or a rebase makes the person who
+    /// merges the committer.
     pub authors: BTreeSet<String>,
     /// Whether it has several parents. The author of such a commit is the person who merged.
     pub is_merge: bool,

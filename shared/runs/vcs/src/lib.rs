@@ -1,6 +1,7 @@
 //! GitHub, GitLab, Gitea and local clones: their commits, reviews, statuses, comments and webhooks.
 //!
-//! This crate is internal: its interface may change in any release. `runs` re-exports the stable items.
+//! This crate is internal: its interface may change in any release. `runs` re-exports the stable
+//! items.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 

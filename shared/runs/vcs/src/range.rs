@@ -43,16 +43,18 @@ pub struct CommitRange {
     pub added: Option<Vec<RangeCommit>>,
     /// The commits that only the base has, oldest first. `None` if the host does not list them all.
     pub removed: Option<Vec<RangeCommit>>,
-    /// The files that either side changed since their common ancestor, with both names of a renamed file. `None` if the host
-    /// does not list them all.
+    /// The files that either side changed since their common ancestor, with both names of a renamed
+    /// file. `None` if the host does not list them all.
     pub paths: Option<Vec<String>>,
 }
 
 impl CommitRange {
-    /// Compares two commits, named by their full hashes. At GitHub this usually takes one request, and at GitLab two.
+    /// Compares two commits, named by their full hashes. At GitHub this usually takes one request,
+    /// and at GitLab two.
     ///
     /// # Errors
-    /// If a request fails. A failure is never reported as an unknown list. The kind is `Absent` if the host lacks a commit.
+    /// If a request fails. A failure is never reported as an unknown list. The kind is `Absent` if
+    /// the host lacks a commit.
     pub async fn between(
         repository: &dyn Repository,
         base: &str,

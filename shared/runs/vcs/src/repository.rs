@@ -47,7 +47,8 @@ pub trait Repository: Send + Sync {
     /// If the request fails.
     async fn compare(&self, base: &str, head: &str) -> Result<Comparison, HostError>;
 
-    /// Like [`Repository::compare`], with the commits. Use [`CommitRange::between`](super::range::CommitRange::between).
+    /// Like [`Repository::compare`], with the commits. Use
+    /// [`CommitRange::between`](super::range::CommitRange::between).
     ///
     /// # Errors
     /// If a request fails.
@@ -75,7 +76,8 @@ pub trait Repository: Send + Sync {
         Ok(Description::default())
     }
 
-    /// The latest commit of a pull request. `None` if it comes from a fork, or the repository has no pull requests.
+    /// The latest commit of a pull request. `None` if it comes from a fork, or the repository has
+    /// no pull requests.
     ///
     /// # Errors
     /// If the request fails.
@@ -83,7 +85,8 @@ pub trait Repository: Send + Sync {
         Ok(None)
     }
 
-    /// The commit that the host has made to test merging a pull request. It may be outdated, so check its parents.
+    /// The commit that the host has made to test merging a pull request. It may be outdated, so
+    /// check its parents.
     ///
     /// # Errors
     /// If a request fails.
@@ -91,7 +94,8 @@ pub trait Repository: Send + Sync {
         Ok(TestMerge::Unavailable)
     }
 
-    /// Every entry of a commit's tree, including those that its archive omits. `None` if the host does not serve trees.
+    /// Every entry of a commit's tree, including those that its archive omits. `None` if the host
+    /// does not serve trees.
     ///
     /// # Errors
     /// If the request fails, or the tree is too large to list.
@@ -197,8 +201,8 @@ async fn branch_or_tag(repository: &dyn Repository, name: &str) -> Result<String
     Err(RepositoryError::NoRef(name.to_owned()))
 }
 
-/// The files that a commit would change on its target branch, or `None` if the host will never list them. A transient failure
-/// is an error.
+/// The files that a commit would change on its target branch, or `None` if the host will never list
+/// them. A transient failure is an error.
 pub async fn proposed_files(
     repository: &dyn Repository,
     commit: &Commit,
@@ -283,6 +287,7 @@ pub struct Additions {
     pub comparison: Comparison,
     /// The commits, oldest first. `None` if the list would be incomplete.
     pub commits: Option<Vec<RangeCommit>>,
-    /// Whether the base is known to be an ancestor of the head, which saves comparing in the other direction.
+    /// Whether the base is known to be an ancestor of the head, which saves comparing in the other
+    /// direction.
     pub contains_base: bool,
 }

@@ -1,7 +1,8 @@
 //! Finds the repository of a submodule.
 //!
-//! A commit controls `.gitmodules`, so its URLs are never requested. They only choose among the repositories that the deployment
-//! allows, and each of those is read through its own `api` with its own credentials.
+//! A commit controls `.gitmodules`, so its URLs are never requested. They only choose among the
+//! repositories that the deployment allows, and each of those is read through its own `api` with
+//! its own credentials.
 
 use crate::clones::SCHEME;
 use run_model::deployment::Deployment;

@@ -37,7 +37,8 @@ use run_store::approval::{self, ApprovalError};
 use std::time::Duration;
 use views::verdicts::PlanVerdicts;
 
-/// How long a paused transaction is reserved for the long runner, whose build has to be provisioned and may be queued.
+/// How long a paused transaction is reserved for the long runner, whose build has to be provisioned
+/// and may be queued.
 const HANDOVER: Duration = Duration::from_secs(15 * 60);
 
 /// Applies a run's plan, if it was approved or needs no approval.
@@ -54,8 +55,8 @@ pub async fn apply(
     step(environment, invocation, async |step| work(step, &runner).await).await
 }
 
-/// Like [`apply`], within the time of a runner. A plan that is not expected to fit into an invocation moves to the long
-/// runner before anything is written.
+/// Like [`apply`], within the time of a runner. A plan that is not expected to fit into an
+/// invocation moves to the long runner before anything is written.
 ///
 /// # Errors
 /// As [`apply`].
@@ -79,8 +80,9 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
     let policy = deployment.approvals(&estate.0);
     let approved_by =
         approval::require(&step.states, policy, &estate, &step.run.run, &plan).await?;
-    // A run that was waiting for approval when the deployment was updated has no recorded request (`Origin`). Only the approval
-    // record, which no function that runs providers can write, vouches for its plan.
+    // A run that was waiting for approval when the deployment was updated has no recorded request
+    // (`Origin`). Only the approval record, which no function that runs providers can write,
+    // vouches for its plan.
     if approved_by.is_none() && step.origin()?.needs_approval(policy) {
         return Err(ApprovalError::Missing { run: step.run.run.clone() }.into());
     }
@@ -105,11 +107,12 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
         context.estate = context.estate.with_renewed_leases();
     }
     let key = environment.key().await?;
-    // Only the ephemeral variables are taken from the checkout and the settings. The plan holds the other values.
+    // Only the ephemeral variables are taken from the checkout and the settings. The plan holds the
+    // other values.
     let (source, _) = checkout.load(step);
     let (given, found) = checkout.variables(step, &source, &inputs);
-    // Take the secrets from the unverified plan, because the log is published during the apply. A forged plan could
-    // only make it hide more.
+    // Take the secrets from the unverified plan, because the log is published during the apply. A
+    // forged plan could only make it hide more.
     let unverified = &file.contents_for_showing().plan;
     step.redactor.of_plan(unverified);
     step.redactor.of_planned_variables(&source.configuration.root.module, unverified);
@@ -126,9 +129,9 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
     if options.new_estate || is_first && deployed.backend().kind != BackendSettings::LOCAL {
         deployed.record_backend(&mut context);
     }
-    // Skip the checks below if the apply may have written something, because it must be able to finish. An apply that was
-    // interrupted before it opened its transaction has written nothing, but the transaction of an expired plan may have been
-    // cleaned up.
+    // Skip the checks below if the apply may have written something, because it must be able to
+    // finish. An apply that was interrupted before it opened its transaction has written nothing,
+    // but the transaction of an expired plan may have been cleaned up.
     let has_begun = step.state.status() == Status::Applying;
     let may_have_written = has_begun
         && (options.unresolved().is_some()
@@ -161,7 +164,8 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
     }
     let unchecked = unchecked.into_iter().collect();
     let output = StepOutput::default().diagnostics(&unchecked, &Sources::new(), &step.redactor)?;
-    // The run may have been cancelled since this step began. After this write it can no longer be cancelled, only asked to stop.
+    // The run may have been cancelled since this step began. After this write it can no longer be
+    // cancelled, only asked to stop.
     step.advance(output, Event::ApplyBegan).await?;
     refuse_stopped(&step.state)?;
     if let Some(unresolved) = options.unresolved() {
@@ -201,8 +205,8 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
         ephemeral: given.values,
         waivers: &settings.waivers(),
         spill: None,
-        // A run without an `Origin` began before the deployment was updated. It continues in the old state machine, which has no long
-        // runner.
+        // A run without an `Origin` began before the deployment was updated. It continues in the
+        // old state machine, which has no long runner.
         timing: step.state.origin().is_some().then_some(timing),
     };
     let log = LiveLog::attach(step, StepName::Apply, &mut context);
@@ -257,8 +261,8 @@ async fn reject(
     Ok(Answer::Rejected { run: step.run.clone(), code })
 }
 
-/// Chooses the name of the apply's session. The plan is not authenticated yet. That is safe, because the role is the same under
-/// either name and a forged plan is never applied.
+/// Chooses the name of the apply's session. The plan is not authenticated yet. That is safe,
+/// because the role is the same under either name and a forged plan is never applied.
 fn session_name(settings: &DeployedEstate, plan: &SavedPlan) -> SessionName {
     if settings.apply.role.is_some() && needs_fixed_session(plan) {
         SessionName::Fixed
@@ -313,12 +317,13 @@ async fn conclude(
         Ending::Continue => {
             step.note(step_output, |_| {}).await?;
             match (outcome.long_calls.as_slice(), stopped_by) {
-                // If the stop was requested before this invocation began, the apply pauses only if its transaction was never
-                // decided. The run can then end here.
+                // If the stop was requested before this invocation began, the apply pauses only if
+                // its transaction was never decided. The run can then end here.
                 ([_, ..], Some(by)) if step.state.request.stopped_by.is_some() => {
                     Err(StepError::Stopped { by })
                 }
-                // Continue in Lambda. After a stop request, the next invocation only ends the run, so it needs no long runner.
+                // Continue in Lambda. After a stop request, the next invocation only ends the run,
+                // so it needs no long runner.
                 (_, Some(_)) => Ok(Answer::Continue { run: step.run.clone() }),
                 (calls, None) => Err(calls_too_long(calls, runner)),
             }

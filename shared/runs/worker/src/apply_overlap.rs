@@ -1,4 +1,5 @@
-//! Notices that an apply changed an estate while a plan was reading it. Such a plan can mistake the apply's work for drift.
+//! Notices that an apply changed an estate while a plan was reading it. Such a plan can mistake the
+//! apply's work for drift.
 
 use backends::RunError;
 use engine_model::saved_plan::SavedPlan;

@@ -26,7 +26,8 @@ use run_step::variables;
 use tokio::sync::OwnedMutexGuard;
 
 pub(crate) struct Checkout {
-    /// The unpacked files. For a Terragrunt unit, `directory` points to the copy that Terragrunt made.
+    /// The unpacked files. For a Terragrunt unit, `directory` points to the copy that Terragrunt
+    /// made.
     pub(crate) bundle: OpenBundle,
     pub(crate) settings: RunSettings,
     pub(crate) preparation: Preparation,
@@ -88,9 +89,10 @@ impl Checkout {
         self.disk_lock.as_ref().is_some_and(DiskLock::was_shared)
     }
 
-    /// Moves the checkout to a fixed path under `plumb serve`. A `prepare` command or Terragrunt may put that path into the plan, so
-    /// all steps need the same one, as they already have in Lambda. Steps take turns in one directory for each estate. Previews use
-    /// a second one, so that they never wait for an apply.
+    /// Moves the checkout to a fixed path under `plumb serve`. A `prepare` command or Terragrunt
+    /// may put that path into the plan, so all steps need the same one, as they already have in
+    /// Lambda. Steps take turns in one directory for each estate. Previews use a second one, so
+    /// that they never wait for an apply.
     async fn move_to_own_directory(&mut self, step: &Step<'_>) -> Result<(), StepError> {
         let Some(local) = &step.environment.local else { return Ok(()) };
         let estate = &step.run.estate.0;
@@ -107,7 +109,8 @@ impl Checkout {
         Ok(())
     }
 
-    /// Installs the tools that `preparation` lists. For a Terragrunt unit, also makes Terragrunt's copy the root module.
+    /// Installs the tools that `preparation` lists. For a Terragrunt unit, also makes Terragrunt's
+    /// copy the root module.
     pub(crate) async fn adopt(
         &mut self,
         step: &Step<'_>,
@@ -118,7 +121,8 @@ impl Checkout {
         self.enter_unit()
     }
 
-    /// Makes Terragrunt's copy the root module. The files that `plumb.toml` names stay relative to the unit.
+    /// Makes Terragrunt's copy the root module. The files that `plumb.toml` names stay relative to
+    /// the unit.
     pub(crate) fn enter_unit(&mut self) -> Result<(), StepError> {
         let Some(unit) = &self.preparation.unit else { return Ok(()) };
         if !is_inside(&unit.directory) {
@@ -132,8 +136,9 @@ impl Checkout {
         Ok(())
     }
 
-    /// Puts the estate's tools on the `PATH` of providers and provisioners. Also gives them a Terragrunt unit's environment
-    /// variables, unless the deployment sets those, and Google credentials that work on this runner.
+    /// Puts the estate's tools on the `PATH` of providers and provisioners. Also gives them a
+    /// Terragrunt unit's environment variables, unless the deployment sets those, and Google
+    /// credentials that work on this runner.
     pub(crate) fn complete_environment(
         &self,
         step: &Step<'_>,
@@ -207,7 +212,8 @@ impl Checkout {
                 ));
             }
         }
-        // Terragrunt or a `prepare` command may have put a dependency's sensitive output or a secret into any variable.
+        // Terragrunt or a `prepare` command may have put a dependency's sensitive output or a
+        // secret into any variable.
         if self.bundle.settings.is_prepared() {
             let is_stored = |name: &str| module.variables.get(name).is_some_and(|it| !it.ephemeral);
             let stored = resolved.values.iter_mut().filter(|(name, _)| is_stored(name));
@@ -217,8 +223,8 @@ impl Checkout {
         (resolved, diagnostics)
     }
 
-    /// Checks that the dependency outputs which Terragrunt gave to the plan are unchanged. Also redacts the sensitive ones from here
-    /// on.
+    /// Checks that the dependency outputs which Terragrunt gave to the plan are unchanged. Also
+    /// redacts the sensitive ones from here on.
     pub(crate) async fn check_dependencies(
         &self,
         step: &mut Step<'_>,

@@ -13,7 +13,8 @@ use run_step::step::Step;
 
 const PLAN_VARIABLE: &str = "PLUMB_PLAN_JSON";
 
-/// Returns a verdict for each check, and adds their output to `output`. A mandatory check that cannot finish rejects the plan.
+/// Returns a verdict for each check, and adds their output to `output`. A mandatory check that
+/// cannot finish rejects the plan.
 pub(crate) async fn run(
     step: &mut Step<'_>,
     deployment: &Deployment,

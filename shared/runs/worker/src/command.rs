@@ -17,7 +17,8 @@ use std::io::{self, Read};
 use std::path::Path;
 use std::time::Duration;
 
-/// The variables that a deployment's command inherits: enough to start and to reach the network, and no credentials.
+/// The variables that a deployment's command inherits: enough to start and to reach the network,
+/// and no credentials.
 const INHERITED: [&str; 9] = [
     "LD_LIBRARY_PATH",
     "LANG",
@@ -94,7 +95,8 @@ impl Program<'_> {
     /// Runs the program. Its process group is killed if the step or this process ends first.
     pub(crate) async fn run(self, function: &FunctionEnvironment) -> Result<Unredacted, StepError> {
         let machine = |source| StepError::Machine { what: "the output of a command", source };
-        // Write the output to a file. With a pipe, a pause could split a line, and with it a secret.
+        // Write the output to a file. With a pipe, a pause could split a line, and with it a
+        // secret.
         let log = tempfile::NamedTempFile::new_in(&function.scratch).map_err(machine)?;
         let path = log.path().to_string_lossy();
         let words = ["-c", r#"exec >>"$0" 2>&1; exec "$@""#, &path];
@@ -152,12 +154,14 @@ pub(crate) fn run_variables(step: &Step<'_>, bundle: &OpenBundle) -> Variables {
         ("PLUMB_ESTATE".into(), step.run.estate.0.as_str().into()),
         ("PLUMB_COMMIT".into(), commit.into()),
         ("PLUMB_CHECKOUT".into(), bundle.root.clone().into()),
-        // Under `plumb serve`, git would otherwise find the operator's clone, with its uncommitted files.
+        // Under `plumb serve`, git would otherwise find the operator's clone, with its uncommitted
+        // files.
         ("GIT_CEILING_DIRECTORIES".into(), above.into()),
     ])
 }
 
-/// Runs a command of `deployment.toml` in the estate's directory, without the credentials of the estate or the function.
+/// Runs a command of `deployment.toml` in the estate's directory, without the credentials of the
+/// estate or the function.
 pub(crate) async fn run_deployed(
     step: &mut Step<'_>,
     table: &CommandTable,

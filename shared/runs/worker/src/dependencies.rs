@@ -19,8 +19,9 @@ use run_step::step::Step;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-/// Records the estates that a plan has read. Returns whether the run has to be ordered again, because it did not wait
-/// for one of them. Its plan may then depend on outputs that are about to change.
+/// Records the estates that a plan has read. Returns whether the run has to be ordered again,
+/// because it did not wait for one of them. Its plan may then depend on outputs that are about to
+/// change.
 pub(crate) async fn note_read(
     step: &mut Step<'_>,
     deployment: &Deployment,

@@ -1,7 +1,8 @@
-//! Downloads the modules that are called only by files that a `prepare` command or Terragrunt generates.
+//! Downloads the modules that are called only by files that a `prepare` command or Terragrunt
+//! generates.
 //!
-//! `fetch` cannot know them, because it runs no code of the repository. This step has no access to the tokens of `fetch`, so it
-//! uses those in the estate's environment.
+//! `fetch` cannot know them, because it runs no code of the repository. This step has no access to
+//! the tokens of `fetch`, so it uses those in the estate's environment.
 
 use language::diagnostics::Diagnostics;
 use language::module::{LoadInputs, ModuleManifest, RemoteModule, read_module_as};
@@ -57,7 +58,8 @@ impl Downloads {
         })
     }
 
-    /// Downloads a unit's source if Terragrunt would need git for it, which Lambda lacks. Returns the address of the copy.
+    /// Downloads a unit's source if Terragrunt would need git for it, which Lambda lacks. Returns
+    /// the address of the copy.
     pub(crate) async fn git_source(
         &self,
         source: &str,
@@ -80,7 +82,8 @@ impl Downloads {
         Ok(Some(format!("{}//{}", copy.display(), remote.subdirectory)))
     }
 
-    /// Installs the remote modules that `fetch` has not. Returns the errors, which refer to `sources`.
+    /// Installs the remote modules that `fetch` has not. Returns the errors, which refer to
+    /// `sources`.
     pub(crate) async fn modules(
         &self,
         directory: &Path,

@@ -1,4 +1,5 @@
-//! The beginning of the plan step, for `plumb doctor`: resolves the variables of a fetched configuration and selects its state.
+//! The beginning of the plan step, for `plumb doctor`: resolves the variables of a fetched
+//! configuration and selects its state.
 //!
 //! It runs on a person's machine, so it starts no provider and no program of the repository.
 
@@ -26,7 +27,8 @@ pub struct Checked {
     pub missing_variables: Vec<Arc<str>>,
     /// Why the estate's secrets or role were not available. The rest was then checked without them.
     pub inputs_error: Option<StepError>,
-    /// `None` if the backend names a file of credentials that the repository may supply. Such a file can run a program.
+    /// `None` if the backend names a file of credentials that the repository may supply. Such a
+    /// file can run a program.
     pub state: Result<Option<CheckedState>, StepError>,
 }
 
@@ -34,7 +36,8 @@ pub struct CheckedState {
     pub backend: BackendSettings,
     /// Why Terraform's state cannot be read. If the estate has records, runs work in spite of that.
     pub backend_error: Option<BackendError>,
-    /// The state that a run would plan from, or the error that it would end with. `None` if a diagnostic refuses the workspace.
+    /// The state that a run would plan from, or the error that it would end with. `None` if a
+    /// diagnostic refuses the workspace.
     pub result: Result<Option<Arc<State>>, StepError>,
 }
 
@@ -78,7 +81,8 @@ pub async fn check(
     Ok(Checked { missing_variables, inputs_error, state })
 }
 
-/// The reasons why a run would refuse a Terragrunt unit, as far as they are known without running Terragrunt.
+/// The reasons why a run would refuse a Terragrunt unit, as far as they are known without running
+/// Terragrunt.
 pub fn refusals_of_unit(unit: &Unit, settings: &DeployedEstate) -> Vec<String> {
     terragrunt::refusals_by_parsing(unit, settings)
 }

@@ -17,7 +17,8 @@ use std::sync::Arc;
 use values::Value;
 use values::address::ModuleInstance;
 
-/// Checks module calls, references, and the values of the root variables other than those that `is_unknown` accepts.
+/// Checks module calls, references, and the values of the root variables other than those that
+/// `is_unknown` accepts.
 pub(crate) fn check(
     configuration: &Configuration,
     inputs: &LoadInputs<'_>,

@@ -1,7 +1,7 @@
 //! The handler of the `plan` function, which also plans runs that still wait for other estates.
 //!
-//! An early plan lets people approve a whole rollout at once. Like a preview, it is not signed and stores only its result, so
-//! its failure does not affect the run.
+//! An early plan lets people approve a whole rollout at once. Like a preview, it is not signed and
+//! stores only its result, so its failure does not affect the run.
 
 use crate::long_runner::restartable_step;
 use crate::plan::{make_plan, plan_on};
@@ -36,8 +36,8 @@ impl AsRef<RunReference> for PlanInvocation {
     }
 }
 
-/// Makes a run's final plan, or an early plan while the run still waits for other estates. Only the response for an early plan has a
-/// `result`.
+/// Makes a run's final plan, or an early plan while the run still waits for other estates. Only the
+/// response for an early plan has a `result`.
 pub async fn plan_early_or_finally(
     environment: &FunctionEnvironment,
     PlanInvocation { run, early }: PlanInvocation,

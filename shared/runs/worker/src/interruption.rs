@@ -4,13 +4,14 @@ use engine_model::environment::identifiers::Principal;
 use run_model::runner::StepName;
 use run_step::step::Step;
 
-/// The person who has asked this step to end, if any. A failed read returns `None`, and the next poll tries again.
+/// The person who has asked this step to end, if any. A failed read returns `None`, and the next
+/// poll tries again.
 pub(crate) async fn requester(step: &Step<'_>, name: StepName) -> Option<Principal> {
     let estate = &step.run.estate;
     let run = &step.run.run;
     match name {
-        // A stop request for an apply is read from the run's trusted `Origin` and not from its state, which any function that runs
-        // providers can write.
+        // A stop request for an apply is read from the run's trusted `Origin` and not from its
+        // state, which any function that runs providers can write.
         StepName::Apply => match &step.state.request.stopped_by {
             Some(known) => Some(known.clone()),
             None => step.states.origin(estate, run).await.ok()??.stopped_by,

@@ -1,4 +1,5 @@
-//! Publishes an estate's masked inventory, its catalog and its index for events after a plan or an apply. A failure here never fails the run.
+//! Publishes an estate's masked inventory, its catalog and its index for events after a plan or an
+//! apply. A failure here never fails the run.
 
 use engine_model::plan::Plan;
 use engine_model::plan::changes::Action;
@@ -13,10 +14,12 @@ use run_store::events::ResourceIndex;
 use run_store::inventory::Inventory;
 use std::collections::BTreeSet;
 
-/// An unchanged inventory is published again after this many seconds, because objects in the store of runs expire.
+/// An unchanged inventory is published again after this many seconds, because objects in the store
+/// of runs expire.
 const REFRESH: i64 = 24 * 60 * 60;
 
-/// Publishes the estate's inventory after a plan. It reads the records again only if the published inventory may be out of date.
+/// Publishes the estate's inventory after a plan. It reads the records again only if the published
+/// inventory may be out of date.
 pub(crate) async fn after_plan(step: &Step<'_>, estate: &Estate, outcome: &PlanOutcome) {
     if step.state.kind() == RunKind::Preview || step.draft.is_some() {
         return;
@@ -37,8 +40,8 @@ pub(crate) async fn after_plan(step: &Step<'_>, estate: &Estate, outcome: &PlanO
     }
 }
 
-/// Publishes the estate's inventory after an apply. Also records which outputs have changed since the plan was made, which decides
-/// the downstream estates to plan.
+/// Publishes the estate's inventory after an apply. Also records which outputs have changed since
+/// the plan was made, which decides the downstream estates to plan.
 pub(crate) async fn after_apply(
     step: &mut Step<'_>,
     estate: &Estate,
@@ -66,7 +69,8 @@ pub(crate) async fn after_apply(
         .await
 }
 
-/// Publishes the estate's inventory, catalog and index of AWS identifiers. Returns the records that it read.
+/// Publishes the estate's inventory, catalog and index of AWS identifiers. Returns the records that
+/// it read.
 pub(crate) async fn publish(
     step: &Step<'_>,
     estate: &Estate,
@@ -74,7 +78,8 @@ pub(crate) async fn publish(
 ) -> Option<EstateReading> {
     let now = estate.now();
     let reading = estate.read().await.ok()?;
-    // An output may repeat a sensitive output of another estate, which only the record of its remote state reveals.
+    // An output may repeat a sensitive output of another estate, which only the record of its
+    // remote state reveals.
     let mut redactor = step.redactor.clone();
     redactor.of_plan(&Plan { prior: reading.state.clone(), ..plan.clone() });
     let inventory = Inventory::of(step.run.run.clone(), now, &reading, &redactor);

@@ -1,8 +1,10 @@
 //! The steps that run a repository's code: preview, plan, drift check, validate and apply.
 //!
-//! That code can use the step's role, so nothing that these steps write is trusted. They cannot call `run_control` or `vcs`.
+//! That code can use the step's role, so nothing that these steps write is trusted. They cannot
+//! call `run_control` or `vcs`.
 //!
-//! This crate is internal: its interface may change in any release. `runs` re-exports the stable items.
+//! This crate is internal: its interface may change in any release. `runs` re-exports the stable
+//! items.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 

@@ -1,7 +1,8 @@
-//! Publishes the progress of a plan or an apply while the engine works, and interrupts the engine if a person asks.
+//! Publishes the progress of a plan or an apply while the engine works, and interrupts the engine
+//! if a person asks.
 //!
-//! The lines go into the run's state and into artifacts, which these steps can write anyway. A preview can write neither, so its
-//! lines appear with its result.
+//! The lines go into the run's state and into artifacts, which these steps can write anyway. A
+//! preview can write neither, so its lines appear with its result.
 
 use crate::interruption::requester;
 use crate::log_lines::{LogLines, RedactedLog};
@@ -23,10 +24,11 @@ use std::sync::Arc;
 use std::time::Duration;
 use views::progress::{LogLine, Progress};
 
-/// The interval between two batches of log lines, and between two checks for a stop request. Readers poll every 1.5
-/// seconds, so a line appears within three.
+/// The interval between two batches of log lines, and between two checks for a stop request.
+/// Readers poll every 1.5 seconds, so a line appears within three.
 const INTERVAL: Duration = Duration::from_millis(900);
-/// The most bytes of log lines that are kept in the run's state. Beyond that, they are moved into an artifact.
+/// The most bytes of log lines that are kept in the run's state. Beyond that, they are moved into
+/// an artifact.
 const LONGEST_TAIL: usize = 16 << 10;
 
 /// The log of one invocation.
@@ -39,8 +41,8 @@ pub(crate) struct LiveLog {
 }
 
 impl LiveLog {
-    /// Adds the hooks that write the log. The step must already know the secrets of its variables, and those of the plan that it
-    /// applies.
+    /// Adds the hooks that write the log. The step must already know the secrets of its variables,
+    /// and those of the plan that it applies.
     pub(crate) fn attach(
         step: &Step<'_>,
         name: StepName,
@@ -52,14 +54,16 @@ impl LiveLog {
         let add = Box::new(move |line| collected.add(line));
         let hook = Arc::new(Progress::for_run_log(add, Arc::new(move || clock.now())));
         let redactor = step.redactor.fork();
-        // The observer comes first, so that it knows an object's secrets before a line can repeat one.
+        // The observer comes first, so that it knows an object's secrets before a line can repeat
+        // one.
         context.environment.hooks.push(redactor.observer());
         context.environment.hooks.push(hook.clone());
         LiveLog { name, hook, lines, redactor, stop: context.stop.clone() }
     }
 
-    /// Runs the engine's work and publishes its log. Also returns the person who interrupted the work, if any. The whole log is
-    /// stored later, with the next output that the step adds to the run.
+    /// Runs the engine's work and publishes its log. Also returns the person who interrupted the
+    /// work, if any. The whole log is stored later, with the next output that the step adds to the
+    /// run.
     pub(crate) async fn record<T>(
         self,
         step: &mut Step<'_>,
@@ -85,7 +89,8 @@ impl LiveLog {
             never = Box::pin(watch) => match never {},
             never = Box::pin(self.publish(step, inputs, &mut redactor)) => match never {},
         };
-        // Everything is redacted again, because a secret may have become known after the line that repeats it.
+        // Everything is redacted again, because a secret may have become known after the line that
+        // repeats it.
         let mut whole = RedactedLog::default();
         self.redact_new_lines(&mut whole, inputs, &mut redactor);
         let position = step.state.progress.logs.len();
@@ -149,8 +154,8 @@ struct StoredLog {
 }
 
 impl StoredLog {
-    /// The offset at which the stored chunk with this index starts. One past the last index gives the start of the text that is not
-    /// in an artifact yet.
+    /// The offset at which the stored chunk with this index starts. One past the last index gives
+    /// the start of the text that is not in an artifact yet.
     fn start_of(&self, part: usize) -> usize {
         part.checked_sub(1).map_or(0, |previous| self.ends[previous])
     }
@@ -159,7 +164,8 @@ impl StoredLog {
         &self.redacted.text[self.start_of(self.ends.len())..]
     }
 
-    /// Writes the newest lines to the run's state. If they are too long, they are first moved into an artifact.
+    /// Writes the newest lines to the run's state. If they are too long, they are first moved into
+    /// an artifact.
     async fn write(&mut self, step: &Step<'_>) -> Result<(), StepError> {
         if self.tail().len() > LONGEST_TAIL {
             self.move_tail_to_note(step).await?;
@@ -173,8 +179,9 @@ impl StoredLog {
         Ok(())
     }
 
-    /// Moves the newest lines out of the run's state into an artifact. The new artifact is merged with each earlier one that is less
-    /// than twice as long, so a reader needs at most about ten requests.
+    /// Moves the newest lines out of the run's state into an artifact. The new artifact is merged
+    /// with each earlier one that is less than twice as long, so a reader needs at most about ten
+    /// requests.
     async fn move_tail_to_note(&mut self, step: &Step<'_>) -> Result<(), StepError> {
         let end = self.redacted.text.len();
         let mut kept = self.ends.len();

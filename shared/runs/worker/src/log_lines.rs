@@ -9,7 +9,8 @@ use views::progress::LogLine;
 
 /// The most bytes that one invocation logs.
 const LONGEST_LOG: usize = 16 << 20;
-/// The size limit for the output of provisioners and actions, which must not crowd out the lines about resources.
+/// The size limit for the output of provisioners and actions, which must not crowd out the lines
+/// about resources.
 const LONGEST_OUTPUT: usize = 4 << 20;
 const OUTPUT_OMITTED: &str = "[Further output of provisioners and actions is omitted.]";
 
@@ -25,7 +26,8 @@ struct Collected {
 }
 
 impl LogLines {
-    /// Adds a line, unless a size limit has been reached. A line is never cut, because that could hide a secret from the redactor.
+    /// Adds a line, unless a size limit has been reached. A line is never cut, because that could
+    /// hide a secret from the redactor.
     pub(crate) fn add(&self, line: LogLine) {
         let mut log = self.lock();
         let is_output = matches!(line, LogLine::Output { .. });

@@ -16,7 +16,8 @@ use std::time::Duration;
 /// How many slow resources a message names.
 const NAMED_CALLS: usize = 10;
 
-/// Runs a step and records where. If `work` fails with [`StepError::TooLong`] and there is a long runner, the step moves there.
+/// Runs a step and records where. If `work` fails with [`StepError::TooLong`] and there is a long
+/// runner, the step moves there.
 pub(crate) async fn movable_step<'a>(
     environment: &'a FunctionEnvironment,
     invocation: impl Into<StepCall>,
@@ -26,7 +27,8 @@ pub(crate) async fn movable_step<'a>(
 ) -> Result<StepAnswer, StepError> {
     let mut moves = false;
     let answer = step(environment, invocation, async |step| {
-        // A stopped apply only has to end its transaction, and must not wait for a build to do that.
+        // A stopped apply only has to end its transaction, and must not wait for a build to do
+        // that.
         let is_stopped = name == StepName::Apply && step.state.request.stopped_by.is_some();
         let is_long = is_known_to_be_long(&step.state, name) || trial::wants_long_runner(step);
         if runner.can_hand_over() && is_long && !is_stopped {
@@ -58,8 +60,8 @@ pub(crate) async fn movable_step<'a>(
     })
 }
 
-/// Whether the step has needed the long runner before in this run. Apply starts by repeating the reads of validate, so
-/// it also needs the long runner if validate did.
+/// Whether the step has needed the long runner before in this run. Apply starts by repeating the
+/// reads of validate, so it also needs the long runner if validate did.
 fn is_known_to_be_long(state: &Run, name: StepName) -> bool {
     let mut long = state.progress.ran_on.iter().filter(|location| location.compute.is_long());
     long.any(|location| {
@@ -67,8 +69,9 @@ fn is_known_to_be_long(state: &Run, name: StepName) -> bool {
     })
 }
 
-/// Like [`movable_step`], for a step that changes nothing and so can be abandoned shortly before the deadline and started again.
-/// After each call to the engine, `work` has to call [`refuse_interrupted`].
+/// Like [`movable_step`], for a step that changes nothing and so can be abandoned shortly before
+/// the deadline and started again. After each call to the engine, `work` has to call
+/// [`refuse_interrupted`].
 pub(crate) async fn restartable_step<'a>(
     environment: &'a FunctionEnvironment,
     invocation: impl Into<StepCall>,
@@ -80,8 +83,8 @@ pub(crate) async fn restartable_step<'a>(
         let clock = &environment.clock;
         let deadline = runner.deadline;
         let left = Duration::try_from(deadline.end.duration_since(clock.now())).unwrap_or_default();
-        // Reserve half of the deadline's threshold: a quarter for providers to stop, and a quarter to write the run
-        // state and respond.
+        // Reserve half of the deadline's threshold: a quarter for providers to stop, and a quarter
+        // to write the run state and respond.
         clock.sleep(left.saturating_sub(deadline.threshold / 2)).await;
         environment.handover.interrupt();
         clock.sleep(deadline.threshold / 4).await;
@@ -103,7 +106,8 @@ pub(crate) async fn restartable_step<'a>(
     .await
 }
 
-/// Fails if the time limit of [`restartable_step`] has interrupted the engine, whose result is then incomplete.
+/// Fails if the time limit of [`restartable_step`] has interrupted the engine, whose result is then
+/// incomplete.
 pub(crate) fn refuse_interrupted(context: &OperationContext) -> Result<(), StepError> {
     match context.stop.cause() {
         Some(StopCause::Interrupt) => Err(StepError::OutOfTime),

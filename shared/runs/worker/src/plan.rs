@@ -33,8 +33,8 @@ pub async fn plan(
     step(environment, invocation, async |step| work(step, None).await).await
 }
 
-/// Like [`plan`], within the time of a runner. A plan that does not finish in time moves to the long runner, and a plan with a
-/// change that no runner of the deployment has time for is rejected.
+/// Like [`plan`], within the time of a runner. A plan that does not finish in time moves to the
+/// long runner, and a plan with a change that no runner of the deployment has time for is rejected.
 ///
 /// # Errors
 /// As [`plan`].
@@ -54,7 +54,8 @@ async fn work(step: &mut Step<'_>, runner: Option<&Runner>) -> Result<Answer, St
     make_plan(step, runner).await
 }
 
-/// Plans, for both `plan` and `preview`. Only the final plan of a run in mode `deploy` is signed and stored.
+/// Plans, for both `plan` and `preview`. Only the final plan of a run in mode `deploy` is signed
+/// and stored.
 pub(crate) async fn make_plan(
     step: &mut Step<'_>,
     runner: Option<&Runner>,

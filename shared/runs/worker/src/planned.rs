@@ -18,8 +18,8 @@ use std::time::Duration;
 /// How much of an invocation a step spends waiting for the disk, before it tries again later.
 const MAX_DISK_WAIT: Duration = Duration::from_secs(120);
 
-/// The run's plan file, and the source archive as planning left it. The references come from a function that runs providers, so they
-/// have to match each other and the run's trusted `Origin`.
+/// The run's plan file, and the source archive as planning left it. The references come from a
+/// function that runs providers, so they have to match each other and the run's trusted `Origin`.
 /// Returns `None` if other steps keep the disk busy.
 pub(crate) async fn planned(
     step: &Step<'_>,

@@ -53,7 +53,8 @@ pub(crate) async fn finish(
             return Ok(None);
         };
         warnings = found;
-        // Terragrunt does not copy the modules that `fetch` installed for the unit's own files, if there are any.
+        // Terragrunt does not copy the modules that `fetch` installed for the unit's own files, if
+        // there are any.
         let [from, to] = [&checkout.bundle.directory, &checkout.bundle.root.join(&unit.directory)];
         let _ = std::fs::rename(from.join(".terraform"), to.join(".terraform"));
         checkout.preparation.unit = Some(unit);
@@ -87,8 +88,8 @@ async fn install_modules(
     )))
 }
 
-/// Refuses the providers that the lock file does not cover. `fetch` runs before the checkout is prepared, so it cannot
-/// mirror providers that only the prepared files require.
+/// Refuses the providers that the lock file does not cover. `fetch` runs before the checkout is
+/// prepared, so it cannot mirror providers that only the prepared files require.
 pub(crate) fn check_providers(checkout: &Checkout, configuration: &Configuration) -> Diagnostics {
     let command = match checkout.preparation.unit {
         Some(_) => "terragrunt init".to_owned(),

@@ -1,5 +1,5 @@
-//! What `validate` and `apply` need to know about how the checkout was prepared for planning: its tools, deleted files and
-//! Terragrunt settings. This is stored with the files that planning wrote.
+//! What `validate` and `apply` need to know about how the checkout was prepared for planning: its
+//! tools, deleted files and Terragrunt settings. This is stored with the files that planning wrote.
 
 use crate::outside_files::OutsideFiles;
 use crate::terragrunt::Unit;
@@ -16,7 +16,8 @@ const FORMAT_WITH_LINKS: u32 = 2;
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Preparation {
-    /// The tools that the plan was made with. A later edit of `deployment.toml` does not change them.
+    /// The tools that the plan was made with. A later edit of `deployment.toml` does not change
+    /// them.
     pub(crate) tools: Vec<Tool>,
     /// The files of the source archive that were deleted.
     pub(crate) removed: Vec<String>,

@@ -1,6 +1,7 @@
 //! Previewing: plans a source that may be unreviewed, and stores nothing but one result.
 //!
-//! The function's role can write nothing else, and the configuration can use that role. Readers of a result must not trust it.
+//! The function's role can write nothing else, and the configuration can use that role. Readers of
+//! a result must not trust it.
 
 use crate::long_runner::restartable_step;
 use crate::plan;
@@ -23,7 +24,8 @@ pub struct PreviewAnswer {
     /// How the step ended. The state machine only looks at whether it moves to the long runner.
     #[serde(flatten)]
     pub answer: StepAnswer,
-    /// The digest of the result. Another preview can overwrite the object, but cannot match the digest.
+    /// The digest of the result. Another preview can overwrite the object, but cannot match the
+    /// digest.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub result: Option<String>,
 }
@@ -34,8 +36,8 @@ impl Borrow<StepAnswer> for PreviewAnswer {
     }
 }
 
-/// Plans a run in mode `plan`, and stores the result for the render step. A preview that does not finish in time moves
-/// to the long runner.
+/// Plans a run in mode `plan`, and stores the result for the render step. A preview that does not
+/// finish in time moves to the long runner.
 ///
 /// # Errors
 /// If a retry may succeed, or the result cannot be stored. Everything else is in the result.

@@ -1,7 +1,8 @@
 //! Adopts or dismisses an unresolved change in a run.
 //!
-//! The run has a saved plan like any other, so that it can be approved, but that plan changes nothing. It holds the version of the
-//! instance's record, and the run is refused as stale if the record has changed since.
+//! The run has a saved plan like any other, so that it can be approved, but that plan changes
+//! nothing. It holds the version of the instance's record, and the run is refused as stale if the
+//! record has changed since.
 
 use crate::inventory;
 use backends::RunError;
@@ -23,8 +24,8 @@ use run_step::output::StepOutput;
 use run_step::step::Step;
 use values::address::ResourceInstance;
 
-/// For a run with `-adopt` or `-dismiss`, strips the plan of all changes and keeps only the version of the instance's record. Does
-/// nothing for other runs.
+/// For a run with `-adopt` or `-dismiss`, strips the plan of all changes and keeps only the version
+/// of the instance's record. Does nothing for other runs.
 pub(crate) async fn plan(
     options: &RunOptions,
     context: &OperationContext,
@@ -71,7 +72,8 @@ impl Resolution<'_> {
         unresolved: &Unresolved,
         plan_file: &[u8],
     ) -> Result<Answer, StepError> {
-        // The approval names the plan's digest, and `report` verified its MAC before anyone could approve it.
+        // The approval names the plan's digest, and `report` verified its MAC before anyone could
+        // approve it.
         let file = UnverifiedPlan::parse(plan_file).map_err(RunError::from)?;
         let saved = file.contents_for_showing();
         let address = unresolved.instance()?;
@@ -134,8 +136,8 @@ impl Resolution<'_> {
         Ok(Diagnostics::new())
     }
 
-    /// The principal for the journal. The entry has no other field for the approver and the run, so this names them
-    /// too.
+    /// The principal for the journal. The entry has no other field for the approver and the run, so
+    /// this names them too.
     fn principal(&self, step: &Step<'_>) -> Principal {
         let author = step.state.request.author.principal();
         let run = &step.run.run;

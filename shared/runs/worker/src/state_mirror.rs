@@ -15,8 +15,8 @@ use views::product::TERRAFORM_VERSION;
 /// How long an apply waits for [`recognize`].
 const RECOGNIZE_WITHIN: Duration = Duration::from_secs(10);
 
-/// Recognizes a state mirror that an earlier version wrote, while it still matches the records. Failures are ignored here, because
-/// [`keep`] reports them after the apply.
+/// Recognizes a state mirror that an earlier version wrote, while it still matches the records.
+/// Failures are ignored here, because [`keep`] reports them after the apply.
 pub(crate) async fn recognize(
     context: &OperationContext,
     settings: &DeployedEstate,
@@ -59,7 +59,8 @@ pub(crate) async fn keep(
          deployment.toml too";
         return bundle.settings.mirror.as_ref().map(|_| warning(problem));
     };
-    // Use half of the remaining time, and a quarter to unlock. The rest is for reporting the apply's result.
+    // Use half of the remaining time, and a quarter to unlock. The rest is for reporting the
+    // apply's result.
     let left = deadline.end.duration_since(context.environment.clock.now());
     let left = Duration::try_from(left).unwrap_or_default();
     let mut opened = None;

@@ -1,4 +1,5 @@
-//! Decides which state a deployed estate is planned from: its records, or Terraform's state if the estate is read-only.
+//! Decides which state a deployed estate is planned from: its records, or Terraform's state if the
+//! estate is read-only.
 
 use crate::checkout::Checkout;
 use crate::run_facts::RunFacts;
@@ -55,7 +56,8 @@ pub(crate) struct Selected {
 }
 
 impl DeployedState {
-    /// Finds the run's backend and its state. Also sets `terraform.workspace` to the workspace that a `cloud` block names.
+    /// Finds the run's backend and its state. Also sets `terraform.workspace` to the workspace that
+    /// a `cloud` block names.
     pub(crate) async fn resolve(
         step: &Step<'_>,
         context: &mut OperationContext,
@@ -142,12 +144,13 @@ impl DeployedState {
         context.estate = context.estate.clone().for_backend(location);
     }
 
-    /// Checks again, before an apply, that Terraform has not changed the state. It may have applied while the plan waited for
-    /// approval.
+    /// Checks again, before an apply, that Terraform has not changed the state. It may have applied
+    /// while the plan waited for approval.
     pub(crate) async fn check(&self, estate: &Estate) -> Result<Option<Diagnostic>, RunError> {
         match self.selection(estate, Intent::UsePlan(NewEstate::NotDeclared)).await? {
             Selection::Records { warning } => Ok(warning),
-            // The estate was declared new when it had no state, but Terraform has written one since.
+            // The estate was declared new when it had no state, but Terraform has written one
+            // since.
             Selection::Terraform { place, .. } => {
                 Err(StateSourceError::NotMigrated { place }.into())
             }
@@ -159,7 +162,8 @@ impl DeployedState {
         &self.resolution.module.backend
     }
 
-    /// Like [`DeployedState::select`], but the inner result is an error if the run's workspace may be the wrong one.
+    /// Like [`DeployedState::select`], but the inner result is an error if the run's workspace may
+    /// be the wrong one.
     pub(crate) async fn select_in_workspace(
         &self,
         step: &Step<'_>,
@@ -177,10 +181,12 @@ impl DeployedState {
         Ok(wrong_workspace(step, context, settings, inputs).await?.map_or(Ok(selected), Err))
     }
 
-    /// Points `context` at the state to plan from. A run that declares the estate new still refuses a state that it can read.
+    /// Points `context` at the state to plan from. A run that declares the estate new still refuses
+    /// a state that it can read.
     ///
     /// # Errors
-    /// If the estate has no records and is not read-only, or Terraform has changed the state since it was migrated.
+    /// If the estate has no records and is not read-only, or Terraform has changed the state since
+    /// it was migrated.
     async fn select(
         &self,
         context: &mut OperationContext,
@@ -251,7 +257,8 @@ impl DeployedState {
     }
 }
 
-/// The backend block, overridden first by the settings in `plumb.toml` and then by those in `deployment.toml`.
+/// The backend block, overridden first by the settings in `plumb.toml` and then by those in
+/// `deployment.toml`.
 fn backend(
     checkout: &Checkout,
     source: &Source,
@@ -273,15 +280,17 @@ fn backend(
     Ok(backend.with_variables(|name| inputs.variable(name)))
 }
 
-/// Adds the settings that the migration recorded and a partial backend leaves out, so that its state can be checked.
+/// Adds the settings that the migration recorded and a partial backend leaves out, so that its
+/// state can be checked.
 async fn complete(backend: &mut BackendSettings, estate: &Estate) -> Result<(), RunError> {
     let recorded = estate.origin().await?.and_then(|origin| origin.backend).unwrap_or_default();
     backend.complete_from(&recorded);
     Ok(())
 }
 
-/// The error for a workspace that the commit names while the estate has another. A commit could otherwise leave the estate's records
-/// behind, or take over those of another workspace with this estate's credentials and approval rules.
+/// The error for a workspace that the commit names while the estate has another. A commit could
+/// otherwise leave the estate's records behind, or take over those of another workspace with this
+/// estate's credentials and approval rules.
 pub(crate) async fn changed_workspace(
     step: &Step<'_>,
     settings: &RunSettings,
@@ -306,8 +315,8 @@ pub(crate) async fn changed_workspace(
     Ok((!others.is_empty()).then_some(error))
 }
 
-/// The error for a workspace without records while another workspace of the estate has some. A mistyped or forgotten `workspace`
-/// setting would otherwise plan to create everything again.
+/// The error for a workspace without records while another workspace of the estate has some. A
+/// mistyped or forgotten `workspace` setting would otherwise plan to create everything again.
 async fn wrong_workspace(
     step: &Step<'_>,
     context: &OperationContext,
@@ -343,7 +352,8 @@ async fn wrong_workspace(
     Ok(Some(Diagnostic::error("State may exist in another workspace", detail)))
 }
 
-/// Lists the workspace that is about to be applied, so that the CLI and readers of its outputs find it.
+/// Lists the workspace that is about to be applied, so that the CLI and readers of its outputs find
+/// it.
 pub(crate) async fn list_workspace(step: &Step<'_>, inputs: &EstateInputs) -> Result<(), RunError> {
     if !inputs.workspace.is_default() {
         default_workspace(step)?.note_workspace(inputs.workspace.as_str()).await?;

@@ -74,8 +74,8 @@ async fn records(
     Ok(opened.read().await.map_err(RunError::from)?.state)
 }
 
-/// The estate's workspace, if it has exactly one. Runs accept a workspace from `plumb.toml` only if the estate has no other, so this
-/// is the one named there.
+/// The estate's workspace, if it has exactly one. Runs accept a workspace from `plumb.toml` only if
+/// the estate has no other, so this is the one named there.
 async fn only_workspace(default: &Estate) -> Result<Option<String>, RunError> {
     if default.read_header().await?.is_some_and(|header| header.has_history()) {
         return Ok(None);
@@ -94,7 +94,8 @@ async fn open(step: &Step<'_>, name: EstateName) -> Result<Estate, StepError> {
     Ok(opened.with_artifacts(stores.artifacts))
 }
 
-/// Masks the findings again, because the plan's own masks do not cover a value that is already in the records.
+/// Masks the findings again, because the plan's own masks do not cover a value that is already in
+/// the records.
 fn masked_findings(step: &Step<'_>, saved: &SavedPlan, suspects: Vec<Suspect>) -> Vec<Finding> {
     let mut changes: Vec<_> = suspects.into_iter().map(|suspect| suspect.change).collect();
     let drift = changes.iter().map(|change| change.difference.clone()).collect();

@@ -1,7 +1,7 @@
 //! The response to an apply that has paused, or that cannot be resumed.
 //!
-//! If a resumed apply cannot reach a provider, it pauses instead of ending, so that a brief outage does not abandon work that has
-//! begun. Its attempts are spaced and limited here.
+//! If a resumed apply cannot reach a provider, it pauses instead of ending, so that a brief outage
+//! does not abandon work that has begun. Its attempts are spaced and limited here.
 
 use crate::inventory;
 use backends::RunError;
@@ -43,7 +43,8 @@ pub(crate) async fn resume(
         Box::pin(inventory::publish(step, &context.estate, &outcome.plan.plan)).await;
         return fail(step, context, outcome, output, &reason).await;
     }
-    // Errors that name a request differ each time, so storing them all would flood the run's page and comment.
+    // Errors that name a request differ each time, so storing them all would flood the run's page
+    // and comment.
     let output = if attempts.is_power_of_two() {
         output.line(&format!(
             "The apply made no progress in attempt {attempts} of {ATTEMPTS}. It is tried again."
@@ -52,14 +53,15 @@ pub(crate) async fn resume(
         StepOutput::default()
     };
     step.note(output, |_| {}).await?;
-    // Other applies may take over a paused transaction after the margin, so most of that is left for the next invocation to start.
+    // Other applies may take over a paused transaction after the margin, so most of that is left
+    // for the next invocation to start.
     let wait = (context.terms.margin / 3).min(LONGEST_WAIT_SECONDS);
     let until = instant(step.environment.clock.seconds() + wait);
     Ok(Answer::Busy { run: step.run.clone(), until })
 }
 
-/// Whether a plan that was rejected on resuming may have made changes in an earlier invocation. Neither a fenced transaction
-/// nor one that was cleaned up shows whether it had begun them.
+/// Whether a plan that was rejected on resuming may have made changes in an earlier invocation.
+/// Neither a fenced transaction nor one that was cleaned up shows whether it had begun them.
 pub(crate) async fn may_be_partly_applied(
     context: &OperationContext,
     outcome: &ApplyOutcome,
@@ -68,7 +70,8 @@ pub(crate) async fn may_be_partly_applied(
     Ok(transaction.is_none_or(|it| matches!(it.phase, Phase::Executing | Phase::Fenced)))
 }
 
-/// Fails a run whose plan was rejected when it was resumed. To report a rejection would say that nothing was changed.
+/// Fails a run whose plan was rejected when it was resumed. To report a rejection would say that
+/// nothing was changed.
 pub(crate) async fn fail_to_resume(
     step: &mut Step<'_>,
     context: &OperationContext,

@@ -33,7 +33,8 @@ pub async fn validate(
     step(environment, invocation, work).await
 }
 
-/// Like [`validate`], within the time of a runner. A validation that does not finish in time moves to the long runner.
+/// Like [`validate`], within the time of a runner. A validation that does not finish in time moves
+/// to the long runner.
 ///
 /// # Errors
 /// As [`validate`].
@@ -53,7 +54,8 @@ async fn work(step: &mut Step<'_>) -> Result<Answer, StepError> {
     let Some((bytes, checkout)) = Box::pin(planned(step, &deployment, Phase::Plan)).await? else {
         return Ok(Answer::Busy { run: step.run.clone(), until: retry_at(step).await? });
     };
-    // The plan of an adoption or a dismissal changes nothing. `apply` checks the one record that it concerns.
+    // The plan of an adoption or a dismissal changes nothing. `apply` checks the one record that it
+    // concerns.
     if step.options().unresolved().is_some() {
         step.advance(StepOutput::default(), Event::Validated).await?;
         return Ok(Answer::Success { run: step.run.clone() });

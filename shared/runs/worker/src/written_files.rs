@@ -1,5 +1,6 @@
-//! Files that a preparation or a provider writes while planning, such as the zip of an `archive_file`. Later steps run
-//! on other machines and need them, so they are stored next to the plan, which records their digest.
+//! Files that a preparation or a provider writes while planning, such as the zip of an
+//! `archive_file`. Later steps run on other machines and need them, so they are stored next to the
+//! plan, which records their digest.
 
 use crate::checkout::Checkout;
 use crate::preparation_record::Preparation;
@@ -17,8 +18,8 @@ use std::path::Path;
 /// The entry that holds the [`Preparation`]. It is never unpacked.
 const PREPARATION: &str = "~preparation.json";
 
-/// The files that are new or changed in the checkout, plus an entry that holds its [`Preparation`]. `None` if there is
-/// nothing to store.
+/// The files that are new or changed in the checkout, plus an entry that holds its [`Preparation`].
+/// `None` if there is nothing to store.
 pub(crate) async fn collect(
     step: &Step<'_>,
     checkout: &Checkout,
@@ -50,7 +51,8 @@ pub(crate) async fn keep(
     Ok(artifact::put(&*step.stores.artifacts, &key(plan_key), written.to_archive()?).await?.digest)
 }
 
-/// Restores the files that [`keep`] stored with a plan into a fresh copy of the same source archive.
+/// Restores the files that [`keep`] stored with a plan into a fresh copy of the same source
+/// archive.
 pub(crate) async fn restore(
     step: &Step<'_>,
     bundle: &OpenBundle,

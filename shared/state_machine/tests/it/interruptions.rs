@@ -22,8 +22,8 @@ use std::time::Duration;
 use test_environment::Counter;
 use tokio::sync::Notify;
 
-/// The number of store writes in a run that is approved and applied: its start, the start and end of seven tasks, and
-/// storing and consuming the callback.
+/// The number of store writes in a run that is approved and applied: its start, the start and end
+/// of seven tasks, and storing and consuming the callback.
 const WRITES: u64 = 17;
 
 /// A clock that never advances, even during a sleep.

@@ -105,8 +105,8 @@ impl Script {
     }
 }
 
-/// The name under which an invocation is scripted and counted. One function can do several jobs, which the payload
-/// distinguishes.
+/// The name under which an invocation is scripted and counted. One function can do several jobs,
+/// which the payload distinguishes.
 fn job(function: String, payload: &Value) -> String {
     match payload["order"].as_str() {
         Some(order) => format!("order {order}"),

@@ -126,7 +126,8 @@ async fn every_state_is_visited_and_every_end_is_reported() {
             "planned",
             None,
         ),
-        // A failure of the preview plan that is made while a run waits for others never ends the run.
+        // A failure of the preview plan that is made while a run waits for others never ends the
+        // run.
         (
             "deploy",
             vec![

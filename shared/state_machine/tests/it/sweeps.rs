@@ -17,7 +17,8 @@ use tokio::sync::Notify;
 
 /// How many runs the definition allows at once.
 const AT_ONCE: usize = 10;
-/// The scenarios: the number of runs, or `None` for an unreadable list, and whether the report succeeds.
+/// The scenarios: the number of runs, or `None` for an unreadable list, and whether the report
+/// succeeds.
 pub(super) const ENDS: [(Option<usize>, bool); 3] =
     [(Some(2), true), (None, true), (Some(0), false)];
 
@@ -166,7 +167,8 @@ async fn a_few_runs_work_at_once_and_one_that_fails_keeps_no_other_from_working(
     assert_eq!(fleet.times("ReportFunction", "sweep"), 1);
 }
 
-/// The deployed definition with this percentage of tolerated failures, changed so that every run fails.
+/// The deployed definition with this percentage of tolerated failures, changed so that every run
+/// fails.
 fn intolerant(percentage: u64) -> Definition {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../functions/run.asl.json");
     let text = std::fs::read_to_string(path).unwrap();

@@ -21,7 +21,8 @@ pub struct ProviderConfigAddress {
     /// The module that declares it.
     pub module: ModulePath,
     pub provider: ProviderAddress,
-    /// The alias, if the block has one. For an instance of a block with `for_each` it ends in the key: `by_region["west"]`.
+    /// The alias, if the block has one. For an instance of a block with `for_each` it ends in the
+    /// key: `by_region["west"]`.
     pub alias: Option<Arc<str>>,
 }
 

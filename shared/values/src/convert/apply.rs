@@ -155,8 +155,8 @@ impl Sequence {
     }
 }
 
-/// As in Terraform, a null element or attribute loses its marks in a conversion. An unset sensitive value therefore
-/// does not make the enclosing set sensitive.
+/// As in Terraform, a null element or attribute loses its marks in a conversion. An unset sensitive
+/// value therefore does not make the enclosing set sensitive.
 fn unmark_if_null(value: Value) -> Value {
     if value.is_null() { value.unmark() } else { value }
 }
@@ -200,7 +200,8 @@ fn tuple(items: &[Value], want: &Type, path: &mut Steps, kind: Sequence) -> Resu
     collect(converted, path, kind)
 }
 
-/// Converts the elements to one common type. Their types can still differ if the constraint contains a dynamic type.
+/// Converts the elements to one common type. Their types can still differ if the constraint
+/// contains a dynamic type.
 fn same_types(
     mut items: Vec<Value>,
     step: impl Fn(usize, &Value) -> PathStep,
@@ -325,8 +326,8 @@ fn map_to_object(
     Ok(Value::object(out))
 }
 
-/// Finds the element type of a collection whose `declared` type may contain a dynamic type, and gives that type to
-/// untyped nulls and unknowns. Returns `None` if the elements' types differ.
+/// Finds the element type of a collection whose `declared` type may contain a dynamic type, and
+/// gives that type to untyped nulls and unknowns. Returns `None` if the elements' types differ.
 pub fn settle_elements<'a>(
     declared: &Type,
     items: impl Iterator<Item = &'a mut Value>,

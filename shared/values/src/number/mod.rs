@@ -15,9 +15,9 @@ use std::sync::Arc;
 
 /// A binary floating-point number that carries its own precision.
 ///
-/// Literals have 512 bits, integers computed by functions 64, and floats 53. An operation rounds to nearest even at the
-/// larger precision of its operands. Equality, order and hash depend only on the value: `-0` equals `0`, and the
-/// precision is ignored.
+/// Literals have 512 bits, integers computed by functions 64, and floats 53. An operation rounds to
+/// nearest even at the larger precision of its operands. Equality, order and hash depend only on
+/// the value: `-0` equals `0`, and the precision is ignored.
 #[derive(Clone)]
 pub struct Number {
     repr: Repr,
@@ -47,8 +47,9 @@ struct Parts {
     exponent: i64,
 }
 
-/// Magnitudes from 2^LIMIT up become infinite, and those below 2^-LIMIT become zero, so that a short text such as
-/// `1e1000000000` cannot produce megabytes of digits. The range is wide enough for [`Number::MOST_DIGITS`].
+/// Magnitudes from 2^LIMIT up become infinite, and those below 2^-LIMIT become zero, so that a
+/// short text such as `1e1000000000` cannot produce megabytes of digits. The range is wide enough
+/// for [`Number::MOST_DIGITS`].
 const LIMIT: i64 = 1 << 16;
 
 const INTEGER_PRECISION: u32 = 64;
@@ -60,7 +61,8 @@ impl Parts {
         self.exponent + self.mantissa.bit_len() as i64
     }
 
-    /// Rounds to nearest even. `sticky` means that nonzero low bits were already dropped from the mantissa.
+    /// Rounds to nearest even. `sticky` means that nonzero low bits were already dropped from the
+    /// mantissa.
     fn round(mut self, precision: u32, sticky: bool) -> Parts {
         let bits = self.mantissa.bit_len();
         let keep = precision as usize;
@@ -214,7 +216,8 @@ impl Number {
             return signed(negative, 0.0);
         }
         if bits == 0 {
-            // The magnitude is between half the smallest float and that float. A tie rounds to zero, which is even.
+            // The magnitude is between half the smallest float and that float. A tie rounds to
+            // zero, which is even.
             let half = parts.mantissa.trailing_zeros() == Some(parts.mantissa.bit_len() - 1);
             return signed(negative, if half { 0.0 } else { f64::from_bits(1) });
         }
@@ -340,9 +343,9 @@ impl Number {
         }
     }
 
-    /// Compares numbers as `Value` does. As in Terraform, fractions that print with the same digits are equal. A result
-    /// therefore still equals itself after a round trip through a provider or the stored state, which changes its
-    /// precision.
+    /// Compares numbers as `Value` does. As in Terraform, fractions that print with the same digits
+    /// are equal. A result therefore still equals itself after a round trip through a provider or
+    /// the stored state, which changes its precision.
     pub(crate) fn cmp_as_written(&self, other: &Number) -> Ordering {
         if self == other && self.precision() == other.precision() {
             Ordering::Equal

@@ -1,5 +1,6 @@
-//! Measures the size of a value as if none of its parts were shared. `[a, a]` takes hardly more memory than `a`, but
-//! twice as long to compare or write. Forty such doublings would take practically forever.
+//! Measures the size of a value as if none of its parts were shared. `[a, a]` takes hardly more
+//! memory than `a`, but twice as long to compare or write. Forty such doublings would take
+//! practically forever.
 
 use super::{Elements, Kind, Value};
 use crate::Type;
@@ -15,7 +16,8 @@ const INDENTATION: u32 = 2;
 pub struct Extent {
     /// The approximate size in memory, or as indented text.
     pub bytes: u32,
-    /// The nesting depth of the value or of its type, whichever is greater. A primitive has depth 1.
+    /// The nesting depth of the value or of its type, whichever is greater. A primitive has
+    /// depth 1.
     pub depth: u32,
     /// The number of nodes in the value's type. Even a null can have a large type.
     pub types: u32,
@@ -24,7 +26,8 @@ pub struct Extent {
 }
 
 impl Extent {
-    /// The size limit, in bytes, for a value that is rendered as text, stored or sent to a provider.
+    /// The size limit, in bytes, for a value that is rendered as text, stored or sent to a
+    /// provider.
     pub const MOST_WRITTEN: u32 = 512 << 20;
 
     const LEAF: Extent = Extent { bytes: VALUE, depth: 1, types: 1, values: 1 };
@@ -61,8 +64,8 @@ impl Extent {
 }
 
 impl Value {
-    /// Returns the value's size. Takes constant time, except for the first call on a collection, and for a null or
-    /// unknown value, whose type is walked.
+    /// Returns the value's size. Takes constant time, except for the first call on a collection,
+    /// and for a null or unknown value, whose type is walked.
     pub fn extent(&self) -> Extent {
         let keyed =
             |(key, value): (&std::sync::Arc<str>, &Value)| value.extent().with_text(key.len());

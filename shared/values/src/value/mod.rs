@@ -16,8 +16,8 @@ use std::sync::{Arc, OnceLock};
 
 /// A value of the Terraform language.
 ///
-/// Equality, order and hash are structural: type, content, refinements and marks. The language's own
-/// `==`, which may be unknown, is [`Value::equals`].
+/// Equality, order and hash are structural: type, content, refinements and marks. The language's
+/// own `==`, which may be unknown, is [`Value::equals`].
 #[derive(Clone)]
 pub struct Value {
     kind: Kind,
@@ -38,8 +38,8 @@ pub enum Kind {
     String(Arc<str>),
     /// A list and the type of its elements.
     List(Type, Arc<Elements<Vec<Value>>>),
-    /// A set and the type of its elements, which are distinct and in Terraform's order. The elements carry no marks:
-    /// those move to the set.
+    /// A set and the type of its elements, which are distinct and in Terraform's order. The
+    /// elements carry no marks: those move to the set.
     Set(Type, Arc<Elements<Vec<Value>>>),
     /// A map and the type of its elements.
     Map(Type, Arc<Elements<BTreeMap<Arc<str>, Value>>>),
@@ -59,7 +59,8 @@ pub struct Elements<C: Default> {
 /// Grows the stack as needed, so that dropping a deeply nested value cannot overflow it.
 impl<C: Default> Drop for Elements<C> {
     fn drop(&mut self) {
-        // Drop the cached type first. The elements still share its inner types, so this frees only one level.
+        // Drop the cached type first. The elements still share its inner types, so this frees only
+        // one level.
         self.ty.take();
         deep(|| drop(std::mem::take(&mut self.items)));
     }
@@ -279,8 +280,8 @@ impl Value {
         walk(self, &Path::root(), &mut out);
         out
     }
-    /// Adds marks at the given paths. A path is ignored if it does not exist or leads into an unknown or null value.
-    /// Marks for a path inside a set are put on the set.
+    /// Adds marks at the given paths. A path is ignored if it does not exist or leads into an
+    /// unknown or null value. Marks for a path inside a set are put on the set.
     #[must_use]
     pub fn mark_paths<'a>(&self, paths: impl IntoIterator<Item = (&'a Path, Marks)>) -> Value {
         self.mark_all(paths.into_iter().map(|(p, m)| (p.0.as_slice(), m)).collect())
@@ -395,8 +396,8 @@ impl Value {
             _ => None,
         }
     }
-    /// Returns an object's attribute or a known map's element, which inherits this value's marks. The attribute of a
-    /// null or unknown object is a null or unknown of the attribute's type.
+    /// Returns an object's attribute or a known map's element, which inherits this value's marks.
+    /// The attribute of a null or unknown object is a null or unknown of the attribute's type.
     pub fn attribute(&self, name: &str) -> Option<Value> {
         let found = match &self.kind {
             Kind::Map(_, e) | Kind::Object(e) => e.get(name)?.clone(),
@@ -431,8 +432,8 @@ impl Value {
             _ => {}
         }
     }
-    /// Returns the value with each direct child mapped through `f`. Marks and the element type are kept, so `f` must
-    /// preserve each child's type unless the element type is dynamic.
+    /// Returns the value with each direct child mapped through `f`. Marks and the element type are
+    /// kept, so `f` must preserve each child's type unless the element type is dynamic.
     #[must_use]
     pub fn map_children(&self, f: &mut dyn FnMut(PathStep, &Value) -> Value) -> Value {
         let new = match &self.kind {

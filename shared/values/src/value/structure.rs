@@ -1,6 +1,7 @@
 //! Structural equality, order and hash of values, and their `Debug` output.
 //!
-//! Equality, order and hash ignore [`Marks::CONCEALED`], so that a display-only mark cannot change a decision.
+//! Equality, order and hash ignore [`Marks::CONCEALED`], so that a display-only mark cannot change
+//! a decision.
 
 use super::{Elements, Kind, Value, deep};
 use crate::Marks;

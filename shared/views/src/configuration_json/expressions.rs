@@ -58,7 +58,8 @@ fn texts(reference: &Reference) -> Vec<String> {
     texts
 }
 
-/// Splits a reference's steps into those that select the object (a key, a module's output) and the rest.
+/// Splits a reference's steps into those that select the object (a key, a module's output) and the
+/// rest.
 fn named(reference: &Reference) -> (&[TraversalStep], &[TraversalStep]) {
     let steps = reference.remaining();
     let key = usize::from(matches!(steps.first(), Some(TraversalStep::Index { .. })));
@@ -130,8 +131,8 @@ fn blocks_named<'a>(body: &'a Body, name: &str) -> Vec<&'a Block> {
     body.blocks.iter().filter(|block| &*block.type_name == name).collect()
 }
 
-/// The objects that blocks stand for in a list or set of type `ty`, in the order in which they are written. `None` unless all
-/// their arguments are constant.
+/// The objects that blocks stand for in a list or set of type `ty`, in the order in which they are
+/// written. `None` unless all their arguments are constant.
 fn constant_blocks(blocks: &[&Block], ty: &Type) -> Option<Value> {
     let attributes = ty.element()?.attributes()?;
     let object = |block: &&Block| {

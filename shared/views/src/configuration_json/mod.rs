@@ -22,8 +22,8 @@ use values::schema::Schema;
 
 type Object = BTreeMap<Arc<str>, Json>;
 
-/// The JSON representation of a configuration. Schemas distinguish arguments from blocks. A body without a schema is
-/// represented as written.
+/// The JSON representation of a configuration. Schemas distinguish arguments from blocks. A body
+/// without a schema is represented as written.
 pub fn configuration(configuration: &Configuration, schemas: &Schemas) -> Json {
     let providers = ProviderConfigs::of(configuration);
     let root = Writer { configuration, schemas, providers: &providers }.module(&configuration.root);

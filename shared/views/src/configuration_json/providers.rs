@@ -9,7 +9,8 @@ use language::module::{Configuration, LocalProviderConfig, ModuleNode, ProviderR
 use std::collections::BTreeMap;
 use values::address::{ModulePath, ProviderAddress};
 
-/// Every provider configuration by its key. One that a module inherits or is passed points to the key of the original.
+/// Every provider configuration by its key. One that a module inherits or is passed points to the
+/// key of the original.
 pub(super) struct ProviderConfigs(BTreeMap<String, ProviderConfig>);
 
 struct ProviderConfig {

@@ -21,8 +21,8 @@ pub(crate) fn of_block(change: &Change, block: &Block) -> Diff {
     })
 }
 
-/// Whether a block uses features that the legacy provider SDK cannot express. If so, its provider distinguishes an empty
-/// string from null.
+/// Whether a block uses features that the legacy provider SDK cannot express. If so, its provider
+/// distinguishes an empty string from null.
 fn is_modern(block: &Block) -> bool {
     let modern = |ty: &AttributeType| match ty {
         AttributeType::Nested(_) => true,

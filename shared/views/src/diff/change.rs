@@ -1,4 +1,5 @@
-//! A change of a value: before, after, and what is unknown, sensitive or the cause of a replacement.
+//! A change of a value: before, after, and what is unknown, sensitive or the cause of a
+//! replacement.
 
 use super::paths::Paths;
 use crate::json::Json;
@@ -40,7 +41,8 @@ impl Change {
             legacy: false,
         }
     }
-    /// Marks the values as coming from a provider, which may not distinguish an empty string from null.
+    /// Marks the values as coming from a provider, which may not distinguish an empty string from
+    /// null.
     pub(crate) fn of_provider(self) -> Change {
         Change { legacy: true, ..self }
     }
@@ -127,7 +129,8 @@ impl Change {
             ..self.clone()
         }
     }
-    /// Turns the change into a no-op unless one of the paths in `relevant` ends at or inside this value.
+    /// Turns the change into a no-op unless one of the paths in `relevant` ends at or inside this
+    /// value.
     pub(crate) fn unless_irrelevant(self) -> Change {
         if self.relevant.leads_here() { self } else { self.as_no_op() }
     }
@@ -154,7 +157,8 @@ impl Change {
             legacy: self.legacy,
         }
     }
-    /// The change from one element of a sequence to another. An index is `None` if that side has no element.
+    /// The change from one element of a sequence to another. An index is `None` if that side has no
+    /// element.
     pub(crate) fn elements(&self, before: Option<usize>, after: Option<usize>) -> Change {
         let child = |json: &Json, at: Option<usize>| json.as_array()?.get(at?).cloned();
         let old = child(&self.before, before);

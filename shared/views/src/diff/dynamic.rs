@@ -9,8 +9,8 @@ use crate::json::{Json, deep};
 use engine_model::plan::changes::Action;
 use std::mem::discriminant;
 
-/// The difference of a value, guided by the types of the values themselves. Only a value that is wholly sensitive or
-/// unknown shows whether it forces a replacement.
+/// The difference of a value, guided by the types of the values themselves. Only a value that is
+/// wholly sensitive or unknown shows whether it forces a replacement.
 pub(crate) fn of_dynamic(change: &Change) -> Diff {
     sensitive(change, of_dynamic)
         .or_else(|| unknown(change, Json::Bool(false), of_dynamic))

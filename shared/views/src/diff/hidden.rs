@@ -6,7 +6,8 @@ use super::tree::{Diff, DiffKind};
 use crate::json::Json;
 use engine_model::plan::changes::Action;
 
-/// The difference of a sensitive value, which keeps only its action. `None` if neither side is sensitive.
+/// The difference of a sensitive value, which keeps only its action. `None` if neither side is
+/// sensitive.
 pub(super) fn sensitive(change: &Change, inner: impl Fn(&Change) -> Diff) -> Option<Diff> {
     let (inner, action) = sensitive_inner(change, inner)?;
     let before = change.is_before_sensitive();
@@ -15,7 +16,8 @@ pub(super) fn sensitive(change: &Change, inner: impl Fn(&Change) -> Diff) -> Opt
     Some(Diff::new(kind, action, change.replace.matches()))
 }
 
-/// The difference as if nothing were sensitive, and the resulting action. `None` if neither side is sensitive.
+/// The difference as if nothing were sensitive, and the resulting action. `None` if neither side is
+/// sensitive.
 pub(super) fn sensitive_inner(
     change: &Change,
     inner: impl Fn(&Change) -> Diff,

@@ -1,6 +1,7 @@
 //! Differences between two values, as a tree that is rendered for people.
 //!
-//! A [`Change`] is split along a schema, a type or, if neither is known, the values themselves. The result is a [`Diff`].
+//! A [`Change`] is split along a schema, a type or, if neither is known, the values themselves. The
+//! result is a [`Diff`].
 
 mod attributes;
 mod blocks;

@@ -59,7 +59,8 @@ impl Paths {
     }
 }
 
-/// The steps of a path. It ends before a set element that is not a string, since that has neither key nor position.
+/// The steps of a path. It ends before a set element that is not a string, since that has neither
+/// key nor position.
 fn steps(path: &Path) -> Arc<[Step]> {
     path.0
         .iter()

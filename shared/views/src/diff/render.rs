@@ -75,7 +75,8 @@ impl Style {
     }
 }
 
-/// The deepest nesting that is shown. Indentation makes the output grow with the square of the depth.
+/// The deepest nesting that is shown. Indentation makes the output grow with the square of the
+/// depth.
 const DEEPEST: usize = 200;
 
 /// The rendered text starts at the value's position, so its first line is not indented.

@@ -37,8 +37,8 @@ pub(super) fn push_hidden(out: &mut String, what: &str, count: usize, indent: us
     }
 }
 
-/// Writes the attributes of a block or object, and counts the hidden ones. `styles` are those of the container, its
-/// attributes and warnings.
+/// Writes the attributes of a block or object, and counts the hidden ones. `styles` are those of
+/// the container, its attributes and warnings.
 pub(super) fn push_attributes(
     out: &mut String,
     attributes: &BTreeMap<Arc<str>, Diff>,

@@ -61,8 +61,8 @@ impl Part {
     }
 }
 
-/// The content of a row, ready for display. Strings are quoted. Placeholders for sensitive and unknown values are in
-/// parentheses, which no value begins with.
+/// The content of a row, ready for display. Strings are quoted. Placeholders for sensitive and
+/// unknown values are in parentheses, which no value begins with.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum RowValue {

@@ -373,7 +373,8 @@ impl Rows {
         self.hidden(place.depth + 1, skipped.len(), Part::Element);
     }
 
-    /// The contents of a block. `within` is the depth of the block's own row, or `None` for a resource, which has none.
+    /// The contents of a block. `within` is the depth of the block's own row, or `None` for a
+    /// resource, which has none.
     fn block_parts(
         &mut self,
         attributes: &BTreeMap<Arc<str>, Diff>,

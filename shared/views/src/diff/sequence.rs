@@ -6,8 +6,8 @@ use crate::json::Json;
 use std::collections::HashSet;
 use std::hash::Hash;
 
-/// Like [`align`], for list elements. Lists of equal length are paired by position, unless they are reordered or contain a
-/// null, which may stand for an unknown value.
+/// Like [`align`], for list elements. Lists of equal length are paired by position, unless they are
+/// reordered or contain a null, which may stand for an unknown value.
 pub(super) fn align_elements(
     change: &Change,
     is_object: impl Fn(&Json) -> bool,
@@ -15,7 +15,8 @@ pub(super) fn align_elements(
 ) {
     let before = change.before.as_array().unwrap_or_default();
     let after = change.after.as_array().unwrap_or_default();
-    // A move shows each side alone, which would reveal a value that only the other side marks as sensitive.
+    // A move shows each side alone, which would reveal a value that only the other side marks as
+    // sensitive.
     let has_secret = || change.before_sensitive.marks_any() || change.after_sensitive.marks_any();
     let placed = before.len() == after.len() && !before.iter().chain(after).any(Json::is_null);
     match placed {
@@ -34,8 +35,9 @@ fn is_reordered(before: &[Json], after: &[Json]) -> bool {
         && HashSet::<&Json>::from_iter(before) == HashSet::from_iter(after)
 }
 
-/// Calls `pair` with the old and new index of each element, in display order. Elements for which `is_object` holds on both
-/// sides are compared with each other instead of being shown as removed and added.
+/// Calls `pair` with the old and new index of each element, in display order. Elements for which
+/// `is_object` holds on both sides are compared with each other instead of being shown as removed
+/// and added.
 pub(super) fn align<T: Eq + Hash>(
     before: &[T],
     after: &[T],

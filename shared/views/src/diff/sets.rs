@@ -5,7 +5,8 @@ use super::paths::Paths;
 use crate::json::Json;
 use std::collections::{HashMap, VecDeque};
 
-/// The changes of a set's elements: each old one, paired with an equal new one if there is any, and then the added ones.
+/// The changes of a set's elements: each old one, paired with an equal new one if there is any, and
+/// then the added ones.
 pub(super) fn pair_up(change: &Change) -> Vec<Change> {
     let before = change.before.as_array().unwrap_or_default();
     let after = change.after.as_array().unwrap_or_default();

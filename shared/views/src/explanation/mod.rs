@@ -1,8 +1,9 @@
-//! `plumb explain`: why a plan changes an instance, what changes with it, and what is checked before the apply.
+//! `plumb explain`: why a plan changes an instance, what changes with it, and what is checked
+//! before the apply.
 //!
-//! References are followed statically, from declaration to declaration, up to resources and root variables. The plan's
-//! changes to those are then added. A reference shows only where a value may come from. Only the plan says whether and how
-//! a value differs.
+//! References are followed statically, from declaration to declaration, up to resources and root
+//! variables. The plan's changes to those are then added. A reference shows only where a value may
+//! come from. Only the plan says whether and how a value differs.
 
 mod difference;
 mod known_addresses;
@@ -118,8 +119,8 @@ impl fmt::Display for Unexplained {
 
 impl std::error::Error for Unexplained {}
 
-/// Explains a plan's action on an instance. `given` has the sources of the root variables' values, as far as they are
-/// known.
+/// Explains a plan's action on an instance. `given` has the sources of the root variables' values,
+/// as far as they are known.
 ///
 /// # Errors
 /// If there is no such instance, it has moved, or an address without a key matches several.

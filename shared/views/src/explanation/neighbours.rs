@@ -69,8 +69,8 @@ impl Scene<'_> {
         explained.collect()
     }
 
-    /// The origins of a part of an argument. If the argument holds a secret, any of them may be its source, so their values
-    /// are hidden.
+    /// The origins of a part of an argument. If the argument holds a secret, any of them may be its
+    /// source, so their values are hidden.
     fn trace_argument(
         &self,
         scope: &Scope,

@@ -52,7 +52,8 @@ pub(super) fn one_line_json(json: &Json) -> String {
     shortened(&json.to_text(Escape::Minimal))
 }
 
-/// Truncates the text, and escapes control characters and invisible ones, which could affect a terminal or hide other text.
+/// Truncates the text, and escapes control characters and invisible ones, which could affect a
+/// terminal or hide other text.
 fn shortened(text: &str) -> String {
     let mut out = String::new();
     for (position, c) in text.chars().enumerate() {

@@ -369,7 +369,8 @@ impl Scene<'_> {
                 let recorded = self.saved.plan.previous.instances.get(address)?.current.as_ref()?;
                 let object = Json::parse_prefix(&recorded.attributes)?;
                 let was = json_at(&object, path)?;
-                // Sets and numbers have several representations, so only strings, bools and nulls are compared.
+                // Sets and numbers have several representations, so only strings, bools and nulls
+                // are compared.
                 let is_plain = matches!(was, Json::String(_) | Json::Bool(_) | Json::Null);
                 if !is_plain || known(&now) == *was {
                     return None;

@@ -310,7 +310,8 @@ fn listed(names: &[String]) -> String {
     if names.len() > NAMED { format!("{shown} and {} more", names.len() - NAMED) } else { shown }
 }
 
-/// Describes what each stage of a saved plan's validation checks about an instance before anything is applied.
+/// Describes what each stage of a saved plan's validation checks about an instance before anything
+/// is applied.
 pub(super) fn checks(scene: &Scene<'_>, address: &ResourceInstance) -> Vec<(Stage, String)> {
     let saved = scene.saved;
     let written = saved.write_set.get(address);

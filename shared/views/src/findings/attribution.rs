@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 /// The maximum number of other principals that a description names.
 const NAMED: usize = 3;
 
-/// The API call that most likely caused a finding. Events name objects and not attributes, so if there were several calls,
-/// any of them may be the cause.
+/// The API call that most likely caused a finding. Events name objects and not attributes, so if
+/// there were several calls, any of them may be the cause.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Attribution {
     /// The caller.
@@ -38,7 +38,8 @@ impl Attribution {
         named(&text).replace(['\n', '\t'], " ")
     }
 
-    /// For example `or by one of 2 other calls (other callers: PRINCIPAL)`. `None` if this call is the only candidate.
+    /// For example `or by one of 2 other calls (other callers: PRINCIPAL)`. `None` if this call is
+    /// the only candidate.
     pub(crate) fn other_candidates(&self) -> Option<String> {
         let calls = match self.other_calls.max(self.other_principals.len()) {
             0 => return None,

@@ -48,8 +48,9 @@ pub(super) fn sort(findings: &mut Vec<Finding>) {
     findings.retain(|finding| seen.insert(finding.id.clone()));
 }
 
-/// The `id` and `fingerprint` of each change that a plan found to have been made outside Plumbline. They equal those
-/// that a drift check would report if an apply were to revert the change. The plan may have any mode and configuration.
+/// The `id` and `fingerprint` of each change that a plan found to have been made outside Plumbline.
+/// They equal those that a drift check would report if an apply were to revert the change. The plan
+/// may have any mode and configuration.
 pub fn outside_changes(saved: &SavedPlan) -> BTreeSet<(String, String)> {
     let classifier = Classifier::new(saved);
     let mut found = BTreeSet::new();
@@ -74,7 +75,8 @@ pub(super) struct Classifier<'a> {
     findings: Vec<Finding>,
     /// Resources with an outside change that an apply would revert.
     reverted: BTreeSet<ConfigResource>,
-    /// The instances and attributes whose planned change is such a revert. The root path stands for a deleted object.
+    /// The instances and attributes whose planned change is such a revert. The root path stands for
+    /// a deleted object.
     explained: BTreeSet<(String, Path)>,
     /// The values that were set outside Plumbline.
     outside_values: BTreeSet<Value>,
@@ -140,14 +142,15 @@ impl Classifier<'_> {
         if change.action != Action::Update && !is_replace(change.action) {
             return BTreeSet::new();
         }
-        // A replacement is planned only from the configuration, so it also differs at ignored paths.
+        // A replacement is planned only from the configuration, so it also differs at ignored
+        // paths.
         let ignored = self.saved.ignored.get(&change.address).map_or(&[][..], Vec::as_slice);
         let paths = changed_paths(&change.before.unmark_deep(), &change.after.unmark_deep());
         paths.into_iter().filter(|path| !ignored.iter().any(|it| path.starts_with(it))).collect()
     }
 
-    /// Whether the configuration sets this path to a value that is not known yet. If the provider may set the attribute too, the plan
-    /// does not show which of them made it unknown.
+    /// Whether the configuration sets this path to a value that is not known yet. If the provider
+    /// may set the attribute too, the plan does not show which of them made it unknown.
     fn is_set_to_unknown(&self, change: &ResourceInstanceChange, path: &Path) -> bool {
         let Some(PathStep::Attribute(name)) = path.0.first() else { return false };
         let attribute = self.view.block(change).and_then(|block| block.attributes.get(name));
@@ -229,7 +232,8 @@ impl Classifier<'_> {
         }
     }
 
-    /// The top-level attribute or block that a path lies in, with the key if that is a map whose keys may be shown.
+    /// The top-level attribute or block that a path lies in, with the key if that is a map whose
+    /// keys may be shown.
     fn attribute_of(&self, change: &ResourceInstanceChange, path: &Path) -> Path {
         let length = match path.0.as_slice() {
             [PathStep::Attribute(name), PathStep::Key(_), ..] if !self.hides_keys(change, name) => {

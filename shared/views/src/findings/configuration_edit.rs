@@ -20,7 +20,8 @@ const LONGEST: usize = 8 << 10;
 pub struct ConfigurationEdit {
     /// What to do, in one or two sentences.
     pub instruction: String,
-    /// The text to paste. `None` if there is only something to remove, or if the value is sensitive or too long.
+    /// The text to paste. `None` if there is only something to remove, or if the value is sensitive
+    /// or too long.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hcl: Option<String>,
     /// Whether the value, or a part of it, is sensitive.
@@ -45,7 +46,8 @@ impl ConfigurationEdit {
         ConfigurationEdit::new(instruction, None)
     }
 
-    /// Adds a warning if the edit is in a module, where it also affects the module's other instances and callers.
+    /// Adds a warning if the edit is in a module, where it also affects the module's other
+    /// instances and callers.
     pub(super) fn for_instance(self, address: &ResourceInstance) -> ConfigurationEdit {
         if address.module.is_root() {
             return self;
@@ -57,7 +59,8 @@ impl ConfigurationEdit {
         ConfigurationEdit { instruction, ..self }
     }
 
-    /// For an attribute, a block type or a key of a map. `planned` is the change that reverts it. `None` if it cannot be configured.
+    /// For an attribute, a block type or a key of a map. `planned` is the change that reverts it.
+    /// `None` if it cannot be configured.
     pub(super) fn of_change(
         view: &PlanView<'_>,
         drift: &ResourceInstanceChange,

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use values::{Kind, Path, PathStep, Value};
 
-/// The paths at which two unmarked values differ. Null equals an empty value, and an unknown part of `after` equals anything. No
-/// path leads into a set, or into lists of different lengths.
+/// The paths at which two unmarked values differ. Null equals an empty value, and an unknown part
+/// of `after` equals anything. No path leads into a set, or into lists of different lengths.
 pub fn changed_paths(before: &Value, after: &Value) -> Vec<Path> {
     let mut found = Vec::new();
     let mut open = vec![(Path::root(), before.clone(), after.clone())];

@@ -1,5 +1,5 @@
-//! The findings of a drift check: each difference between the records, real infrastructure and the configuration, sorted by
-//! whether someone has to act on it.
+//! The findings of a drift check: each difference between the records, real infrastructure and the
+//! configuration, sorted by whether someone has to act on it.
 
 mod attribution;
 mod classify;
@@ -40,7 +40,8 @@ const QUIET_REASONS: [&str; 3] = ["acknowledged", "muted", "not managed"];
 pub enum FindingKind {
     /// The object was deleted outside Plumbline, and an apply would create it again.
     Deleted,
-    /// An attribute was changed outside Plumbline, and an apply would revert it unless the finding's action is `NoOp`.
+    /// An attribute was changed outside Plumbline, and an apply would revert it unless the
+    /// finding's action is `NoOp`.
     Changed,
     /// The configuration or one of its inputs differs from what was applied.
     Pending,
@@ -74,15 +75,18 @@ pub struct Finding {
     pub kind: FindingKind,
     /// The instance, or `output.NAME`.
     pub address: String,
-    /// A top-level attribute or block, or `NAME.KEY` for a key of a map. `None` for a whole instance.
+    /// A top-level attribute or block, or `NAME.KEY` for a key of a map. `None` for a whole
+    /// instance.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attribute: Option<String>,
-    /// Changes whenever the differing value does. It is salted with the estate's lineage, so it does not reveal the value.
+    /// Changes whenever the differing value does. It is salted with the estate's lineage, so it
+    /// does not reveal the value.
     pub fingerprint: String,
     /// What an apply would do to the instance or output.
     #[schemars(with = "crate::action_schema::ActionSchema")]
     pub action: Action,
-    /// From the records to the real value. For a pending change, from the real value to the planned one.
+    /// From the records to the real value. For a pending change, from the real value to the planned
+    /// one.
     #[serde(default)]
     pub rows: Vec<DiffRow>,
     /// When a check first found this value, in seconds since the epoch.

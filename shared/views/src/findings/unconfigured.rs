@@ -26,17 +26,20 @@ pub struct UnconfiguredChange {
     pub difference: ResourceInstanceChange,
     /// The top-level attribute or block.
     pub attribute: String,
-    /// Whether the change is one of several entries that the attribute can have, each of which is a finding.
+    /// Whether the change is one of several entries that the attribute can have, each of which is a
+    /// finding.
     pub is_entry: bool,
-    /// The resource type that manages the attribute, if it has one. Setting the attribute itself would remove the entries of
-    /// such resources.
+    /// The resource type that manages the attribute, if it has one. Setting the attribute itself
+    /// would remove the entries of such resources.
     pub manager: Option<&'static str>,
-    /// If the configuration sets a part of the attribute: the digest and path of each changed value.
+    /// If the configuration sets a part of the attribute: the digest and path of each changed
+    /// value.
     pub nested: BTreeMap<String, Path>,
 }
 
 impl Finding {
-    /// Whether this is an outside change that no apply would revert, because the configuration does not set the attribute.
+    /// Whether this is an outside change that no apply would revert, because the configuration does
+    /// not set the attribute.
     #[doc(hidden)]
     pub fn is_unconfigured(&self) -> bool {
         self.kind == FindingKind::Changed
@@ -122,7 +125,8 @@ pub fn add_unconfigured(findings: &mut Vec<Finding>, unconfigured: Vec<Finding>)
     sort(findings);
 }
 
-/// Writes the object's ID and the changed values, which no plan shows and which distinguish the findings of one attribute.
+/// Writes the object's ID and the changed values, which no plan shows and which distinguish the
+/// findings of one attribute.
 pub(super) fn write_rows(rows: &[DiffRow], out: &mut dyn Write) -> io::Result<()> {
     let is_shown = |row: &&DiffRow| {
         row.mark != Mark::Same

@@ -17,7 +17,8 @@ const SHORTEST_BAR: usize = 8;
 /// Columns left free at the end of a line, where a terminal echoes `^C`.
 const MARGIN: usize = 3;
 
-/// The lines of a frame, without control characters or colours. They fit the terminal's width and half of its height.
+/// The lines of a frame, without control characters or colours. They fit the terminal's width and
+/// half of its height.
 pub fn frame(work: &Progressing, now: i64, size: Size) -> Vec<String> {
     let width = size.columns.saturating_sub(MARGIN);
     if now - work.since < FIRST_FRAME_DELAY || width < 20 || size.rows < 4 {
@@ -83,8 +84,9 @@ fn elapsed(since: i64, now: i64) -> String {
     duration((now - since).max(0) / 1000)
 }
 
-/// Joins the parts into a line of at most `width` columns, truncating first `middle` and then `tail`. Control characters
-/// and invisible ones are shown as `?`, since they could affect the terminal or hide other text.
+/// Joins the parts into a line of at most `width` columns, truncating first `middle` and then
+/// `tail`. Control characters and invisible ones are shown as `?`, since they could affect the
+/// terminal or hide other text.
 pub fn fitted(head: &str, middle: &str, tail: &str, width: usize) -> String {
     let clean = |text: &str| -> String {
         text.chars().map(|c| if c.is_control() || is_misleading(c) { '?' } else { c }).collect()

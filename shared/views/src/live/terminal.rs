@@ -25,7 +25,8 @@ pub struct Size {
     pub rows: usize,
 }
 
-/// Builds the lines of a frame for a time in milliseconds and a size. Returns no lines if there is nothing to show.
+/// Builds the lines of a frame for a time in milliseconds and a size. Returns no lines if there is
+/// nothing to show.
 pub type Painter = Arc<dyn Fn(i64, Size) -> Vec<String> + Send + Sync>;
 
 /// A writer to a terminal that keeps a frame of changing lines below what is written. Text becomes
@@ -108,14 +109,16 @@ impl LiveTerminal {
         inner.at_line_start = true;
     }
 
-    /// Erases the frame unless the terminal is locked. It is for use after a panic, when this thread may hold the lock.
+    /// Erases the frame unless the terminal is locked. It is for use after a panic, when this
+    /// thread may hold the lock.
     pub fn try_clear(&self) {
         if let Ok(mut inner) = self.0.try_lock() {
             let _ = inner.clear();
         }
     }
 
-    /// Forgets the frame on the screen, which can no longer be erased because something else has written to the terminal.
+    /// Forgets the frame on the screen, which can no longer be erased because something else has
+    /// written to the terminal.
     pub fn forget_frame(&self) {
         self.lock().frame.clear();
     }

@@ -43,8 +43,8 @@ impl Site {
     }
 }
 
-/// The progress section of a run that is in progress. While the page has it, the page's script polls for updates at its
-/// shortest interval.
+/// The progress section of a run that is in progress. While the page has it, the page's script
+/// polls for updates at its shortest interval.
 pub(super) fn current(activity: &RunActivity) -> Markup {
     if activity.phase == RunPhase::Idle {
         return Markup::default();

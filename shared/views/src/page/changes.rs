@@ -82,7 +82,8 @@ fn data_tag(change: &ChangeReport) -> Markup {
     }
 }
 
-/// The changes that fit into `room` without their attributes, with their positions. The most dangerous have priority.
+/// The changes that fit into `room` without their attributes, with their positions. The most
+/// dangerous have priority.
 pub(super) fn listed(changes: &[ChangeReport], room: usize) -> Vec<(usize, &ChangeReport)> {
     let mut listed: Vec<_> = changes.iter().enumerate().collect();
     listed.sort_by_key(|(_, change)| (Reverse(change.danger), change.action == Action::Create));
@@ -171,7 +172,8 @@ impl Fold {
     }
 }
 
-/// One collapsible change. `position` is its index in the plan, which links point to; drift has none.
+/// One collapsible change. `position` is its index in the plan, which links point to; drift has
+/// none.
 pub(super) fn details(
     position: Option<usize>,
     change: &ChangeReport,

@@ -1,4 +1,5 @@
-//! The home page: the rollouts that wait for the user, recent ones, then every estate with its last run and drift.
+//! The home page: the rollouts that wait for the user, recent ones, then every estate with its last
+//! run and drift.
 
 use super::document::Sends;
 use super::html::{Budget, pill, section};
@@ -142,7 +143,8 @@ impl Site {
         })
     }
 
-    /// The result of the last drift check, as a link to its run, and drift that other checks have found.
+    /// The result of the last drift check, as a link to its run, and drift that other checks have
+    /// found.
     pub(super) fn drift_status(
         &self,
         estate: &str,

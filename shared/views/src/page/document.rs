@@ -16,7 +16,8 @@ const LIVE_SCRIPT: &str = concat!(include_str!("live.js"), include_str!("script.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Updates {
     Never,
-    /// The page requests its own URL. Other pages have neither the script nor the permission for that.
+    /// The page requests its own URL. Other pages have neither the script nor the permission for
+    /// that.
     Live,
 }
 

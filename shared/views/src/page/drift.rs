@@ -44,7 +44,8 @@ impl Site {
     }
 }
 
-/// The deployment that serves a page, with the forms of its findings. A page that is written to a file has neither.
+/// The deployment that serves a page, with the forms of its findings. A page that is written to a
+/// file has neither.
 type Served<'a> = Option<(&'a Site, FindingForms<'a>)>;
 
 fn content(report: &DriftReport, served: Served<'_>, options: PageOptions) -> Markup {

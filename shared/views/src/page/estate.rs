@@ -1,4 +1,5 @@
-//! The page of one estate: its runs, dependencies, outputs and resources, and the operations that the user may start.
+//! The page of one estate: its runs, dependencies, outputs and resources, and the operations that
+//! the user may start.
 
 #![allow(missing_docs, reason = "some names need no comment")]
 

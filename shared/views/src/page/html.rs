@@ -1,13 +1,15 @@
 //! Small pieces of markup that several pages use, and the size budget of a page.
 //!
-//! `maud` escapes all text and attribute values. [`visible`] additionally names invisible characters.
+//! `maud` escapes all text and attribute values. [`visible`] additionally names invisible
+//! characters.
 
 use crate::run_report::Tone;
 use crate::visible::named;
 use jiff::Timestamp;
 use maud::{Markup, PreEscaped, html};
 
-/// Replaces invisible and direction-changing characters with their code points. Templates contain none, so only user text changes.
+/// Replaces invisible and direction-changing characters with their code points. Templates contain
+/// none, so only user text changes.
 pub(super) fn visible(markup: &Markup) -> Markup {
     PreEscaped(named(&markup.0))
 }
@@ -76,7 +78,8 @@ impl Budget {
         markup
     }
 
-    /// Renders items until the budget is spent. Returns their markup and the number of items left out.
+    /// Renders items until the budget is spent. Returns their markup and the number of items left
+    /// out.
     pub(super) fn fit<T>(&mut self, items: &[T], render: impl Fn(&T) -> Markup) -> (Markup, usize) {
         let mut markup = String::new();
         let mut left = items.len();

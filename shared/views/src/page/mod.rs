@@ -1,7 +1,7 @@
 //! HTML pages. Each is one self-contained file that is readable without scripts.
 //!
-//! The `write_*` functions write pages that work from a disk. The methods of [`Site`] make the pages that a deployment serves,
-//! which link to each other and can update themselves.
+//! The `write_*` functions write pages that work from a disk. The methods of [`Site`] make the
+//! pages that a deployment serves, which link to each other and can update themselves.
 
 mod activity;
 mod changes;
@@ -60,17 +60,19 @@ use html::{Budget, section};
 use maud::{Markup, html};
 use std::io::{self, Write};
 
-/// The minimum size budget for the list of changes without their attributes, in bytes. That is about 10 000 changes.
+/// The minimum size budget for the list of changes without their attributes, in bytes. That is
+/// about 10 000 changes.
 const LIST_ROOM: usize = 3 << 20;
-/// The size budget for the plan while it is applied, in bytes. It is small, because a browser then reloads the page
-/// every few seconds.
+/// The size budget for the plan while it is applied, in bytes. It is small, because a browser then
+/// reloads the page every few seconds.
 const APPLYING_ROOM: usize = 512 << 10;
 
 /// How a page is laid out.
 #[derive(Clone, Copy, Debug)]
 pub struct PageOptions {
     /// The approximate size limit, in bytes. Content that does not fit is replaced by a note,
-    /// starting with the attributes of the last changes. The list of changes is shortened only beyond 3 MiB.
+    /// starting with the attributes of the last changes. The list of changes is shortened only
+    /// beyond 3 MiB.
     pub room: usize,
 }
 
@@ -130,8 +132,9 @@ fn file_page(
 }
 
 impl Site {
-    /// The page of a run, with `links` under its title. Pass [`Sends::Form`] if it has a decision, or if an update may bring one:
-    /// a page keeps the content security policy that it was loaded with.
+    /// The page of a run, with `links` under its title. Pass [`Sends::Form`] if it has a decision,
+    /// or if an update may bring one: a page keeps the content security policy that it was loaded
+    /// with.
     pub fn run_page(
         &self,
         report: &RunReport,
@@ -149,7 +152,8 @@ impl Site {
         )
     }
 
-    /// Like [`Site::run_page`], with the run's progress and controls, and only some of the decision's buttons.
+    /// Like [`Site::run_page`], with the run's progress and controls, and only some of the
+    /// decision's buttons.
     #[doc(hidden)]
     pub fn run_page_with(
         &self,

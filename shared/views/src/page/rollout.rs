@@ -159,7 +159,8 @@ impl Site {
         section("estates", "Estates", content)
     }
 
-    /// The progress section. While the page has it, the page's script polls for updates at its shortest interval.
+    /// The progress section. While the page has it, the page's script polls for updates at its
+    /// shortest interval.
     fn rollout_progress(&self, page: &RolloutPage, budget: &mut Budget) -> Markup {
         let working: Vec<_> =
             page.estates.iter().filter(|it| it.activity.phase != RunPhase::Idle).collect();

@@ -1,4 +1,5 @@
-//! The plans on a rollout's page: first the changes that estates share, then the rest of each estate's plan.
+//! The plans on a rollout's page: first the changes that estates share, then the rest of each
+//! estate's plan.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 
@@ -49,13 +50,15 @@ pub struct RolloutOffer {
     pub needs_override: bool,
 }
 
-/// The markup of each estate's plan and messages, in the order of the estates. `None` if it does not fit.
+/// The markup of each estate's plan and messages, in the order of the estates. `None` if it does
+/// not fit.
 pub(super) type Bodies = Vec<Option<Markup>>;
 
 /// The names of an estate's changes that are among the shared ones.
 type SharedNames = BTreeSet<String>;
 
-/// Renders the shared changes and each estate's plan within the page's size budget. Plans that the user can approve have priority.
+/// Renders the shared changes and each estate's plan within the page's size budget. Plans that the
+/// user can approve have priority.
 pub(super) fn render(estates: &[RolloutEstate], budget: &mut Budget) -> (Markup, Bodies) {
     let (shared, names) = shared_section(estates, budget.0 / 2);
     let shared = budget.spend(shared);
@@ -69,7 +72,8 @@ pub(super) fn render(estates: &[RolloutEstate], budget: &mut Budget) -> (Markup,
     (shared, bodies)
 }
 
-/// The shared changes under the names of their estates. Those that exceed `room` stay in the plan of each estate.
+/// The shared changes under the names of their estates. Those that exceed `room` stay in the plan
+/// of each estate.
 fn shared_section(estates: &[RolloutEstate], mut room: usize) -> (Markup, Vec<SharedNames>) {
     let plans = estates.iter().enumerate();
     let plans = plans.filter_map(|(at, it)| Some((at, it.plan.as_ref()?, &it.fingerprints)));

@@ -10,7 +10,8 @@ pub(super) struct SharedChange {
     pub(super) change: ChangeReport,
 }
 
-/// Groups the changes that have equal fingerprints and also look alike. Each plan comes with the position of its estate.
+/// Groups the changes that have equal fingerprints and also look alike. Each plan comes with the
+/// position of its estate.
 pub(super) fn find<'a>(
     plans: impl Iterator<Item = (usize, &'a PlanReport, &'a Fingerprints)>,
 ) -> Vec<SharedChange> {
@@ -38,7 +39,8 @@ fn is_context(row: &DiffRow) -> bool {
     row.mark == Mark::Same && !row.forces_replacement && !matches!(row.value, RowValue::Note(_))
 }
 
-/// The rows that hold for every estate. An attribute keeps its context only if that is the same in all of them.
+/// The rows that hold for every estate. An attribute keeps its context only if that is the same in
+/// all of them.
 fn common_rows(first: &ChangeReport, others: &[&ChangeReport]) -> Vec<DiffRow> {
     let mut rows = Vec::new();
     for attribute in attributes(first) {

@@ -1,4 +1,5 @@
-//! The frame of the pages that a deployment serves: navigation, links between pages, and live updates.
+//! The frame of the pages that a deployment serves: navigation, links between pages, and live
+//! updates.
 
 use super::PageOptions;
 use super::document::{Sends, Updates, content_policy, document};
@@ -6,7 +7,8 @@ use super::html::link;
 use maud::{Markup, html};
 use values::quote::percent_encoded;
 
-/// The context of the request that a page is rendered for: the user, the base URL and the size limit.
+/// The context of the request that a page is rendered for: the user, the base URL and the size
+/// limit.
 #[derive(Clone, Debug, Default)]
 pub struct Site {
     /// The relative URL of the dashboard, such as `../`. Relative links work behind any proxy.
@@ -17,8 +19,8 @@ pub struct Site {
     pub user: String,
     /// Whether the user has a session to log out of.
     pub has_session: bool,
-    /// The version of a page that updates itself. The page polls its URL with this as its entity tag, until it gets a page
-    /// without a version.
+    /// The version of a page that updates itself. The page polls its URL with this as its entity
+    /// tag, until it gets a page without a version.
     pub live_version: Option<String>,
     /// The number of estates whose data is still being loaded.
     pub loading: usize,
@@ -82,7 +84,8 @@ impl Link {
         Link { text: text.to_owned(), target: Target::Page(path) }
     }
 
-    /// A link to a resource's page. The address is in the query, because gateways do not keep an encoded slash in a path.
+    /// A link to a resource's page. The address is in the query, because gateways do not keep an
+    /// encoded slash in a path.
     pub(super) fn resource(estate: &str, address: &str) -> Link {
         let estate = percent_encoded(estate);
         let query = percent_encoded(address);

@@ -28,7 +28,8 @@ pub struct PlanDocument {
     pub configuration: Option<Json>,
     /// Results of checks, in Terraform's representation.
     pub checks: Option<Json>,
-    /// The write set and read set, from [`crate::sets`]. Terraform's representation does not have them.
+    /// The write set and read set, from [`crate::sets`]. Terraform's representation does not have
+    /// them.
     pub sets: Option<Json>,
 }
 

@@ -194,7 +194,8 @@ impl Sections<'_, '_> {
         lines.join("\n")
     }
 
-    /// Returns whether anything was written. If the plan has no changes, drift is shown only in refresh-only mode.
+    /// Returns whether anything was written. If the plan has no changes, drift is shown only in
+    /// refresh-only mode.
     fn write_drift(&self, nothing_else: bool, out: &mut dyn Write) -> io::Result<bool> {
         let refresh_only = self.view.plan.mode == PlanMode::RefreshOnly;
         if nothing_else && !refresh_only {

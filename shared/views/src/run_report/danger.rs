@@ -25,8 +25,8 @@ pub enum Danger {
 }
 
 impl Danger {
-    /// The risk of an action. `holds` is whether the object holds data. A deposed object counts as holding none, since it
-    /// has already been replaced.
+    /// The risk of an action. `holds` is whether the object holds data. A deposed object counts as
+    /// holding none, since it has already been replaced.
     pub fn of(action: Action, holds: bool, deposed: bool) -> Danger {
         match action {
             Action::Delete | Action::DeleteThenCreate | Action::CreateThenDelete
@@ -70,7 +70,8 @@ const SETTINGS: &[&str] = &[
     "user",
 ];
 
-/// The kind of data that a managed resource type holds, judging by its name: `database`, `bucket`, `volume` and so on.
+/// The kind of data that a managed resource type holds, judging by its name: `database`, `bucket`,
+/// `volume` and so on.
 pub fn stateful(ty: &str) -> Option<&'static str> {
     let is_setting = |words: &str| words.split('_').any(|word| SETTINGS.contains(&word));
     if let Some((kind, rest)) = ProviderFacts::of_type(ty).data_held_by(ty) {

@@ -1,7 +1,8 @@
 //! Fingerprints that show which changes are the same in several estates.
 //!
-//! Changes that look alike may differ in a sensitive value, an unknown or write-only argument, a provisioner or an action. A change with any
-//! of these has no fingerprint, so a fingerprint also cannot confirm a guess of a secret.
+//! Changes that look alike may differ in a sensitive value, an unknown or write-only argument, a
+//! provisioner or an action. A change with any of these has no fingerprint, so a fingerprint also
+//! cannot confirm a guess of a secret.
 
 use super::ChangeReport;
 use crate::diff::{Change, Paths};
@@ -16,7 +17,8 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The fingerprints of a plan's changes. Their JSON field is stored next to those of the plan's `StepReport`.
+/// The fingerprints of a plan's changes. Their JSON field is stored next to those of the plan's
+/// `StepReport`.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Fingerprints {
     #[serde(rename = "fingerprints", default)]

@@ -1,7 +1,7 @@
 //! The run report: one model from which the page, the comment and the summary are rendered.
 //!
-//! Sensitive values are masked when a report is built, so it may be stored where plans may not. Each step of a run stores a
-//! [`StepReport`], and [`RunReport::tell`] merges them.
+//! Sensitive values are masked when a report is built, so it may be stored where plans may not.
+//! Each step of a run stores a [`StepReport`], and [`RunReport::tell`] merges them.
 
 mod danger;
 mod fingerprints;
@@ -257,13 +257,15 @@ pub struct ChangeReport {
     /// Its risk.
     #[serde(default)]
     pub danger: Danger,
-    /// The kind of data that the object holds, such as `database`, if its type is known to hold any.
+    /// The kind of data that the object holds, such as `database`, if its type is known to hold
+    /// any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub holds: Option<String>,
     /// The index of its resource in [`PlanReport::resources`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resource: Option<usize>,
-    /// The differences, followed by one block with the arguments of each action that the change invokes.
+    /// The differences, followed by one block with the arguments of each action that the change
+    /// invokes.
     pub rows: Vec<DiffRow>,
 }
 
@@ -297,7 +299,8 @@ impl StepReport {
 }
 
 impl RunReport {
-    /// Merges a step's report. Call it in the order of the steps: later verdicts of a stage replace earlier ones.
+    /// Merges a step's report. Call it in the order of the steps: later verdicts of a stage replace
+    /// earlier ones.
     pub fn tell(&mut self, step: StepReport) {
         if step.plan.is_some() {
             self.plan = step.plan;
@@ -359,7 +362,8 @@ impl PlanReport {
         limits.into_iter().filter_map(|(holds, limit)| holds.then_some(limit))
     }
 
-    /// The dangerous changes with their indexes, most dangerous first and otherwise sorted by address.
+    /// The dangerous changes with their indexes, most dangerous first and otherwise sorted by
+    /// address.
     pub fn dangerous(&self) -> Vec<(usize, &ChangeReport)> {
         let changes = self.changes.iter().enumerate();
         let mut dangerous: Vec<_> =
@@ -395,7 +399,8 @@ impl ChangeReport {
         local(&self.address, &self.module)
     }
 
-    /// Whether this is an action that `-invoke` names. Any other entry that changes no object is a move or an import.
+    /// Whether this is an action that `-invoke` names. Any other entry that changes no object is a
+    /// move or an import.
     pub(crate) fn is_invocation(&self) -> bool {
         self.action == Action::NoOp && self.moved_from.is_none() && self.imported.is_none()
     }

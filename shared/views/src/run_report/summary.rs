@@ -8,7 +8,8 @@ use std::io::{self, Write};
 /// How many dangerous changes are listed on a terminal.
 const LISTED: usize = 20;
 
-/// A plan in one line: `1 to add, 2 to replace, 1 to destroy`. Unlike Terraform's summary, it counts a replacement once.
+/// A plan in one line: `1 to add, 2 to replace, 1 to destroy`. Unlike Terraform's summary, it
+/// counts a replacement once.
 pub fn summary_line(plan: &PlanReport) -> String {
     // A plan made with `-invoke` does nothing else.
     match plan.changes.iter().filter(|change| change.is_invocation()).count() {
@@ -44,7 +45,8 @@ pub fn summary_line(plan: &PlanReport) -> String {
     if parts.is_empty() { "no changes".to_owned() } else { parts.join(", ") }
 }
 
-/// Writes a short summary of a plan for a terminal, with its dangerous changes, most dangerous first.
+/// Writes a short summary of a plan for a terminal, with its dangerous changes, most dangerous
+/// first.
 ///
 /// # Errors
 /// If the writer fails.

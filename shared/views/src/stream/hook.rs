@@ -16,7 +16,8 @@ use values::Value;
 use values::address::ResourceInstance;
 
 impl Stream {
-    /// Writes a message for each operation that has run for another ten seconds. Call it about once a second.
+    /// Writes a message for each operation that has run for another ten seconds. Call it about once
+    /// a second.
     pub fn tick(&self) {
         let now = (self.clock)();
         for operation in self.activity().due(now) {

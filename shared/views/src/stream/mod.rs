@@ -32,7 +32,8 @@ pub use module_tests::{RunProgress, TestPlace};
 /// Version of the messages.
 pub const UI_VERSION: &str = "1.2";
 
-/// Writes JSON events, both from its methods and as a hook. Write errors are ignored, so that they do not stop the work.
+/// Writes JSON events, both from its methods and as a hook. Write errors are ignored, so that they
+/// do not stop the work.
 pub struct Stream {
     out: SharedWriter,
     clock: Clock,

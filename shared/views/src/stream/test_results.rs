@@ -1,5 +1,5 @@
-//! The plans and states of test runs, as parts of `show -json`. Sensitive values are removed, since messages end up in
-//! logs.
+//! The plans and states of test runs, as parts of `show -json`. Sensitive values are removed, since
+//! messages end up in logs.
 
 use crate::plan_json::{self, PlanDocument};
 use crate::{PlanView, ShownState, provider_schemas, state_json};

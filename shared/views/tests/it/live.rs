@@ -89,7 +89,8 @@ fn columns_of(line: &str) -> usize {
     line.chars().map(|c| if ('\u{2e80}'..'\u{a000}').contains(&c) { 2 } else { 1 }).sum()
 }
 
-/// A terminal emulator for what the display writes: text, carriage return, cursor up and erase to the end.
+/// A terminal emulator for what the display writes: text, carriage return, cursor up and erase to
+/// the end.
 #[derive(Default)]
 struct Screen {
     lines: Vec<Vec<char>>,

@@ -300,8 +300,8 @@ pub(crate) fn read_type(ty: &Json) -> Type {
     }
 }
 
-/// Reads a state without modules from Terraform's JSON. Dependencies are left out, because the JSON has the transitive ones
-/// and objects only the direct ones.
+/// Reads a state without modules from Terraform's JSON. Dependencies are left out, because the JSON
+/// has the transitive ones and objects only the direct ones.
 pub(crate) fn read_state(state: &Json, schemas: &Json) -> ShownState {
     let schemas = read_schemas(schemas);
     let mut instances = BTreeMap::<String, ShownInstance>::new();

@@ -59,7 +59,8 @@ fn view<'a>(plan: &'a Plan, recorded: &Json) -> PlanView<'a> {
     view
 }
 
-/// Terraform prints the old `output` of `terraform_data.sec`, whose `input` is sensitive. Plumbline hides it.
+/// Terraform prints the old `output` of `terraform_data.sec`, whose `input` is sensitive. Plumbline
+/// hides it.
 fn without_leak(recorded: &str) -> String {
     let Some(resource) = recorded.find("terraform_data.sec") else { return recorded.to_owned() };
     let start = resource + recorded[resource..].find("output = {").unwrap();

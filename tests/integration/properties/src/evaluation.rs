@@ -19,7 +19,8 @@ use values::{Type, Value, json};
 
 use crate::diagnostics::can_be_shown;
 
-/// Inputs that mention `bcrypt` are not evaluated: it is slow by design, and a high cost can take hours.
+/// Inputs that mention `bcrypt` are not evaluated: it is slow by design, and a high cost can take
+/// hours.
 const SLOW: &[u8] = b"bcrypt";
 
 /// Whether evaluating the text is expected to finish within seconds.
@@ -27,7 +28,8 @@ pub(crate) fn is_quick(text: &[u8]) -> bool {
     !text.windows(SLOW.len()).any(|window| window == SLOW)
 }
 
-/// A scope in which every reference resolves, with a variable for each kind of value and an in-memory file system.
+/// A scope in which every reference resolves, with a variable for each kind of value and an
+/// in-memory file system.
 pub(crate) struct Environment {
     sources: Arc<Sources>,
     files: Memory,
@@ -46,7 +48,8 @@ impl Environment {
         Environment { sources, files }
     }
 
-    /// Evaluates an expression. If that succeeds, its value must survive a round trip through expression text.
+    /// Evaluates an expression. If that succeeds, its value must survive a round trip through
+    /// expression text.
     pub(crate) fn evaluate(&self, expression: &Expression) {
         let mut evaluation = Evaluation::new(self);
         let value = evaluation.expression(expression);
@@ -56,7 +59,8 @@ impl Environment {
         }
     }
 
-    /// Evaluates all arguments of a body, recursively. Each nested block is also decoded against `SCHEMA`.
+    /// Evaluates all arguments of a body, recursively. Each nested block is also decoded against
+    /// `SCHEMA`.
     pub(crate) fn evaluate_body(&self, body: &Body) {
         for attribute in &body.attributes {
             self.evaluate(&attribute.expression);
@@ -119,7 +123,8 @@ impl Scope for Environment {
     }
 }
 
-/// The schema against which blocks are decoded. It has attributes of many types, and several kinds of nested block.
+/// The schema against which blocks are decoded. It has attributes of many types, and several kinds
+/// of nested block.
 static SCHEMA: LazyLock<Block> = LazyLock::new(|| {
     let attribute = |name: &str, ty| (Arc::<str>::from(name), Attribute::plain(ty).optional());
     let inner = Block { attributes: [attribute("a", Type::String)].into(), ..Block::default() };
@@ -148,8 +153,8 @@ static SCHEMA: LazyLock<Block> = LazyLock::new(|| {
     }
 });
 
-/// Asserts that a known value, written as an expression and evaluated again, has the same JSON. Its exact type may
-/// change.
+/// Asserts that a known value, written as an expression and evaluated again, has the same JSON. Its
+/// exact type may change.
 pub(crate) fn reads_back(value: &Value) {
     let Ok(expected) = json::encode(value) else { return };
     let text = expression_text(value);

@@ -2,8 +2,9 @@ use std::path::Path;
 
 use providers::install::{CliConfig, CliConfigSurroundings, InvalidSettings};
 
-/// The CLI configuration, in HCL 1 or JSON. Errors point into the text, a leading comment changes nothing but line numbers, and
-/// any text survives as a quoted string. Returns whether the input was accepted.
+/// The CLI configuration, in HCL 1 or JSON. Errors point into the text, a leading comment changes
+/// nothing but line numbers, and any text survives as a quoted string. Returns whether the input
+/// was accepted.
 ///
 /// # Panics
 /// If one of these does not hold.

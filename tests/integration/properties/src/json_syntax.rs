@@ -9,8 +9,8 @@ use crate::diagnostics::have_places;
 use crate::evaluation::{Environment, is_quick, reads_back};
 use crate::module::is_read_or_refused;
 
-/// Checks the JSON syntax, and the JSON codecs of values and types. Errors point into the text, any JSON that
-/// `serde_json` accepts is accepted, and a decoded value survives a round trip.
+/// Checks the JSON syntax, and the JSON codecs of values and types. Errors point into the text, any
+/// JSON that `serde_json` accepts is accepted, and a decoded value survives a round trip.
 ///
 /// # Panics
 /// If one of these does not hold.
@@ -43,8 +43,8 @@ fn values_read_back(input: &[u8]) {
     }
 }
 
-/// Whether our `Number` can represent every number in the tree. Recursion is safe, because `serde_json` limits the
-/// depth.
+/// Whether our `Number` can represent every number in the tree. Recursion is safe, because
+/// `serde_json` limits the depth.
 fn numbers_are_taken(tree: &serde_json::Value) -> bool {
     match tree {
         serde_json::Value::Number(number) => Number::parse(&number.to_string()).is_some(),

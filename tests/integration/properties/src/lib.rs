@@ -1,5 +1,6 @@
-//! Properties of every parser and codec on arbitrary bytes: no panic, no unbounded recursion or allocation, and round trips.
-//! The targets in `fuzz/` search for counterexamples; the tests replay the saved corpus.
+//! Properties of every parser and codec on arbitrary bytes: no panic, no unbounded recursion or
+//! allocation, and round trips. The targets in `fuzz/` search for counterexamples; the tests replay
+//! the saved corpus.
 
 mod diagnostics;
 mod evaluation;

@@ -7,8 +7,9 @@ use language::syntax::ast::{
     with_stack,
 };
 
-/// The body as text, without anything that the formatter may change: positions, parentheses, `"${…}"` around a whole
-/// value, quotes around labels, and the types of variables, whose legacy forms it rewrites.
+/// The body as text, without anything that the formatter may change: positions, parentheses,
+/// `"${…}"` around a whole value, quotes around labels, and the types of variables, whose legacy
+/// forms it rewrites.
 pub(crate) fn meaning(body: &Body) -> String {
     let mut meaning = Meaning { text: String::new() };
     meaning.body(body, &[]);

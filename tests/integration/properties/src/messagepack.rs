@@ -1,8 +1,9 @@
 use values::msgpack::{from_msgpack, to_msgpack};
 use values::{Type, Value, json};
 
-/// Checks the MessagePack codec of the plugin protocol. The input is a type as JSON, a newline, and an encoded value. A
-/// decoded value must survive a round trip through MessagePack, and through JSON if it is known.
+/// Checks the MessagePack codec of the plugin protocol. The input is a type as JSON, a newline, and
+/// an encoded value. A decoded value must survive a round trip through MessagePack, and through
+/// JSON if it is known.
 ///
 /// # Panics
 /// If that does not hold.
@@ -10,7 +11,8 @@ pub fn messagepack(input: &[u8]) {
     let (ty, bytes) = split_input(input);
     let Ok(value) = from_msgpack(bytes, &ty) else { return };
     let settled = again(&value, &ty);
-    // The first round trip may shorten floats and drop refinements of unknown values. Later ones must change nothing.
+    // The first round trip may shorten floats and drop refinements of unknown values. Later ones
+    // must change nothing.
     if value.is_wholly_known() && !holds_a_number(&value) {
         assert_eq!(settled, value, "of {ty:?}");
     }

@@ -13,8 +13,8 @@ use crate::evaluation::{Environment, is_quick};
 use crate::meaning::meaning;
 use crate::module::is_read_or_refused;
 
-/// Checks the native HCL syntax. Errors point into the text, formatting preserves the meaning and converges, and values
-/// can be written back as expressions.
+/// Checks the native HCL syntax. Errors point into the text, formatting preserves the meaning and
+/// converges, and values can be written back as expressions.
 ///
 /// # Panics
 /// If one of these does not hold.
@@ -46,7 +46,8 @@ pub fn native_syntax(input: &[u8]) {
 fn layout_keeps_the_meaning(sources: &Sources, file: FileId, body: &Body) {
     let expected = meaning(body);
     let mut text = laid_out(sources, file);
-    // As in Terraform, each formatting pass unwraps only one level of nested `"${…}"`, so allow one pass for each.
+    // As in Terraform, each formatting pass unwraps only one level of nested `"${…}"`, so allow one
+    // pass for each.
     let mut interpolations = sources.text(file).windows(3).filter(|bytes| bytes == b"\"${").count();
     loop {
         let sources = Sources::new();

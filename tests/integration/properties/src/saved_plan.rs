@@ -10,11 +10,12 @@ const MAGIC: &[u8] = b"PLUMBPLN";
 /// The version that wrote the plans in the corpus.
 const ENGINE: &str = "0.1.0";
 
-/// Saved plans, which are decoded before their signature is verified. A plan that was read and saved again is read as the same
-/// plan. Returns whether the input was accepted.
+/// Saved plans, which are decoded before their signature is verified. A plan that was read and
+/// saved again is read as the same plan. Returns whether the input was accepted.
 ///
-/// The input is either a whole file, or a format number of one byte followed by uncompressed content. The second kind gets a
-/// valid container, because no mutation of a whole file would get past its digest.
+/// The input is either a whole file, or a format number of one byte followed by uncompressed
+/// content. The second kind gets a valid container, because no mutation of a whole file would get
+/// past its digest.
 ///
 /// # Panics
 /// If that does not hold.

@@ -3,8 +3,8 @@ use engine_model::state_file::{read, write};
 /// The writer refuses values that are nested more deeply than this.
 const WRITABLE_DEPTH: usize = 512;
 
-/// Terraform state files. A state that was read can be written, and reading that file loses nothing. Returns whether the input
-/// was accepted.
+/// Terraform state files. A state that was read can be written, and reading that file loses
+/// nothing. Returns whether the input was accepted.
 ///
 /// # Panics
 /// If that does not hold.

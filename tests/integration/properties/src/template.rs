@@ -12,8 +12,8 @@ use crate::evaluation::{Environment, is_quick};
 /// The expression that renders the input as a template file.
 const CALL: &str = r#"templatefile("t.tftpl", { s = "x", n = 1, b = true, l = ["a", "b"], m = { k = "v" }, u = var.u })"#;
 
-/// Checks the input as a template file, a heredoc and a quoted string. Errors point into the text, and any text
-/// survives being quoted and parsed again.
+/// Checks the input as a template file, a heredoc and a quoted string. Errors point into the text,
+/// and any text survives being quoted and parsed again.
 ///
 /// # Panics
 /// If one of these does not hold.

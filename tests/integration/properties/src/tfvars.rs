@@ -47,8 +47,8 @@ variable "a" {
 variable "d" {}
 "#;
 
-/// Checks the input as variable values: in files of both syntaxes, in the environment and on the command line. Parsed
-/// values must survive being written as a variable file and read again.
+/// Checks the input as variable values: in files of both syntaxes, in the environment and on the
+/// command line. Parsed values must survive being written as a variable file and read again.
 ///
 /// # Panics
 /// If that does not hold.
@@ -68,7 +68,8 @@ pub fn tfvars(input: &[u8]) {
     are_taken_or_refused(&Memory::from_iter([("main.tf", MODULE)]), &inputs);
 }
 
-/// Asserts that the values survive a round trip. Exact types are ignored, because a list is written as a tuple.
+/// Asserts that the values survive a round trip. Exact types are ignored, because a list is written
+/// as a tuple.
 fn reads_back(text: &str) {
     let Ok(values) = values_from_text("terraform.tfvars", text) else { return };
     // An infinite number cannot be written.

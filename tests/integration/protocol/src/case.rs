@@ -1,5 +1,5 @@
-//! Defines a case to explore: a few transactions, the records that each changes and reads, and the faults that may
-//! happen.
+//! Defines a case to explore: a few transactions, the records that each changes and reads, and the
+//! faults that may happen.
 
 use crate::state::{
     Faults, INVOCATIONS, ORIGINAL, Object, PLANS, Planned, RECORDS, Record, State, Transaction,
@@ -66,7 +66,8 @@ pub struct Member {
     /// The record's index.
     pub record: u8,
     pub action: Action,
-    /// The records that it depends on after the change, as a bit mask. Those in the same write set are changed first.
+    /// The records that it depends on after the change, as a bit mask. Those in the same write set
+    /// are changed first.
     pub dependencies: u8,
 }
 
@@ -81,8 +82,8 @@ pub struct Plan {
     pub identity_reads: Vec<u8>,
     /// The maximum number of invocations that apply it, concurrently or one after another.
     pub invocations: u8,
-    /// Whether it may be planned at any time, from the records at that moment. Otherwise it is planned from the initial
-    /// state.
+    /// Whether it may be planned at any time, from the records at that moment. Otherwise it is
+    /// planned from the initial state.
     pub late: bool,
 }
 
@@ -113,8 +114,8 @@ pub struct Case {
     pub tokens: bool,
     /// Whether objects have unique names, by which an interrupted create is looked up.
     pub names: bool,
-    /// Two records that are addresses of one object, before and after a rename. A plan that creates either finds the other by the
-    /// aliases in its claim.
+    /// Two records that are addresses of one object, before and after a rename. A plan that creates
+    /// either finds the other by the aliases in its claim.
     pub renamed: Option<[u8; 2]>,
     /// Which faults may happen, and how often.
     pub faults: Faults,
@@ -174,7 +175,8 @@ pub(crate) fn planned_now(state: &State) -> Planned {
     let mut planned = Planned { made: true, changes: state.changes, ..Planned::default() };
     for (record, body) in state.records.iter().enumerate() {
         planned.revision[record] = body.revision;
-        // Planning refreshes the resource, so the plan depends on the remote object and not on its recorded value.
+        // Planning refreshes the resource, so the plan depends on the remote object and not on its
+        // recorded value.
         planned.object[record] = body
             .object
             .map(|object| Object { value: state.world[object.identity as usize], ..object });

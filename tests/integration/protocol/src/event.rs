@@ -173,13 +173,14 @@ impl Model {
             })
     }
 
-    /// Checks a final state. For each record, a new transaction (a probe) must be able to claim it, and afterwards no
-    /// object may be lost.
+    /// Checks a final state. For each record, a new transaction (a probe) must be able to claim it,
+    /// and afterwards no object may be lost.
     pub(crate) fn judge_end(&self, state: &State) -> Result<(), Invariant> {
         let mut state = state.clone();
         state.faults = crate::state::Faults::default();
         for record in 0..RECORDS {
-            // Settling an interrupted change alters the record, so the probe may have to plan again.
+            // Settling an interrupted change alters the record, so the probe may have to plan
+            // again.
             let mut got = false;
             for _ in 0..3 {
                 let doubted = state.records[record].doubt;

@@ -1,4 +1,5 @@
-//! How a transaction changes its records once it has decided to apply, from the start or after an earlier attempt.
+//! How a transaction changes its records once it has decided to apply, from the start or after an
+//! earlier attempt.
 
 use crate::case::{Action, Call};
 use crate::model::{Model, Step, after_step};
@@ -73,7 +74,8 @@ impl Model {
         }
     }
 
-    /// Marks a change as failed. The claim stays until the transaction ends, so that a later attempt sees the failure.
+    /// Marks a change as failed. The claim stays until the transaction ends, so that a later
+    /// attempt sees the failure.
     fn write_off(&self, state: &mut State, index: usize, key: u8, known: Record) {
         let claim = known.claim.map(|claim| Claim { state: ClaimState::Failed, ..claim });
         self.send_record(state, index, Purpose::Result, key, known, Record { claim, ..known });
@@ -86,7 +88,8 @@ impl Model {
         }
     }
 
-    /// Handles the loss of this transaction's claim. That is allowed only after a takeover or a later attempt.
+    /// Handles the loss of this transaction's claim. That is allowed only after a takeover or a
+    /// later attempt.
     pub(crate) fn lost(&self, state: &mut State, index: usize) -> Result<(), Invariant> {
         let invocation = &state.invocations[index];
         let stored = state.transactions[invocation.plan as usize];
@@ -136,8 +139,8 @@ impl Model {
         }
     }
 
-    /// Checks the lease and starts the provider call. This is one step, because the safety margin covers the time
-    /// between them.
+    /// Checks the lease and starts the provider call. This is one step, because the safety margin
+    /// covers the time between them.
     pub(crate) fn call(&self, state: &mut State, index: usize) -> Result<(), Invariant> {
         let key = self.record_of(state, index);
         let invocation = &mut state.invocations[index];

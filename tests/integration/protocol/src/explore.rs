@@ -1,11 +1,11 @@
 //! Explores every state of a model, depth first.
 //!
-//! The checker must prove that every interleaving ends. In a depth-first search, a step back to a state on the current
-//! path is such an endless interleaving, and the path is the counterexample.
+//! The checker must prove that every interleaving ends. In a depth-first search, a step back to a
+//! state on the current path is such an endless interleaving, and the path is the counterexample.
 //!
-//! The `stateright` crate is not used because its liveness check misses paths that join states seen before. It also
-//! keeps whole states in memory where a 64-bit fingerprint is enough, and adds about thirty packages, including a web
-//! server.
+//! The `stateright` crate is not used because its liveness check misses paths that join states seen
+//! before. It also keeps whole states in memory where a 64-bit fingerprint is enough, and adds
+//! about thirty packages, including a web server.
 
 use std::collections::{BTreeSet, HashSet};
 use std::hash::{BuildHasherDefault, Hash, Hasher};
@@ -26,7 +26,8 @@ pub struct Outcome {
     pub depth: usize,
     /// The number of states with no further transition.
     pub finals: u64,
-    /// For each way in which the case can end, the transactions that changed something, as a bit mask.
+    /// For each way in which the case can end, the transactions that changed something, as a bit
+    /// mask.
     pub winners: BTreeSet<u8>,
     /// How often all transactions ended with a create in doubt.
     pub doubts: u64,
@@ -44,7 +45,8 @@ pub struct Violation {
     pub trace: Vec<String>,
 }
 
-/// A fast hasher for states. Folded multiplication distributes well, and costs a few cycles for each field.
+/// A fast hasher for states. Folded multiplication distributes well, and costs a few cycles for
+/// each field.
 #[derive(Default)]
 struct Fingerprint(u64);
 

@@ -1,5 +1,5 @@
-//! The steps of one invocation. Each step is one request to the store or the provider, plus everything that follows
-//! from its response without another request.
+//! The steps of one invocation. Each step is one request to the store or the provider, plus
+//! everything that follows from its response without another request.
 
 use crate::model::{Model, Step, has_planned_object, refers_to};
 use crate::rules::{Invariant, Mutation};
@@ -102,7 +102,8 @@ impl Model {
                 if current == write.body {
                     self.landed(state, index, write)?;
                 } else if current == write.expected {
-                    // Resend the identical body, so that the invocation recognizes its write whichever copy arrives.
+                    // Resend the identical body, so that the invocation recognizes its write
+                    // whichever copy arrives.
                     state.invocations[index].position = Position::Write(write);
                 } else {
                     self.refused(state, index, write, current)?;
@@ -347,8 +348,8 @@ impl Model {
         Ok(())
     }
 
-    /// Ends the attempt without changing anything. The phase is written first, so that a superseded attempt removes no
-    /// claims.
+    /// Ends the attempt without changing anything. The phase is written first, so that a superseded
+    /// attempt removes no claims.
     pub(crate) fn give_up(&self, state: &mut State, index: usize, phase: Phase) {
         if self.without(Mutation::StripBeforePhase) {
             state.invocations[index].position = Position::Strip { member: 0, then: Some(phase) };

@@ -1,9 +1,9 @@
 //! An exhaustive model of the transaction protocol in docs/internals/protocol.md.
 //!
-//! A case is a few transactions over at most three records. The model takes every step that the protocol allows, one
-//! request to the store or the provider at a time, in every order. In between it injects crashes, lost and late
-//! responses, expired leases, manual changes and creates by other users. docs/internals/testing.md explains the
-//! invariants.
+//! A case is a few transactions over at most three records. The model takes every step that the
+//! protocol allows, one request to the store or the provider at a time, in every order. In between
+//! it injects crashes, lost and late responses, expired leases, manual changes and creates by other
+//! users. docs/internals/testing.md explains the invariants.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 

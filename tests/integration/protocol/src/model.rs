@@ -1,4 +1,5 @@
-//! The model: a case, the protocol rules that are enabled, and the sequence of steps that each transaction follows.
+//! The model: a case, the protocol rules that are enabled, and the sequence of steps that each
+//! transaction follows.
 
 pub(crate) mod invariants;
 
@@ -16,7 +17,8 @@ pub(crate) enum Step {
     Claim(u8),
     /// Verifies a record of the read set.
     Read(u8),
-    /// Verifies that a record holds the same object, and that no transaction is about to replace or remove it.
+    /// Verifies that a record holds the same object, and that no transaction is about to replace or
+    /// remove it.
     Identity(u8),
     /// Verifies that a record does not depend on anything that the plan deletes.
     Dependents(u8),
@@ -34,8 +36,8 @@ pub(crate) enum Step {
 pub struct Model {
     pub(crate) case: Case,
     pub(crate) mutation: Option<Mutation>,
-    /// The case's transactions, followed by one probe for each record. A probe checks at the end that the record can be
-    /// claimed.
+    /// The case's transactions, followed by one probe for each record. A probe checks at the end
+    /// that the record can be claimed.
     pub(crate) plans: Vec<Plan>,
     pub(crate) scripts: Vec<Vec<Step>>,
 }
@@ -194,7 +196,8 @@ impl Model {
         }
     }
 
-    /// Notes that a change has taken effect, on a remote object or on a resource that exists only as a record.
+    /// Notes that a change has taken effect, on a remote object or on a resource that exists only
+    /// as a record.
     pub(crate) fn observe_change(
         &self,
         state: &mut State,
@@ -259,7 +262,8 @@ fn script(case: &Case, plan: &Plan, mutation: Option<Mutation>) -> Vec<Step> {
     steps
 }
 
-/// The content of a record, including its updated claim, after the step that its claim names has succeeded.
+/// The content of a record, including its updated claim, after the step that its claim names has
+/// succeeded.
 pub(crate) fn after_step(
     model: &Model,
     state: &mut State,

@@ -1,7 +1,9 @@
-//! Objects with unique names: other people create them too, and an interrupted create is looked up by its name.
+//! Objects with unique names: other people create them too, and an interrupted create is looked up
+//! by its name.
 //!
-//! An object's name is the record that it was made for. The model has no time, so it omits the rules about slow types,
-//! creation times and late resumes, each of which only turns an adoption into a doubt.
+//! An object's name is the record that it was made for. The model has no time, so it omits the
+//! rules about slow types, creation times and late resumes, each of which only turns an adoption
+//! into a doubt.
 
 use crate::case::Call;
 use crate::model::Model;
@@ -25,8 +27,8 @@ pub(crate) fn holder_of_name(state: &State, record: u8) -> Option<u8> {
     })
 }
 
-/// Another user creates an object. It is a *lookalike* if it equals the object that a plan would create after seeing
-/// that the name was free.
+/// Another user creates an object. It is a *lookalike* if it equals the object that a plan would
+/// create after seeing that the name was free.
 pub(crate) fn create_foreign(state: &mut State, record: u8, value: u8) {
     let object = foreign_object(record);
     state.world[object as usize] = value;
@@ -66,7 +68,8 @@ impl Model {
         creates
     }
 
-    /// The check before a create. The name may be used to find the object later only if no object has it yet.
+    /// The check before a create. The name may be used to find the object later only if no object
+    /// has it yet.
     pub(crate) fn take_name_as_key(&self, state: &mut State, plan: u8, record: u8) -> bool {
         if !self.case.names {
             return false;

@@ -1,20 +1,23 @@
-//! The protocol's rules and invariants. Each rule can be disabled, to show that the model then finds a violation.
+//! The protocol's rules and invariants. Each rule can be disabled, to show that the model then
+//! finds a violation.
 
 /// A protocol rule that is disabled.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Mutation {
-    /// The transaction decides to apply as soon as its claims are written, without verifying its read set.
+    /// The transaction decides to apply as soon as its claims are written, without verifying its
+    /// read set.
     DropVerify,
     /// Everything is verified first, and claimed afterwards.
     VerifyBeforeClaim,
-    /// Records have no unique write id. Equal content then has the same version, and an invocation cannot distinguish
-    /// its own write from that of a concurrent one.
+    /// Records have no unique write id. Equal content then has the same version, and an invocation
+    /// cannot distinguish its own write from that of a concurrent one.
     ForgetWriteId,
     /// Invocations neither raise the attempt number nor check the lease.
     NoLease,
     /// A running transaction is taken over or resumed although its lease has not expired.
     TakeOverLiveLease,
-    /// Marking a dead transaction as fenced counts as ending its claims, without rewriting their records.
+    /// Marking a dead transaction as fenced counts as ending its claims, without rewriting their
+    /// records.
     TakeoverWithoutStripping,
     /// Writing a result also removes the claim, before the transaction has ended.
     ClearClaimWithResult,
@@ -28,10 +31,11 @@ pub enum Mutation {
     TrustBodyReadBeforeEnd,
     /// A dead transaction's claim on the source of a move is removed without checking the target.
     StripSourceAlone,
-    /// An invocation that gives up removes its transaction's claims first, even those of other attempts, and writes the
-    /// new phase afterwards.
+    /// An invocation that gives up removes its transaction's claims first, even those of other
+    /// attempts, and writes the new phase afterwards.
     StripBeforePhase,
-    /// A result that cannot be written to its record is dropped, instead of being stored as a stray.
+    /// A result that cannot be written to its record is dropped, instead of being stored as a
+    /// stray.
     DropRefusedResult,
     /// An interrupted create whose object cannot be looked up is assumed to have made nothing.
     ForgetDoubt,
@@ -39,13 +43,16 @@ pub enum Mutation {
     CallWithoutLease,
     /// The object that has the name of an interrupted create is adopted, whatever its value.
     AdoptByName,
-    /// A create's object is later looked up by its name, although another object had that name before the create.
+    /// A create's object is later looked up by its name, although another object had that name
+    /// before the create.
     SkipNameCheck,
-    /// A create that failed without an id is assumed to have made nothing, although its object could be looked up.
+    /// A create that failed without an id is assumed to have made nothing, although its object
+    /// could be looked up.
     TrustFailedCreate,
     /// A record whose read attributes are the same passes, even if it holds another object.
     IgnoreIdentity,
-    /// Every claim on a record of which only the identity was read counts as harmless, not only that of an update.
+    /// Every claim on a record of which only the identity was read counts as harmless, not only
+    /// that of an update.
     PassEveryClaim,
     /// A create is verified only under its own address.
     IgnoreAliases,
@@ -85,8 +92,8 @@ pub enum Invariant {
     SameState,
     /// No change depends on a value that changed before the transaction had all its claims.
     ReadMoved,
-    /// The transactions that changed something have a serial order that explains their reads. In particular, there is
-    /// no write skew.
+    /// The transactions that changed something have a serial order that explains their reads. In
+    /// particular, there is no write skew.
     Serializable,
     /// No existing object refers to one that a transaction deleted.
     Dangling,
@@ -94,9 +101,11 @@ pub enum Invariant {
     Repeated,
     /// Every change that took effect is in its record, in a stray result, or marked as in doubt.
     ResultLost,
-    /// No two records hold the same object, except the two ends of an unfinished move, and none is created under two of its addresses.
+    /// No two records hold the same object, except the two ends of an unfinished move, and none is
+    /// created under two of its addresses.
     TwoRecords,
-    /// No transaction updates or deletes somebody else's object, unless it is indistinguishable from a planned one.
+    /// No transaction updates or deletes somebody else's object, unless it is indistinguishable
+    /// from a planned one.
     NotOurs,
     /// A transaction that has decided to apply keeps all its claims until it ends or is taken over.
     ClaimsHeld,

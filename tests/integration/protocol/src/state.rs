@@ -1,4 +1,5 @@
-//! One state of the model: the store's content, the provider's objects, and the progress of each invocation.
+//! One state of the model: the store's content, the provider's objects, and the progress of each
+//! invocation.
 
 use std::hash::{Hash, Hasher};
 
@@ -10,8 +11,8 @@ pub(crate) const PLANS: usize = 3;
 pub(crate) const TRANSACTIONS: usize = PLANS + RECORDS;
 /// The maximum number of invocations. The last slot is reserved for the probe.
 pub(crate) const INVOCATIONS: usize = 5;
-/// The maximum number of remote objects. For each record there may be an initial one, one from each transaction, and
-/// one from another user.
+/// The maximum number of remote objects. For each record there may be an initial one, one from each
+/// transaction, and one from another user.
 pub(crate) const OBJECTS: usize = RECORDS * (PLANS + 2);
 
 /// The value of a remote object that was never created.
@@ -55,7 +56,8 @@ pub(crate) struct Object {
 pub(crate) enum ClaimState {
     Claimed,
     Applying,
-    /// Like `Applying`, for a create whose object can be looked up by name, because the name was free just before.
+    /// Like `Applying`, for a create whose object can be looked up by name, because the name was
+    /// free just before.
     ApplyingWithKey,
     Done,
     /// The change was not made, because the provider refused it or a dependency failed.
@@ -71,15 +73,17 @@ pub(crate) struct Claim {
     pub(crate) state: ClaimState,
 }
 
-/// An instance's record, stored under `r/i/<address>`. The default value means that the key is absent. The value also
-/// serves as its own version: records with equal fields, including `write_id`, have the same ETag.
+/// An instance's record, stored under `r/i/<address>`. The default value means that the key is
+/// absent. The value also serves as its own version: records with equal fields, including
+/// `write_id`, have the same ETag.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct Record {
     pub(crate) write_id: u8,
     /// Zero if the record holds no object.
     pub(crate) revision: u8,
     pub(crate) object: Option<Object>,
-    /// The source of a move, and its revision then. While the source has that revision, it counts as absent.
+    /// The source of a move, and its revision then. While the source has that revision, it counts
+    /// as absent.
     pub(crate) moved_from: Option<(u8, u8)>,
     pub(crate) claim: Option<Claim>,
     pub(crate) doubt: bool,
@@ -178,7 +182,8 @@ pub(crate) enum Position {
     Write(Write),
     /// The write got no response or a conflict, so the invocation reads the key back and compares.
     ReadBack(Write),
-    /// The claim shows the call as started. The invocation checks the lease, and calls the provider.
+    /// The claim shows the call as started. The invocation checks the lease, and calls the
+    /// provider.
     Call,
     Await,
     /// Stores the result as a stray, because it could not be written to its record.
@@ -258,7 +263,8 @@ impl Invocation {
         in_flight: None,
     };
 
-    /// Clears the fields that only a running invocation needs, so that states which differ only in them are merged.
+    /// Clears the fields that only a running invocation needs, so that states which differ only in
+    /// them are merged.
     pub(crate) fn stop(&mut self, status: Status) {
         self.status = status;
         self.position = Position::Nowhere;
@@ -275,8 +281,8 @@ impl Invocation {
 }
 
 impl Hash for Invocation {
-    /// Skips the fields that are constant unless the invocation is running. Hashing them would dominate the checker's
-    /// time.
+    /// Skips the fields that are constant unless the invocation is running. Hashing them would
+    /// dominate the checker's time.
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         self.status.hash(hasher);
         if self.status == Status::Unborn {

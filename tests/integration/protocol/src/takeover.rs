@@ -1,5 +1,5 @@
-//! How an invocation handles other transactions' claims, and the calls that a dead transaction or attempt left in
-//! flight.
+//! How an invocation handles other transactions' claims, and the calls that a dead transaction or
+//! attempt left in flight.
 
 use crate::case::{Action, Call};
 use crate::model::{Model, Step};
@@ -11,7 +11,8 @@ use crate::state::{
 };
 
 impl Model {
-    /// After reading the transaction that holds a claim, decides whether to give up, wait, take over or continue.
+    /// After reading the transaction that holds a claim, decides whether to give up, wait, take
+    /// over or continue.
     pub(crate) fn judge_rival(
         &self,
         state: &mut State,
@@ -51,8 +52,8 @@ impl Model {
 
     fn rival_ended(&self, state: &mut State, index: usize, seen: Record) -> Result<(), Invariant> {
         state.invocations[index].ended = seen.claim.map(|claim| (claim.plan, claim.attempt));
-        // A claim is a conditional write, so it may start from the earlier read. A record that is only verified must be
-        // read again.
+        // A claim is a conditional write, so it may start from the earlier read. A record that is
+        // only verified must be read again.
         let written_from = matches!(self.step_of(state, index), Step::Claim(_));
         if written_from || self.without(Mutation::TrustBodyReadBeforeEnd) {
             return self.meet(state, index, seen);
@@ -61,8 +62,8 @@ impl Model {
         Ok(())
     }
 
-    /// Ends a claim of a fenced transaction. Its record is rewritten, so that late writes from the dead transaction
-    /// fail.
+    /// Ends a claim of a fenced transaction. Its record is rewritten, so that late writes from the
+    /// dead transaction fail.
     fn settle(&self, state: &mut State, index: usize, seen: Record) -> Result<(), Invariant> {
         let Some(claim) = seen.claim else { return Ok(()) };
         let key = self.record_of(state, index);
@@ -100,8 +101,8 @@ impl Model {
         }
     }
 
-    /// Finishes a half-done move. If the move has not begun, the target's claim is removed first, so that it no longer
-    /// can.
+    /// Finishes a half-done move. If the move has not begun, the target's claim is removed first,
+    /// so that it no longer can.
     pub(crate) fn settle_move(
         &self,
         state: &mut State,
@@ -158,7 +159,8 @@ impl Model {
         }
     }
 
-    /// Finds the outcome of an interrupted call by reading the remote object, once the call can no longer take effect.
+    /// Finds the outcome of an interrupted call by reading the remote object, once the call can no
+    /// longer take effect.
     pub(crate) fn settle_by_reading(&self, state: &mut State, index: usize, seen: Record) {
         let Some(claim) = seen.claim else { return };
         let key = self.record_of(state, index);
@@ -203,8 +205,8 @@ impl Model {
                         record.claim = Some(failed);
                     }
                 }
-                // An interrupted update is neither counted as done nor repeated, because a read cannot show whether it
-                // has finished.
+                // An interrupted update is neither counted as done nor repeated, because a read
+                // cannot show whether it has finished.
                 if call == Call::Update {
                     record.claim = Some(failed);
                 }

@@ -1,6 +1,8 @@
-//! The statements of the list. Each expands to unused private items, for which no code is generated.
+//! The statements of the list. Each expands to unused private items, for which no code is
+//! generated.
 //!
-//! A type that had no public path is written as `_`, and a parameter of such a type has only a name.
+//! A type that had no public path is written as `_`, and a parameter of such a type has only a
+//! name.
 
 pub(crate) use std::marker::PhantomData;
 
@@ -8,7 +10,8 @@ pub(crate) const fn any<T>() -> T {
     unreachable!()
 }
 
-/// Lets a check compare types exactly: `let _: T = value` would also accept a value that coerces to `T`.
+/// Lets a check compare types exactly: `let _: T = value` would also accept a value that coerces to
+/// `T`.
 pub(crate) const fn type_of<T: ?Sized>(_: &T) -> PhantomData<T> {
     PhantomData
 }
@@ -141,7 +144,8 @@ macro_rules! implements {
     };
 }
 
-/// A trait has these supertraits. A program can implement it with only the required methods, and can override the provided ones.
+/// A trait has these supertraits. A program can implement it with only the required methods, and
+/// can override the provided ones.
 macro_rules! implementable {
     ($trait:path $(: $($supertrait:path),+)? { $($required:tt)* } provided { $($provided:tt)* }) => {
         $(implements!(for[T] T: $($supertrait),+ where T: $trait);)?

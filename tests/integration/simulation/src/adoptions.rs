@@ -1,4 +1,5 @@
-//! Checks what the engine did with objects that it found, against the cloud's knowledge of who created them.
+//! Checks what the engine did with objects that it found, against the cloud's knowledge of who
+//! created them.
 
 use crate::ownership::{Ownership, Provenance};
 use crate::scenario::{MadePlan, Scene};

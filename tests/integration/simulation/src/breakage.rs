@@ -1,4 +1,5 @@
-//! Deliberate bugs. The store, the clock or the provider misbehaves as if the engine lacked one of its safety rules.
+//! Deliberate bugs. The store, the clock or the provider misbehaves as if the engine lacked one of
+//! its safety rules.
 
 /// A safety rule that is disabled, to show that the simulation then finds a violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -7,9 +8,11 @@ pub enum Breakage {
     ForgetWriteId,
     /// Clocks differ by much more than the configured skew, so valid leases look expired.
     TakeOverLiveLease,
-    /// A clock stops while its process is suspended, so the process never notices that its lease has expired.
+    /// A clock stops while its process is suspended, so the process never notices that its lease
+    /// has expired.
     SkipLeaseCheck,
-    /// Provider calls take effect long after the safety margin, so their outcome is decided too early.
+    /// Provider calls take effect long after the safety margin, so their outcome is decided too
+    /// early.
     SettleWithinMargin,
     /// The store drops a claim when its result is written, before the transaction has ended.
     ClearClaimWithResult,
@@ -42,8 +45,8 @@ impl Breakage {
         Self::AdoptSlowTypes,
     ];
 
-    /// Whether simulations detect this bug. They miss two: without a write id, records still differ in their run,
-    /// attempt and times, and a takeover finds a dropped result again by itself.
+    /// Whether simulations detect this bug. They miss two: without a write id, records still differ
+    /// in their run, attempt and times, and a takeover finds a dropped result again by itself.
     #[must_use]
     pub fn is_noticed(self) -> bool {
         !matches!(self, Self::ForgetWriteId | Self::DropRefusedResult)

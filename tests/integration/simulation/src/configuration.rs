@@ -33,11 +33,11 @@ pub struct Configuration {
     moved: BTreeMap<String, String>,
     outputs: BTreeMap<String, String>,
     labels: usize,
-    /// Whether some objects have unique names. Two of those cannot exist at once, so `create_before_destroy` is not
-    /// used.
+    /// Whether some objects have unique names. Two of those cannot exist at once, so
+    /// `create_before_destroy` is not used.
     names: bool,
-    /// Whether all resources set `create_before_destroy`. If only some did, destroying one and replacing its dependency
-    /// would be a cycle, as in Terraform.
+    /// Whether all resources set `create_before_destroy`. If only some did, destroying one and
+    /// replacing its dependency would be a cycle, as in Terraform.
     create_first: bool,
 }
 
@@ -97,7 +97,8 @@ impl Configuration {
             7 => block.link = link,
             8 => self.add(dice),
             9 | 10 => self.remove(&name),
-            // Resources with unique names are not renamed, because another name means another object.
+            // Resources with unique names are not renamed, because another name means another
+            // object.
             _ if block.named => block.value = literal,
             _ => self.rename(dice, &name),
         }
@@ -164,7 +165,8 @@ impl Configuration {
             return;
         }
         let later = self.blocks.range(name.to_owned()..now.clone()).skip(1);
-        // References must point to earlier names. If a dependent sorts before the new name, the references are dropped.
+        // References must point to earlier names. If a dependent sorts before the new name, the
+        // references are dropped.
         let refers = later.into_iter().any(|(_, block)| block.refers_to(name));
         let Some(block) = self.blocks.remove(name) else { return };
         self.blocks.insert(now.clone(), block);

@@ -41,7 +41,8 @@ impl Dice {
         Duration::from_millis(self.roll() % most)
     }
 
-    /// An independent generator, so that the timing of one user's draws does not affect the numbers of others.
+    /// An independent generator, so that the timing of one user's draws does not affect the numbers
+    /// of others.
     pub fn fork(&mut self) -> Self {
         Self(self.roll())
     }

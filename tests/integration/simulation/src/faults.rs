@@ -23,17 +23,20 @@ pub struct Faults {
     pub call_delayed: u32,
     /// The provider refuses a change, or fails halfway through it.
     pub call_fails: u32,
-    /// A create whose object can be looked up by name makes the object, and then fails without an id.
+    /// A create whose object can be looked up by name makes the object, and then fails without an
+    /// id.
     pub call_fails_without_id: u32,
     /// A provider call takes a long time.
     pub call_slow: u32,
     /// A process is killed. The rate is per scheduler step.
     pub killed: u32,
-    /// A process is killed just after it has recorded the start of a call, or during the call. The rate is per call.
+    /// A process is killed just after it has recorded the start of a call, or during the call. The
+    /// rate is per call.
     pub killed_at_call: u32,
     /// A process is suspended. The rate is per scheduler step.
     pub suspended: u32,
-    /// A process is suspended just after it has recorded the start of a call, or during the call. The rate is per call.
+    /// A process is suspended just after it has recorded the start of a call, or during the call.
+    /// The rate is per call.
     pub suspended_at_call: u32,
     /// A remote object is changed by hand. The rate is per scheduler step.
     pub by_hand: u32,
@@ -64,8 +67,8 @@ impl Faults {
         }
     }
 
-    /// Random rates for one simulation. Each fault happens never, seldom or often, and those that `focus` needs more
-    /// often still.
+    /// Random rates for one simulation. Each fault happens never, seldom or often, and those that
+    /// `focus` needs more often still.
     #[must_use]
     pub fn rolled(dice: &mut Dice, focus: Focus, breakage: Option<Breakage>) -> Self {
         let mut rate = |seldom: u32, often: u32| match dice.below(5) {

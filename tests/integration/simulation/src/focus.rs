@@ -49,8 +49,8 @@ impl Focus {
         }
     }
 
-    /// How many teams work on the estate. With few, an interrupted create can wait for an hour before another team
-    /// takes over.
+    /// How many teams work on the estate. With few, an interrupted create can wait for an hour
+    /// before another team takes over.
     #[must_use]
     pub fn teams(self, dice: &mut Dice) -> usize {
         match self {
@@ -69,7 +69,8 @@ impl Focus {
         }
     }
 
-    /// An extra wait before an interrupted apply is resumed or taken over: none, less than an hour, or more.
+    /// An extra wait before an interrupted apply is resumed or taken over: none, less than an hour,
+    /// or more.
     #[must_use]
     pub fn absence(self, dice: &mut Dice) -> Option<Duration> {
         if self != Self::Names {
@@ -82,7 +83,8 @@ impl Focus {
         }
     }
 
-    /// The longest wait before a team plans or applies. `most` is the default, which a focus may shorten.
+    /// The longest wait before a team plans or applies. `most` is the default, which a focus may
+    /// shorten.
     #[must_use]
     pub fn pause(self, most: Duration) -> Duration {
         match self {

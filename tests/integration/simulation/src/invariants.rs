@@ -31,7 +31,8 @@ pub(crate) fn broken(scene: &Scene, reading: Option<&EstateReading>) -> Vec<Stri
     broken
 }
 
-/// Checks that each object that a plan created is in exactly one record, and that each recorded object exists.
+/// Checks that each object that a plan created is in exactly one record, and that each recorded
+/// object exists.
 fn accounts(scene: &Scene, reading: &EstateReading) -> Vec<String> {
     let mut broken = Vec::new();
     let mut places = BTreeMap::<String, Vec<String>>::new();
@@ -56,7 +57,8 @@ fn accounts(scene: &Scene, reading: &EstateReading) -> Vec<String> {
     broken
 }
 
-/// Finds claims that disappeared while their transaction was applying, before it ended or was taken over.
+/// Finds claims that disappeared while their transaction was applying, before it ended or was taken
+/// over.
 fn lost_claims(scene: &Scene) -> Vec<String> {
     let inner = scene.scheduler.lock();
     let mut executing = BTreeSet::<PlanId>::new();
@@ -115,7 +117,8 @@ struct Epoch {
 }
 
 impl Epoch {
-    /// Whether it has the object that a plan only read, with the same values wherever the plan read it.
+    /// Whether it has the object that a plan only read, with the same values wherever the plan read
+    /// it.
     fn is_as_read(&self, saved: &SavedPlan, address: &ResourceInstance) -> bool {
         let Some(LookedAt::Paths(reads)) = saved.read_set.get(address).map(|it| &it.looked_at)
         else {
@@ -142,7 +145,8 @@ struct RecordHistory {
     by_version: BTreeMap<String, usize>,
 }
 
-/// Reports a violation if the transactions that changed something have no serial order that explains their reads.
+/// Reports a violation if the transactions that changed something have no serial order that
+/// explains their reads.
 fn unserializable(scene: &Scene) -> Vec<String> {
     let plans = scene.plans();
     let histories = histories(scene);
@@ -248,15 +252,16 @@ fn histories(scene: &Scene) -> BTreeMap<Key, RecordHistory> {
         let before = last.insert(written.key.clone(), body.clone());
         let revision = before.as_ref().map_or("", |before| &before.revision);
         if revision != body.revision {
-            // Attribute the change to the transaction whose call was in flight or whose move was half done, even if
-            // another one recorded it.
+            // Attribute the change to the transaction whose call was in flight or whose move was
+            // half done, even if another one recorded it.
             let claim = before.as_ref().and_then(|before| {
                 let claim = before.claim.as_ref()?;
                 let in_flight =
                     matches!(claim.state, ClaimState::Applying | ClaimState::Unfinished);
                 (in_flight || before.written_by == body.written_by).then_some(claim)
             });
-            // A takeover that finishes a create turns its claim into a doubt first. A person's `adopt` has no transaction.
+            // A takeover that finishes a create turns its claim into a doubt first. A person's
+            // `adopt` has no transaction.
             let finished = before.as_ref().and_then(|before| before.doubt.as_ref());
             let finished = finished.filter(|_| body.written_by.transaction.is_some());
             let writer = claim
@@ -271,8 +276,8 @@ fn histories(scene: &Scene) -> BTreeMap<Key, RecordHistory> {
         }
         let epoch = record_history.epochs.len() - 1;
         record_history.by_version.insert(written.version.as_str().to_owned(), epoch);
-        // The source of a move counts as absent once the target is written, however much later its own record is
-        // cleared.
+        // The source of a move counts as absent once the target is written, however much later its
+        // own record is cleared.
         if let Some(from) = body.moved_from.filter(|from| !from.revision.is_empty())
             && let Some((key, source)) =
                 last.iter_mut().find(|(_, source)| source.revision == from.revision)
@@ -297,8 +302,8 @@ impl RecordHistory {
         Self { epochs: vec![nothing], by_version: BTreeMap::new() }
     }
 
-    /// The epoch of the record that a plan read as `version`. `decided` is when the plan decided to apply, as an index
-    /// in the history.
+    /// The epoch of the record that a plan read as `version`. `decided` is when the plan decided to
+    /// apply, as an index in the history.
     fn epoch_of(&self, version: &Version, decided: usize) -> Option<usize> {
         let read = self.by_version.get(version.as_str()).copied();
         match read {

@@ -1,9 +1,10 @@
 //! Runs the real engine under a deterministic simulation.
 //!
-//! One seed decides everything: the configurations, when plans are made and applied, the order of responses, what
-//! fails, and which processes are killed or suspended. The code under test is what `plumb` runs: the `operations` crate
-//! and the whole engine below it. Only the stores, the clock, randomness and the provider are simulated. Every request
-//! and every sleep waits for the [`scheduler`], which runs one at a time.
+//! One seed decides everything: the configurations, when plans are made and applied, the order of
+//! responses, what fails, and which processes are killed or suspended. The code under test is what
+//! `plumb` runs: the `operations` crate and the whole engine below it. Only the stores, the clock,
+//! randomness and the provider are simulated. Every request and every sleep waits for the
+//! [`scheduler`], which runs one at a time.
 //!
 //! At the end, a process without faults recovers the estate, and the invariants are checked.
 

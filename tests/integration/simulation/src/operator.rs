@@ -1,4 +1,5 @@
-//! A simulated operator, who knows the real objects and resolves stray results and creates in doubt.
+//! A simulated operator, who knows the real objects and resolves stray results and creates in
+//! doubt.
 
 use crate::adoptions::{holds_objects, objects_in};
 use crate::configuration::Configuration;
@@ -17,7 +18,8 @@ use std::collections::BTreeSet;
 use values::address::ResourceInstance;
 
 impl Scene {
-    /// Adopts or dismisses every stray result and create in doubt, according to the objects that really exist.
+    /// Adopts or dismisses every stray result and create in doubt, according to the objects that
+    /// really exist.
     pub(crate) async fn decide(
         &self,
         configuration: &Configuration,
@@ -202,8 +204,8 @@ impl Scene {
         ids.filter(|id| !recorded.contains(id)).collect()
     }
 
-    /// Another user's object that has the name of a create in doubt, if the operator chooses to adopt it. That happens
-    /// half of the time.
+    /// Another user's object that has the name of a create in doubt, if the operator chooses to
+    /// adopt it. That happens half of the time.
     fn wanted_from_stranger(
         &self,
         reading: &EstateReading,

@@ -1,12 +1,15 @@
-//! Tracks who created each object, and which of other users' objects could be mistaken for a planned one.
+//! Tracks who created each object, and which of other users' objects could be mistaken for a
+//! planned one.
 //!
-//! This is the ground truth. It comes from the requests that the provider receives, and uses nothing of the engine.
+//! This is the ground truth. It comes from the requests that the provider receives, and uses
+//! nothing of the engine.
 
 use crate::thing::{Facts, NAMED, PlanNumber, Thing};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// How long after the check of its name a create can still make its object. It covers suspensions and clock skew.
+/// How long after the check of its name a create can still make its object. It covers suspensions
+/// and clock skew.
 const CALL_WINDOW: Duration = Duration::from_mins(10);
 
 /// How long after the check of its name the object of a create may still be adopted.
@@ -36,7 +39,8 @@ struct Intent {
 pub enum Difference {
     /// The plan never saw that the name was free.
     NameWasTaken,
-    /// An argument has a value that the plan does not have. One that is not set contradicts nothing.
+    /// An argument has a value that the plan does not have. One that is not set contradicts
+    /// nothing.
     Values,
     /// It reports a creation time after the call.
     CreationTime,
@@ -118,8 +122,9 @@ impl Ownership {
         self.objects.get(id).is_some_and(|object| object.maker.is_some() && !object.reported)
     }
 
-    /// How another user's object differs, at the time `at`, from the closest of the objects that `plan` was about to
-    /// create. An empty list means that it is indistinguishable. Without `plan`, the creates of all plans count.
+    /// How another user's object differs, at the time `at`, from the closest of the objects that
+    /// `plan` was about to create. An empty list means that it is indistinguishable. Without
+    /// `plan`, the creates of all plans count.
     pub(crate) fn differences(
         &self,
         object: &Provenance,

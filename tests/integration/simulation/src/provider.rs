@@ -1,5 +1,5 @@
-//! A provider for the simulated cloud. Planning returns at once, and every call that reaches the cloud waits for the
-//! scheduler.
+//! A provider for the simulated cloud. Planning returns at once, and every call that reaches the
+//! cloud waits for the scheduler.
 
 use crate::breakage::Breakage;
 use crate::process_id::ProcessId;
@@ -135,7 +135,8 @@ fn text(object: &Value, name: &str) -> Option<String> {
     object.attribute(name)?.as_str().map(str::to_owned)
 }
 
-/// Converts a resource's value to the attributes of a simulated object. Unknown attributes are left out.
+/// Converts a resource's value to the attributes of a simulated object. Unknown attributes are left
+/// out.
 pub(crate) fn facts(object: &Value) -> Option<Facts> {
     (!object.is_null()).then(|| Facts {
         id: text(object, "id").unwrap_or_default(),

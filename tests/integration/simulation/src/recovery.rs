@@ -1,4 +1,5 @@
-//! The end of a simulation, in which processes without faults bring the estate back to a clean state.
+//! The end of a simulation, in which processes without faults bring the estate back to a clean
+//! state.
 
 use crate::configuration::Configuration;
 use crate::dice::Dice;
@@ -14,8 +15,8 @@ use language::files::Memory;
 const ROUNDS: usize = 12;
 
 impl Scene {
-    /// Waits until all leases have expired. Then resolves strays and doubts, plans and applies, until nothing is left
-    /// to do.
+    /// Waits until all leases have expired. Then resolves strays and doubts, plans and applies,
+    /// until nothing is left to do.
     pub(crate) async fn recover(&self, configuration: &Configuration, dice: &mut Dice) {
         let terms = &self.process_config.terms;
         let all = terms.lease + terms.margin + 4 * terms.skew + 60;
@@ -38,8 +39,8 @@ impl Scene {
         self.violated(format!("ClaimedForever: the estate does not come in order: {last_plan}"));
     }
 
-    /// Resumes the unfinished applies that no other run has taken over. Returns whether a transaction ended or a claim
-    /// remains.
+    /// Resumes the unfinished applies that no other run has taken over. Returns whether a
+    /// transaction ended or a claim remains.
     async fn resume_unfinished(&self, round: usize, dice: &mut Dice) -> bool {
         let under_way = |reading: EstateReading| {
             reading.header.map(|header| header.under_way).unwrap_or_default()

@@ -10,9 +10,11 @@ use tokio::sync::oneshot;
 pub enum Kind {
     /// Changes nothing.
     Read,
-    /// A conditional write to the store. It may be delayed or repeated, and its condition is checked when it arrives.
+    /// A conditional write to the store. It may be delayed or repeated, and its condition is
+    /// checked when it arrives.
     Write,
-    /// A provider call that changes a remote object. It takes effect within [`World::longest_call`], or never.
+    /// A provider call that changes a remote object. It takes effect within
+    /// [`World::longest_call`], or never.
     Call,
 }
 
@@ -58,8 +60,8 @@ pub(crate) trait Exchange: Send {
     fn lose(&mut self);
 }
 
-/// An `Exchange` made of closures. `perform` has the effect, `answer` builds the response, and `lost` is returned if
-/// the response is lost.
+/// An `Exchange` made of closures. `perform` has the effect, `answer` builds the response, and
+/// `lost` is returned if the response is lost.
 pub(crate) struct Typed<E, T, P, A> {
     perform: P,
     answer: Option<A>,

@@ -1,5 +1,5 @@
-//! The workload of one simulation. Teams plan and apply concurrently on one estate, dead applies are resumed or taken
-//! over, and an operator resolves strays and doubts.
+//! The workload of one simulation. Teams plan and apply concurrently on one estate, dead applies
+//! are resumed or taken over, and an operator resolves strays and doubts.
 
 mod interrupts;
 
@@ -53,8 +53,8 @@ pub(crate) struct Scene {
     pub(crate) scheduler: Scheduler,
     pub(crate) process_config: ProcessConfig,
     focus: Focus,
-    /// Whether every result that a provider returns to a surviving process must end up in a record. That holds if the
-    /// stores lose nothing and no process is stopped.
+    /// Whether every result that a provider returns to a surviving process must end up in a record.
+    /// That holds if the stores lose nothing and no process is stopped.
     pub(crate) answers_are_recorded: bool,
     plans: Arc<Mutex<Vec<MadePlan>>>,
     violations: Arc<Mutex<Vec<String>>>,
@@ -338,8 +338,8 @@ impl Scene {
         }
     }
 
-    /// Runs one team. It plans, waits for approval, applies in as many invocations as it takes, and may then make
-    /// another change.
+    /// Runs one team. It plans, waits for approval, applies in as many invocations as it takes, and
+    /// may then make another change.
     async fn team(self, mut configuration: Configuration, mut dice: Dice) {
         for _ in 0..self.focus.rounds() {
             self.pause(&mut dice, self.focus.pause(seconds(40))).await;

@@ -1,5 +1,5 @@
-//! The scheduler. Every request to the store or a provider, and every sleep, waits for it. When all tasks are blocked,
-//! it lets one proceed, chosen by the seed. Simulated time advances only here.
+//! The scheduler. Every request to the store or a provider, and every sleep, waits for it. When all
+//! tasks are blocked, it lets one proceed, chosen by the seed. Simulated time advances only here.
 
 use crate::dice::Dice;
 use crate::faults::Faults;
@@ -113,8 +113,9 @@ impl Scheduler {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Sends a request and waits for its response. `perform` has the effect when the scheduler picks the request, and
-    /// may run twice. `answer` builds the response from its result. `lost` is returned if no response arrives.
+    /// Sends a request and waits for its response. `perform` has the effect when the scheduler
+    /// picks the request, and may run twice. `answer` builds the response from its result. `lost`
+    /// is returned if no response arrives.
     pub async fn ask<E: Send + 'static, T: Send + 'static>(
         &self,
         process: ProcessId,
@@ -246,7 +247,8 @@ impl Scheduler {
         ended
     }
 
-    /// Asks a process's provider to cancel its calls. Most of those that are only slow then respond soon.
+    /// Asks a process's provider to cancel its calls. Most of those that are only slow then respond
+    /// soon.
     pub fn hurry(&self, process: ProcessId) {
         let mut inner = self.lock();
         let now = inner.world.now;
@@ -293,7 +295,8 @@ impl Scheduler {
         }
     }
 
-    /// The stamps of the results that were returned to processes which were not killed and did not abandon their calls.
+    /// The stamps of the results that were returned to processes which were not killed and did not
+    /// abandon their calls.
     #[must_use]
     pub fn results_of_survivors(&self) -> Vec<String> {
         let inner = self.lock();
@@ -366,7 +369,8 @@ impl Inner {
         let sleepers = self.sleepers.iter().enumerate();
         let sleepers = sleepers
             .filter(|(_, sleeper)| sleeper.until <= now && !self.is_frozen(sleeper.process));
-        // Sort for determinism: the order in which a process's tasks send requests depends on its hash maps.
+        // Sort for determinism: the order in which a process's tasks send requests depends on its
+        // hash maps.
         let mut requests: Vec<(usize, &Request)> = requests.collect();
         requests.sort_by(|(_, one), (_, other)| {
             (one.process, &one.what, one.not_before).cmp(&(
@@ -527,7 +531,8 @@ impl Inner {
         }
     }
 
-    /// Randomly kills or suspends a process, or changes an object by hand. Returns whether a process was killed.
+    /// Randomly kills or suspends a process, or changes an object by hand. Returns whether a
+    /// process was killed.
     fn inject_faults(&mut self) -> bool {
         let Faults { killed, suspended, by_hand, .. } = self.faults;
         let doomed = self.doomed.take();

@@ -82,7 +82,8 @@ impl Simulation {
             world.vary_named_type(self.breakage);
         }
         let bulk_read = if dice.happens(500) { BulkRead::WithList } else { BulkRead::OneByOne };
-        // Vary the estimate of calls: too short, about right, or unset so that the estate has to learn it.
+        // Vary the estimate of calls: too short, about right, or unset so that the estate has to
+        // learn it.
         let setting = [Some(0), Some(6), None][(self.seed % 3) as usize];
         let is_slow = world.things.ownership.named_type.is_slow
             && self.breakage != Some(Breakage::AdoptSlowTypes);

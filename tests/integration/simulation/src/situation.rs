@@ -1,4 +1,5 @@
-//! Situations that some seeds must reach, so that the invariants about ownership are not vacuously true.
+//! Situations that some seeds must reach, so that the invariants about ownership are not vacuously
+//! true.
 
 use crate::ownership::Difference;
 
@@ -23,8 +24,8 @@ pub enum Situation {
     ChangedAfterPersonAdopted,
     /// A create was marked as in doubt while its own object had the name.
     DoubtWithOwnCandidate,
-    /// A create was marked as in doubt while another user's object had the name, and differed from the planned one only
-    /// in this way.
+    /// A create was marked as in doubt while another user's object had the name, and differed from
+    /// the planned one only in this way.
     DoubtWithForeignCandidate(Difference),
 }
 

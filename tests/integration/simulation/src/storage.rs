@@ -17,8 +17,8 @@ pub struct Storage {
     pub history: Vec<Written>,
     /// Whether a version is a hash of the content, like an `ETag`. Otherwise it is a counter.
     by_content: bool,
-    /// Set by a write that records the start of a provider call. The scheduler reads it to inject a fault at that
-    /// moment.
+    /// Set by a write that records the start of a provider call. The scheduler reads it to inject a
+    /// fault at that moment.
     pub announced: bool,
     breakage: Option<Breakage>,
 }

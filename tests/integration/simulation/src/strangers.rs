@@ -42,7 +42,8 @@ impl Strangers {
         }
     }
 
-    /// An apply is about to create this object. Somebody may take its name during the call, or after it.
+    /// An apply is about to create this object. Somebody may take its name during the call, or
+    /// after it.
     pub(crate) fn around_create(&mut self, planned: &Facts, now: Duration) {
         if self.active && self.dice.happens(600) {
             let delay = match self.dice.below(5) {
@@ -52,8 +53,8 @@ impl Strangers {
             };
             self.schedule(planned, now + delay);
         }
-        // Another user cleans up after an interrupted apply and creates an identical object. Only its creation time
-        // differs.
+        // Another user cleans up after an interrupted apply and creates an identical object. Only
+        // its creation time differs.
         if self.active && self.dice.happens(500) {
             let at = now + Duration::from_mins(11) + self.dice.time(Duration::from_mins(10));
             self.add(Visit { at, facts: planned.clone(), recreates: true });

@@ -1,4 +1,5 @@
-//! The simulated cloud: the remote objects ("things") that the provider creates, updates and deletes.
+//! The simulated cloud: the remote objects ("things") that the provider creates, updates and
+//! deletes.
 
 use crate::ownership::Ownership;
 use crate::situation::Situation;
@@ -182,7 +183,8 @@ impl Things {
         let id = self.add(Thing { ty, facts, unfinished, made_by, token }, now).id;
         if let Some(plan) = change.plan {
             let key = (plan, planned.label.clone());
-            // An object that was deleted by hand looks as if it was never created, so creating it again is allowed.
+            // An object that was deleted by hand looks as if it was never created, so creating it
+            // again is allowed.
             let before = self.created.insert(key, id.clone());
             if let Some(before) = before.filter(|id| !self.deleted_by_hand.contains(id)) {
                 self.violated(format!(
@@ -274,7 +276,8 @@ impl Things {
         Outcome { id: None, refused: None }
     }
 
-    /// Checks that a plan neither changes nor refers to an object that it created before that object is ready.
+    /// Checks that a plan neither changes nor refers to an object that it created before that
+    /// object is ready.
     pub fn check_ready(&mut self, change: &Change, now: Duration) {
         let Some(planned) = &change.planned else { return };
         for id in planned.link.iter().chain(change.prior.as_ref().map(|prior| &prior.id)) {
@@ -292,7 +295,8 @@ impl Things {
         }
     }
 
-    /// Checks that the caller's prior state includes the last change that any provider made to the object.
+    /// Checks that the caller's prior state includes the last change that any provider made to the
+    /// object.
     fn check_state(&mut self, change: &Change, prior: &Facts, stamp: &str, what: &str) {
         if prior.stamp != stamp {
             let plan = change.plan;

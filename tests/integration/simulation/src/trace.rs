@@ -3,7 +3,8 @@
 use std::fmt::{self, Write};
 use std::time::Duration;
 
-/// A log of events. Every line goes into the fingerprint, but the lines themselves are kept only on request.
+/// A log of events. Every line goes into the fingerprint, but the lines themselves are kept only on
+/// request.
 #[derive(Debug, Default)]
 pub struct Trace {
     lines: Option<Vec<String>>,

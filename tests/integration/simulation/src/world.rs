@@ -39,7 +39,8 @@ pub struct World {
     call_slow: u32,
 }
 
-/// The stop requests and the deadline of one process, which its simulated user and its provider share.
+/// The stop requests and the deadline of one process, which its simulated user and its provider
+/// share.
 #[derive(Default)]
 pub(crate) struct Invocation {
     pub(crate) create_sent: Arc<Notify>,
@@ -109,7 +110,8 @@ impl World {
     /// Performs a provider call, which may randomly be slow or fail.
     pub fn change(&mut self, change: &Change, sent: Duration) -> Outcome {
         let extent = match () {
-            // Only if the object can be looked up by name. Otherwise it would be lost, as it is in Terraform.
+            // Only if the object can be looked up by name. Otherwise it would be lost, as it is in
+            // Terraform.
             () if change.has_key && self.dice.happens(self.call_fails_without_id) => {
                 Extent::WithoutId
             }

@@ -1,7 +1,7 @@
 //! `action "test_act"`: logs its invocation, sends `messages` as progress, and takes `slow_ms`.
 //!
-//! `fail_on` makes `plan` or `invoke` fail. `defer` defers its plan if the client allows that. `die` ends the process
-//! during the invocation.
+//! `fail_on` makes `plan` or `invoke` fail. `defer` defers its plan if the client allows that.
+//! `die` ends the process during the invocation.
 
 use crate::schemas::{attributes, plain};
 use std::sync::Arc;

@@ -1,5 +1,6 @@
-//! Features of a cloud provider, offered only if `TEST_PROVIDER_CLOUD` is set: arguments that select an account, data
-//! sources with side effects, and a log of the arguments that the provider receives.
+//! Features of a cloud provider, offered only if `TEST_PROVIDER_CLOUD` is set: arguments that
+//! select an account, data sources with side effects, and a log of the arguments that the provider
+//! receives.
 
 use crate::encoding::{decode, encode, internal};
 use crate::schemas::{attributes, plain};
@@ -14,8 +15,8 @@ use tonic::Status;
 use values::schema::{Attribute, Block, Schema};
 use values::{Type, Value};
 
-/// The name of the argument log in the provider's folder. Each line is a JSON object with `call`, `provider` and
-/// `arguments`.
+/// The name of the argument log in the provider's folder. Each line is a JSON object with `call`,
+/// `provider` and `arguments`.
 pub const RECEIVED: &str = "received.log";
 
 const ARCHIVE: &str = "archive_file";
@@ -43,8 +44,8 @@ pub(crate) fn data_sources() -> impl Iterator<Item = &'static str> {
     DATA_SOURCES.into_iter().chain(account().map(|_| CALLER)).filter(|_| is_enabled())
 }
 
-/// An `archive_file` is a copy of `source_file` at `output_path`. If `command` is set, a shell runs it, and `result` is
-/// its output. The other data sources only log their reads.
+/// An `archive_file` is a copy of `source_file` at `output_path`. If `command` is set, a shell runs
+/// it, and `result` is its output. The other data sources only log their reads.
 pub(crate) fn data_schema(ty: &str) -> Schema {
     let mut attributes = attributes([
         ("command", plain(Type::String).optional()),

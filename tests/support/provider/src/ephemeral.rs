@@ -1,5 +1,5 @@
-//! `ephemeral "test_token"`: logs when it is opened, renewed and closed. `renew_ms` requests a renewal that long after
-//! each open or renewal. `fail_on` names the call that fails.
+//! `ephemeral "test_token"`: logs when it is opened, renewed and closed. `renew_ms` requests a
+//! renewal that long after each open or renewal. `fail_on` names the call that fails.
 
 use crate::schemas::{attributes, plain};
 use serde::{Deserialize, Serialize};

@@ -1,5 +1,5 @@
-//! The provider's functions: `upper(text)`, `join_all(separator, parts...)`, `describe(value)` for any value, and
-//! `fail(text)`.
+//! The provider's functions: `upper(text)`, `join_all(separator, parts...)`, `describe(value)` for
+//! any value, and `fail(text)`.
 
 use providers::protocol::{from_dynamic_value, tfplugin6 as wire, to_dynamic_value};
 use std::collections::HashMap;

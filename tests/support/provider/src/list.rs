@@ -1,7 +1,8 @@
 //! `list "test_thing"`: the objects whose names begin with `prefix`, sorted by name.
 //!
-//! `fail_on` injects a fault: `validate` fails validation, `list` fails after the first result, `warn` adds a warning
-//! to the first result, `identity` omits the identities, and `object` omits the objects although they were requested.
+//! `fail_on` injects a fault: `validate` fails validation, `list` fails after the first result,
+//! `warn` adds a warning to the first result, `identity` omits the identities, and `object` omits
+//! the objects although they were requested.
 
 use crate::encoding::{encode, encode_identity, error, internal, path_to_wire};
 use crate::schemas::{attributes, plain};

@@ -1,5 +1,5 @@
-//! The test provider's executable. With the argument `__watchdog`, it acts as the watchdog for tests that start
-//! plugins.
+//! The test provider's executable. With the argument `__watchdog`, it acts as the watchdog for
+//! tests that start plugins.
 
 use std::process::ExitCode;
 

@@ -21,8 +21,8 @@ fn item() -> std::collections::BTreeMap<Arc<str>, Attribute> {
     ])
 }
 
-/// Has the blocks `single`, `group`, `list`, `set` and `map`, and nested attributes with the same names plus
-/// `_attribute`. Each nested object has `value` and `computed`.
+/// Has the blocks `single`, `group`, `list`, `set` and `map`, and nested attributes with the same
+/// names plus `_attribute`. Each nested object has `value` and `computed`.
 pub(crate) fn schema() -> Schema {
     let kinds = [
         ("single", Nesting::Single),

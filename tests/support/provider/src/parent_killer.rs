@@ -4,7 +4,8 @@ use crate::world::World;
 use rustix::process::{Signal, getppid, kill_process};
 use std::io;
 
-/// Kills the parent once the call log has this many finished calls, counting those of other processes.
+/// Kills the parent once the call log has this many finished calls, counting those of other
+/// processes.
 #[derive(Clone)]
 pub(crate) struct ParentKiller {
     after: usize,
@@ -17,8 +18,8 @@ impl ParentKiller {
         Some(ParentKiller { after })
     }
 
-    /// Called after a call has ended and before its response is sent. If it kills the parent, it never returns, so that
-    /// no response arrives. The watchdog then has to end this process.
+    /// Called after a call has ended and before its response is sent. If it kills the parent, it
+    /// never returns, so that no response arrives. The watchdog then has to end this process.
     pub(crate) fn consider(&self, world: &World) -> io::Result<()> {
         let ended = world.calls()?.iter().filter(|call| call.phase != "started").count();
         if ended < self.after {

@@ -1,5 +1,5 @@
-//! Request tokens, which make creates idempotent. They are supported only if `TEST_PROVIDER_REQUEST_TOKENS` is set, so
-//! that tests can cover providers with and without them.
+//! Request tokens, which make creates idempotent. They are supported only if
+//! `TEST_PROVIDER_REQUEST_TOKENS` is set, so that tests can cover providers with and without them.
 
 use crate::schemas::{attributes, plain};
 use std::sync::Arc;

@@ -17,14 +17,15 @@ pub(crate) const TYPE: &str = "test_thing";
 /// The schema, at version 1. In version 0, `name` was called `label`.
 ///
 /// - `kind` forces replacement. The provider chooses `zone` if it is not set.
-/// - `token` makes creates idempotent: a second create with the same token returns the first one's object.
-/// - `slow_ms` delays the response of creates and updates after the object is written. With `stubborn`, a stop request
-///   does not end the delay.
-/// - `ripe_ms` makes an object ready only that long after its creation. Until then it has no tags. A create waits for
-///   that, and returns the incomplete object if it is asked to stop.
-/// - `fail_on` names the call that fails: `create`, `update`, `delete` or `read`. With `partial`, a create or update
-///   fails after it has written the object, and returns it. With `response`, a create makes the object, fails, and does
-///   not return it.
+/// - `token` makes creates idempotent: a second create with the same token returns the first one's
+///   object.
+/// - `slow_ms` delays the response of creates and updates after the object is written. With
+///   `stubborn`, a stop request does not end the delay.
+/// - `ripe_ms` makes an object ready only that long after its creation. Until then it has no tags.
+///   A create waits for that, and returns the incomplete object if it is asked to stop.
+/// - `fail_on` names the call that fails: `create`, `update`, `delete` or `read`. With `partial`, a
+///   create or update fails after it has written the object, and returns it. With `response`, a
+///   create makes the object, fails, and does not return it.
 pub(crate) fn schema() -> Schema {
     let mut attributes = attributes([
         ("id", plain(Type::String).computed()),
@@ -49,7 +50,8 @@ pub(crate) fn schema() -> Schema {
     Schema { version: 1, block: Block { attributes, ..Block::default() } }
 }
 
-/// The identity attribute: the generated `id`, or the configured `name` if `TEST_PROVIDER_NAME_IDENTITY` is set.
+/// The identity attribute: the generated `id`, or the configured `name` if
+/// `TEST_PROVIDER_NAME_IDENTITY` is set.
 pub(crate) fn identifying() -> &'static str {
     match std::env::var_os("TEST_PROVIDER_NAME_IDENTITY") {
         Some(_) => "name",
@@ -215,7 +217,8 @@ pub(crate) async fn create(
     settle(world, &object, "create", stop).await
 }
 
-/// If `TEST_PROVIDER_CANNOT_READ_KIND` is set, simulates a provider that cannot read `kind`, and takes it from `known`.
+/// If `TEST_PROVIDER_CANNOT_READ_KIND` is set, simulates a provider that cannot read `kind`, and
+/// takes it from `known`.
 pub(crate) fn as_readable(object: &Value, known: Option<&Value>) -> Value {
     let kind = known.and_then(|known| known.attribute("kind"));
     match std::env::var_os("TEST_PROVIDER_CANNOT_READ_KIND") {
@@ -311,8 +314,8 @@ pub(crate) fn upgrade(version: i64, json: &[u8], ty: &Type) -> Result<Value, Str
     values::json::from_json(&json, ty).map_err(|e| e.to_string())
 }
 
-/// `data "test_thing"`: finds an object by its name. `{now}` in the value of a tag becomes the time of the read in
-/// nanoseconds, and `{second}` in seconds.
+/// `data "test_thing"`: finds an object by its name. `{now}` in the value of a tag becomes the time
+/// of the read in nanoseconds, and `{second}` in seconds.
 pub(crate) fn data_schema() -> Schema {
     let attributes = attributes([
         ("name", plain(Type::String).required()),

@@ -1,12 +1,14 @@
-//! `test_unruly`: a resource without a remote object, whose provider violates the protocol rule that `breaks` names.
+//! `test_unruly`: a resource without a remote object, whose provider violates the protocol rule
+//! that `breaks` names.
 //!
 //! - `legacy` makes it declare the legacy type system, as the legacy SDK does.
 //!   With `apply_empty`, a create returns `""` for a null `value`, and later plans keep that.
-//! - `needs` names a file. While that is missing, reads and plans are deferred, even if the client does not allow that.
-//!   The plan is also deferred if the name is unknown.
-//! - `handed` holds the private data that its last change received. Every call appends a letter to the private data.
-//!   With `delete_tells`, a delete fails and shows the data in its error.
-//! - Its identity is `id`, which was `name` in version 0. If `identified` is set, a call without the identity fails.
+//! - `needs` names a file. While that is missing, reads and plans are deferred, even if the client
+//!   does not allow that. The plan is also deferred if the name is unknown.
+//! - `handed` holds the private data that its last change received. Every call appends a letter to
+//!   the private data. With `delete_tells`, a delete fails and shows the data in its error.
+//! - Its identity is `id`, which was `name` in version 0. If `identified` is set, a call without
+//!   the identity fails.
 
 use crate::encoding::{decode, encode, error, internal, path_to_wire};
 use crate::schemas::{attributes, plain};
@@ -43,7 +45,8 @@ pub(crate) fn schema() -> Schema {
     Schema { version: 0, block }
 }
 
-/// The rule that `breaks` selects for this call. For example, `plan_null` selects `null` in the call `plan`.
+/// The rule that `breaks` selects for this call. For example, `plan_null` selects `null` in the
+/// call `plan`.
 fn broken(object: &Value, call: &str) -> String {
     let rule = text(object, "breaks").unwrap_or_default();
     rule.strip_prefix(call).unwrap_or_default().trim_start_matches('_').to_owned()

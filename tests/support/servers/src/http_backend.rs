@@ -11,7 +11,8 @@ struct Content {
     lock: Option<Bytes>,
 }
 
-/// Serves the state, `LOCK` and `UNLOCK` at one address. While there is a lock, a write must name its id.
+/// Serves the state, `LOCK` and `UNLOCK` at one address. While there is a lock, a write must name
+/// its id.
 pub struct HttpBackend {
     address: String,
     content: Arc<Mutex<Content>>,

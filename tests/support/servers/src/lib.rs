@@ -1,8 +1,8 @@
-//! In-process test servers. They enforce conditions, versions, names and sizes like the real services, and inject
-//! faults on demand.
+//! In-process test servers. They enforce conditions, versions, names and sizes like the real
+//! services, and inject faults on demand.
 //!
-//! Each request is atomic. A server listens on a free loopback port until the process ends, and does not depend on its
-//! client's async runtime.
+//! Each request is atomic. A server listens on a free loopback port until the process ends, and
+//! does not depend on its client's async runtime.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 #![expect(clippy::unwrap_used, reason = "what a test cannot do without may panic")]

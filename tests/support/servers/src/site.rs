@@ -1,4 +1,5 @@
-//! A web server whose pages a test sets. It uses HTTPS with a self-signed certificate, or plain HTTP.
+//! A web server whose pages a test sets. It uses HTTPS with a self-signed certificate, or plain
+//! HTTP.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -131,8 +132,8 @@ impl Site {
     pub fn certificate(&self) -> &str {
         &self.certificate
     }
-    /// Sets the response for a path. A path without a query matches any query. A path that ends with a slash also
-    /// matches everything below it that has no page of its own.
+    /// Sets the response for a path. A path without a query matches any query. A path that ends
+    /// with a slash also matches everything below it that has no page of its own.
     pub fn put(&self, path: impl Into<String>, page: Page) {
         self.state().pages.insert(path.into(), page);
     }

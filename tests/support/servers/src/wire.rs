@@ -108,8 +108,8 @@ impl Display for Cut {
 
 impl std::error::Error for Cut {}
 
-/// The first part of a body. It hides its length, because the HTTP library would refuse a `Content-Length` that does
-/// not match.
+/// The first part of a body. It hides its length, because the HTTP library would refuse a
+/// `Content-Length` that does not match.
 struct Beginning {
     part: Option<Bytes>,
     /// Whether the server has had a chance to flush that part.

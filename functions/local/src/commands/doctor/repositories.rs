@@ -167,9 +167,9 @@ async fn check_token(
             );
         }
     }
-    // Hosts check the permission before they look for the commit, so this request changes nothing. For a commit that does not
-    // exist, GitHub returns 422, and the other hosts report it as absent. GitHub's 404 means that
-    // the token's user may not push.
+    // Hosts check the permission before they look for the commit, so this request changes nothing.
+    // For a commit that does not exist, GitHub returns 422, and the other hosts report it as
+    // absent. GitHub's 404 means that the token's user may not push.
     let missing = Commit { sha: NO_COMMIT.to_owned(), ..head };
     let sent = host.set_status(&missing, "plumbline/doctor", CommitState::Success, "Check", None);
     match sent.await.as_ref().map_err(|error| (error, error.kind, kind)) {

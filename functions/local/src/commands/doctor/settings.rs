@@ -1,4 +1,5 @@
-//! Checks that `plumb.toml` and `deployment.toml` agree, that policies can run, and that someone can approve.
+//! Checks that `plumb.toml` and `deployment.toml` agree, that policies can run, and that someone
+//! can approve.
 
 use super::findings::{Area, Findings, Outcome};
 use super::target::Target;

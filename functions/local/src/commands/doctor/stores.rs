@@ -1,4 +1,5 @@
-//! Checks the contract of the record store, and that no estate's state is left behind on this machine.
+//! Checks the contract of the record store, and that no estate's state is left behind on this
+//! machine.
 
 use super::findings::{Area, Findings, Outcome};
 use super::target::Target;

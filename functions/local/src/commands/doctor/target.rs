@@ -58,7 +58,8 @@ struct Resources {
 }
 
 impl Target {
-    /// `None`, with a failed finding, if the settings cannot be read: nothing else can be checked without them.
+    /// `None`, with a failed finding, if the settings cannot be read: nothing else can be checked
+    /// without them.
     pub(super) async fn open(
         session: &Session,
         flags: &Flags,

@@ -1,4 +1,5 @@
-//! Checks the estate of the working directory: refreshes it, plans it, and classifies the differences.
+//! Checks the estate of the working directory: refreshes it, plans it, and classifies the
+//! differences.
 
 use crate::commands::no_configuration;
 use crate::commands::operation::interrupted;
@@ -133,7 +134,8 @@ async fn plan(session: &Session) -> Result<(PlanOutcome, Vec<Suspect>), Failure>
         options: PlanOptions::default(),
         new_estate: estate.new_estate,
         expiry: session.project()?.project.plans.expiry.0,
-        // Update the refresh index, so that later plans with `-refresh=changed` do not skip the drift found here.
+        // Update the refresh index, so that later plans with `-refresh=changed` do not skip the
+        // drift found here.
         refresh: RefreshSettings { scope: RefreshScope::All, access: IndexAccess::ReadWrite },
         suspected_drift: SuspectedDrift::default(),
     };

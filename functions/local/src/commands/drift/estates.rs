@@ -1,4 +1,5 @@
-//! Checks the estates of a project. Each gets a process of its own, because providers run in the process's working directory.
+//! Checks the estates of a project. Each gets a process of its own, because providers run in the
+//! process's working directory.
 
 use super::check::Checked;
 use super::target::{Target, output_of};
@@ -11,7 +12,8 @@ use crate::reporter::to_stderr;
 use crate::session::Session;
 use project_settings::workspace::estate_of;
 
-/// Checks the estate that `-estate` names, or else all of `plumb.toml`, or else the working directory.
+/// Checks the estate that `-estate` names, or else all of `plumb.toml`, or else the working
+/// directory.
 pub(super) async fn check(session: &Session) -> Result<Vec<Checked>, Failure> {
     let (root, project) = project::locate(session.directory.origin(), &session.environment)?;
     let selected = session.names_estate().then(|| session.deployed_estate()).transpose()?;

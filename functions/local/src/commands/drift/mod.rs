@@ -1,4 +1,5 @@
-//! `plumb drift`: the report of a deployment, or a check of this project's estates from this machine.
+//! `plumb drift`: the report of a deployment, or a check of this project's estates from this
+//! machine.
 
 mod check;
 mod estates;

@@ -35,7 +35,8 @@ pub(super) fn program(session: &Session, directory: &Path, estate: Option<&str>)
     format!("{COMMAND}{}{}", chdir.unwrap_or_default(), estate.unwrap_or_default())
 }
 
-/// Runs a command of this program in an estate. Returns its standard output if it succeeds. Its errors go to standard error.
+/// Runs a command of this program in an estate. Returns its standard output if it succeeds. Its
+/// errors go to standard error.
 pub(super) async fn output_of(
     session: &Session,
     target: &Target,

@@ -35,7 +35,8 @@ pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment
         Ok(flags) if flags.value(child::STEP).is_some() => {
             super::run_in_session(invocation, environment, child::run).await
         }
-        // The working directory may be an estate's, so this session must not update what `init` has saved there.
+        // The working directory may be an estate's, so this session must not update what `init` has
+        // saved there.
         Ok(flags) if flags.switch("all", false) => match super::begin(invocation, environment) {
             Ok((session, flags)) => {
                 let result = Box::pin(migrate_all(&session, invocation, &flags)).await;
@@ -109,7 +110,8 @@ fn deployment_of_units(root: &Path, project: &Project) -> Result<Option<Deployme
     Deployment::parse(&text).map(Some).map_err(|error| invalid(error.to_string()))
 }
 
-/// Checks the contract of the project's store, so that what it lacks is reported once and not for each estate.
+/// Checks the contract of the project's store, so that what it lacks is reported once and not for
+/// each estate.
 async fn require_usable_store(
     session: &Session,
     root: &Path,

@@ -1,4 +1,5 @@
-//! Renews the OIDC token of a GitHub Actions job. It expires after minutes, and a command may follow a run for hours.
+//! Renews the OIDC token of a GitHub Actions job. It expires after minutes, and a command may
+//! follow a run for hours.
 
 use crate::environment::ProcessEnvironment;
 use async_trait::async_trait;
@@ -58,7 +59,8 @@ struct Renewing {
     token: Mutex<Option<Token>>,
 }
 
-/// Makes `https` replace `token` before it expires, if this is a job that can ask for another. Otherwise returns `https` itself.
+/// Makes `https` replace `token` before it expires, if this is a job that can ask for another.
+/// Otherwise returns `https` itself.
 pub(super) fn renewing(
     https: Arc<dyn Https>,
     token: &str,
@@ -83,7 +85,8 @@ impl Renewing {
         if let Some(old) = token.as_ref().filter(|old| left(old) < RENEW_WITHIN) {
             match self.request_token().await {
                 Ok(new) => {
-                    // A token from another issuer must not turn into the job's, which is another principal.
+                    // A token from another issuer must not turn into the job's, which is another
+                    // principal.
                     let is_same =
                         new.claims.iss == old.claims.iss && new.claims.sub == old.claims.sub;
                     *token = is_same.then_some(new);

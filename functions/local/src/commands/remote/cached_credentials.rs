@@ -1,4 +1,5 @@
-//! Keeps AWS credentials until they expire. Otherwise each poll of a run would call SSO or STS, or start a `credential_process`.
+//! Keeps AWS credentials until they expire. Otherwise each poll of a run would call SSO or STS, or
+//! start a `credential_process`.
 
 use aws_config::SdkConfig;
 use aws_credential_types::Credentials;

@@ -34,7 +34,8 @@ pub(super) fn estate_query(session: &Session) -> Result<String, Failure> {
     }
 }
 
-/// The argument of `submit` as a full hash. A branch or tag stays a name, because the clone may be behind its host.
+/// The argument of `submit` as a full hash. A branch or tag stays a name, because the clone may be
+/// behind its host.
 pub(super) async fn submitted_revision(
     session: &Session,
     flags: &Flags,

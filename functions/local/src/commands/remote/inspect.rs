@@ -74,7 +74,8 @@ fn outputs(found: &EstateOutputs) -> String {
     lines.collect()
 }
 
-/// The part of `EstateResources` that is printed. Its statuses are text, because a newer deployment may have more.
+/// The part of `EstateResources` that is printed. Its statuses are text, because a newer deployment
+/// may have more.
 #[derive(Deserialize)]
 struct Resources {
     run: Option<String>,

@@ -90,7 +90,8 @@ pub(super) async fn follow(
     }
 }
 
-/// Gets a run with its whole text. If a long text has only changed near its end, the rest is taken from `shown`.
+/// Gets a run with its whole text. If a long text has only changed near its end, the rest is taken
+/// from `shown`.
 async fn read_again(api: &RemoteApi, path: &str, shown: &str) -> Result<Value, RemoteApiError> {
     let (kept, overlap) =
         shown.split_at(shown.floor_char_boundary(shown.len().saturating_sub(OVERLAP)));

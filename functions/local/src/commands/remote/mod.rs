@@ -1,4 +1,5 @@
-//! The commands that call a deployment's API: `submit`, `logs`, `inspect`, `approve`, `reject`, `cancel`, `stop`, `retry`, `rollout`, `drift`, and those with `-remote`.
+//! The commands that call a deployment's API: `submit`, `logs`, `inspect`, `approve`, `reject`,
+//! `cancel`, `stop`, `retry`, `rollout`, `drift`, and those with `-remote`.
 
 mod actions_token;
 mod apply;
@@ -260,7 +261,8 @@ fn estate(session: &Session) -> Result<EstateName, Failure> {
     })
 }
 
-/// The deployment that flags or the environment name, or else the `plumb serve` that is running for this repository.
+/// The deployment that flags or the environment name, or else the `plumb serve` that is running for
+/// this repository.
 pub(super) async fn api(session: &Session, flags: &Flags) -> Result<RemoteApi, Failure> {
     let environment = &session.environment;
     let local = LocalServer::find(session);

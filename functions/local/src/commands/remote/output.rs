@@ -21,7 +21,8 @@ fn incompatible(problem: impl std::fmt::Display) -> Failure {
     Failure::error("Incompatible deployment version", detail)
 }
 
-/// Prints a response as text. With `-json` it is printed as it came, so that the fields of a newer deployment are kept.
+/// Prints a response as text. With `-json` it is printed as it came, so that the fields of a newer
+/// deployment are kept.
 pub(super) fn show<T: DeserializeOwned>(
     session: &Session,
     flags: &Flags,

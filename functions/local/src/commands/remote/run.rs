@@ -57,8 +57,8 @@ impl RemoteRun {
         }
     }
 
-    /// A commit can mean the run in its rollout, its newest run or an unfinished one, so these must be the same. A rollout lacks
-    /// submitted previews and runs with options.
+    /// A commit can mean the run in its rollout, its newest run or an unfinished one, so these must
+    /// be the same. A rollout lacks submitted previews and runs with options.
     async fn of_commit(
         session: &Session,
         api: &RemoteApi,
@@ -96,7 +96,8 @@ impl RemoteRun {
         }
     }
 
-    /// The run in the estate that `-estate` names, or else in the estate that has it. That takes one request.
+    /// The run in the estate that `-estate` names, or else in the estate that has it. That takes
+    /// one request.
     async fn with_id(session: &Session, api: &RemoteApi, id: String) -> Result<RemoteRun, Failure> {
         // Other characters would need escaping in a URL.
         if !id.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte)) {

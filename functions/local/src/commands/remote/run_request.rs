@@ -86,7 +86,8 @@ fn run_body(flags: &Flags, estate: &str, revision: Option<&str>) -> Result<Value
     Ok(body)
 }
 
-/// The run's options. Those that are not set are left out, because an older deployment refuses fields that it does not know.
+/// The run's options. Those that are not set are left out, because an older deployment refuses
+/// fields that it does not know.
 fn options(flags: &Flags) -> Result<Map<String, Value>, UsageError> {
     let mut options = Map::new();
     for switch in ["destroy", "refresh-only", "new-estate", "at-applied-commit"] {

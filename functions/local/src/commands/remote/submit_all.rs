@@ -1,7 +1,7 @@
 //! `plumb submit -all`: starts a run for each estate.
 //!
-//! A deployment orders only the runs that it knows of. With `-apply`, an estate is therefore submitted once the runs of its
-//! upstream estates have taken their place in the order.
+//! A deployment orders only the runs that it knows of. With `-apply`, an estate is therefore
+//! submitted once the runs of its upstream estates have taken their place in the order.
 
 use super::commit::submitted_revision;
 use super::logs::follow;
@@ -24,7 +24,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use values::quote::percent_encoded;
 
-/// The flags that work with `-all`. The others name parts of one estate, or are too dangerous for all at once.
+/// The flags that work with `-all`. The others name parts of one estate, or are too dangerous for
+/// all at once.
 const FLAGS: [&str; 8] =
     ["all", "apply", "author", "drift", "follow", "json", "no-color", "remote"];
 const SHORTEST_PAUSE: Duration = Duration::from_millis(200);
@@ -121,7 +122,8 @@ fn check_flags(session: &Session, flags: &Flags) -> Result<(), UsageError> {
     Err(UsageError::other("Invalid arguments for -all", detail))
 }
 
-/// The deployment's estates that have a repository. A deployment may serve other projects, so `plumb.toml` limits them.
+/// The deployment's estates that have a repository. A deployment may serve other projects, so
+/// `plumb.toml` limits them.
 fn of_project(mut estates: Vec<EstateView>, project: &Project) -> Result<Vec<EstateView>, Failure> {
     estates.retain(|estate| {
         estate.repository.is_some()
@@ -151,8 +153,8 @@ fn warn_of_missing(project: &Project, estates: &[EstateView]) {
     }
 }
 
-/// The dependencies that the deployment knows, the earlier stages, and the dependencies in `plumb.toml`, which the deployment has
-/// not seen before the first run.
+/// The dependencies that the deployment knows, the earlier stages, and the dependencies in
+/// `plumb.toml`, which the deployment has not seen before the first run.
 async fn upstream(
     api: &RemoteApi,
     project: &Project,

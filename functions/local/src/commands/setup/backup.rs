@@ -6,7 +6,8 @@ use crate::working_directory;
 use std::io::ErrorKind;
 use std::path::Path;
 
-/// Copies the file to an unused name, unless it is absent or already has the new text. Returns the message for the user.
+/// Copies the file to an unused name, unless it is absent or already has the new text. Returns the
+/// message for the user.
 pub(super) fn keep(root: &Path, path: &Path, new_text: &str) -> Result<Option<String>, Failure> {
     let old = match std::fs::read(path) {
         Ok(old) if old == new_text.as_bytes() => return Ok(None),

@@ -42,8 +42,8 @@ pub(super) fn with_same_state(estates: &BTreeMap<String, EstateSurvey>) -> Vec<V
     groups.filter(|names| names.len() > 1 && names.iter().all(is_known)).collect()
 }
 
-/// Matches each `terraform_remote_state` with the one estate that has its state, and each Terragrunt dependency with its unit. The
-/// notes explain the others.
+/// Matches each `terraform_remote_state` with the one estate that has its state, and each
+/// Terragrunt dependency with its unit. The notes explain the others.
 pub(super) fn find(estates: &BTreeMap<String, EstateSurvey>) -> (Dependencies, Notes) {
     add_to(Dependencies::new(), estates)
 }

@@ -70,7 +70,8 @@ impl Directory {
         }
     }
 
-    /// The known estates, as `plumb.toml` will define them. Those that it would refuse become guesses.
+    /// The known estates, as `plumb.toml` will define them. Those that it would refuse become
+    /// guesses.
     pub(super) fn define(&mut self) -> Vec<EstateTable> {
         let mut tables = Vec::new();
         let mut problems = BTreeMap::new();
@@ -103,7 +104,8 @@ impl Directory {
         text
     }
 
-    /// The tables of the estates with this doubt. Environments that differ only in their name share one.
+    /// The tables of the estates with this doubt. Environments that differ only in their name share
+    /// one.
     fn tables(
         &self,
         doubt: Option<Doubt>,

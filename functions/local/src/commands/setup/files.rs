@@ -141,7 +141,8 @@ pub(super) fn list(items: impl IntoIterator<Item = impl AsRef<str>>) -> String {
     format!("[{}]", items.join(", "))
 }
 
-/// An explanation. It starts with `##`, so that it stays a comment if the block around it is uncommented.
+/// An explanation. It starts with `##`, so that it stays a comment if the block around it is
+/// uncommented.
 pub(super) fn explanation(text: &str) -> String {
     let mut lines: Vec<String> = Vec::new();
     for word in text.split(|c: char| c == ' ' || c.is_control()).filter(|it| !it.is_empty()) {

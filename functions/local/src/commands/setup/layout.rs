@@ -87,7 +87,8 @@ pub(super) async fn new(
         return Err(Failure::error("No root modules found", detail.trim_end()));
     }
     let (mut directories, remarks) = directories(root, &listed, &found, backends.as_ref()).await;
-    // Backends and remote states depend on each estate's files, so the estates are defined before they are compared.
+    // Backends and remote states depend on each estate's files, so the estates are defined before
+    // they are compared.
     let tables = directories.iter_mut().flat_map(Directory::define);
     let mut estates: BTreeMap<String, EstateSurvey> =
         tables.map(|table| (table.name.clone(), EstateSurvey::read(root, &table, None))).collect();
@@ -186,8 +187,8 @@ fn block(module: &Module) -> BackendSettings {
     BackendSettings::of_storage(module.settings.storage.as_ref())
 }
 
-/// Turns estates that have the same state into guesses. If root modules share a backend, a workspace belongs to the only one that has a
-/// variable file for it.
+/// Turns estates that have the same state into guesses. If root modules share a backend, a
+/// workspace belongs to the only one that has a variable file for it.
 fn doubt_shared_states(
     directories: &mut [Directory],
     estates: &mut BTreeMap<String, EstateSurvey>,
@@ -236,7 +237,8 @@ fn summary_notes(directories: &[Directory], found: &Found, listed: &[&str]) -> V
     guesses.chain(others.map(|(start, paths)| format!("{start} {}.", first_few(&paths)))).collect()
 }
 
-/// The workspaces that have a state in a module's remote backend. `None` if the backend cannot list them, or has none.
+/// The workspaces that have a state in a module's remote backend. `None` if the backend cannot list
+/// them, or has none.
 async fn workspaces(
     backends: &BackendReader,
     backend: &BackendSettings,
@@ -253,7 +255,8 @@ async fn workspaces(
             names.insert(name);
         }
     }
-    // HCP Terraform has no default workspace. Elsewhere, `terraform init` may have left an empty state in it.
+    // HCP Terraform has no default workspace. Elsewhere, `terraform init` may have left an empty
+    // state in it.
     if !backend.is_hcp() {
         let file = Box::pin(backends.read(backend, DEFAULT_WORKSPACE)).await?.file;
         let file = file.filter(|file| Content::of(file) != Content::Absent);

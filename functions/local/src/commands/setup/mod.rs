@@ -194,7 +194,8 @@ fn repository_root(session: &Session) -> Result<PathBuf, Failure> {
     })
 }
 
-/// The branch to apply: the current one for a local server, and the remote's default branch for a stack.
+/// The branch to apply: the current one for a local server, and the remote's default branch for a
+/// stack.
 fn branch(root: &Path, is_local: bool) -> String {
     let target = |name| git::run(root, &["symbolic-ref", "--short", name]).ok();
     let default = (!is_local).then(|| target("refs/remotes/origin/HEAD")).flatten();

@@ -48,7 +48,8 @@ pub(super) fn shortened(name: &str, room: usize) -> String {
     name.get(start..).unwrap_or(name).to_owned()
 }
 
-/// The name of an estate of a directory whose name is `base`. That is empty for the top of the repository.
+/// The name of an estate of a directory whose name is `base`. That is empty for the top of the
+/// repository.
 pub(super) fn estate(base: &str, environment: Option<&str>) -> String {
     match (base, environment) {
         ("", None) => unnamed_estate().map(|name| name.to_string()).unwrap_or_default(),

@@ -1,5 +1,5 @@
-//! The steps that `plumb setup` prints: at most five, whose commands work in the order given. If the user has to decide something
-//! before any command can work, the steps end there.
+//! The steps that `plumb setup` prints: at most five, whose commands work in the order given. If
+//! the user has to decide something before any command can work, the steps end there.
 
 use super::enumeration::first_few;
 use super::files::{TOKEN_SECRET, WEBHOOK_SECRET};
@@ -17,7 +17,8 @@ pub(super) struct NextSteps<'a> {
     pub(super) flags: &'a Flags,
     pub(super) bucket: Option<&'a str>,
     pub(super) branch: &'a str,
-    /// Whether an estate has a state on this machine, and is therefore read-only in a new `deployment.toml`.
+    /// Whether an estate has a state on this machine, and is therefore read-only in a new
+    /// `deployment.toml`.
     pub(super) has_local_states: bool,
     /// Whether this run wrote `deployment.toml`, so that replacing it loses nothing.
     pub(super) wrote_settings: bool,
@@ -66,7 +67,8 @@ impl NextSteps<'_> {
         open.lacks_store || new_text.is_some() && estates.values().all(lacks_settings)
     }
 
-    /// The command that runs setup again for the same deployment, and replaces `deployment.toml` unless that was kept.
+    /// The command that runs setup again for the same deployment, and replaces `deployment.toml`
+    /// unless that was kept.
     fn setup_with(&self, options: &str) -> String {
         let mut command = format!("plumb setup {options}");
         if self.wrote_settings {

@@ -1,4 +1,5 @@
-//! Chooses the `[[provider_sources]]` of a new deployment: the namespaces that the repository uses, from where the CLI gets them.
+//! Chooses the `[[provider_sources]]` of a new deployment: the namespaces that the repository uses,
+//! from where the CLI gets them.
 
 use crate::survey::EstateSurvey;
 use providers::install::{CliConfig, InstallationKind, InstallationMethod};
@@ -12,7 +13,8 @@ pub(super) struct Source {
     pub(super) mirror: Option<String>,
 }
 
-/// The sources for these estates. A stack cannot read this machine's folders, so it gets registries in their place.
+/// The sources for these estates. A stack cannot read this machine's folders, so it gets registries
+/// in their place.
 pub(super) fn choose<'e>(
     estates: impl Iterator<Item = &'e EstateSurvey>,
     config: CliConfig,

@@ -25,7 +25,8 @@ const NEVER_DEPLOYED: [&str; 9] = [
     "templates",
     "testdata",
 ];
-/// Folders whose modules are deployed only if they have a backend. `test` is also a common name for an environment.
+/// Folders whose modules are deployed only if they have a backend. `test` is also a common name for
+/// an environment.
 const AUXILIARY: [&str; 3] = ["modules", "test", "tests"];
 
 /// The directories with configuration, relative to the repository.

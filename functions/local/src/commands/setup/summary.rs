@@ -1,4 +1,5 @@
-//! The summary of the estates that `plumb setup` prints. Its length does not depend on their number; `plumb.toml` has the details.
+//! The summary of the estates that `plumb setup` prints. Its length does not depend on their
+//! number; `plumb.toml` has the details.
 
 use super::enumeration::first_few;
 use super::layout::Layout;

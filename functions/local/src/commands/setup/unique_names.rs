@@ -7,8 +7,9 @@ use project_settings::paths::normalize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-/// Chooses the base name of each directory, so that no two estates have the same name. An estate that is alone in its directory keeps
-/// its name in the `former` project, because its records are stored under it.
+/// Chooses the base name of each directory, so that no two estates have the same name. An estate
+/// that is alone in its directory keeps its name in the `former` project, because its records are
+/// stored under it.
 pub(super) fn choose(
     directories: &BTreeMap<PathBuf, Environments>,
     former: &Project,

@@ -42,7 +42,8 @@ pub(crate) async fn migration(
     Some(command_line(project.estates.get(estate)?, &command))
 }
 
-/// An estate's local state. `None` if there is none, or the store already has records of the estate.
+/// An estate's local state. `None` if there is none, or the store already has records of the
+/// estate.
 pub(crate) async fn find(
     session: &Session,
     (root, project): (&Path, &Project),
@@ -179,7 +180,8 @@ async fn has_records(
     )
 }
 
-/// Where an estate's records are in the project's store. `default` is the store of a project that sets none.
+/// Where an estate's records are in the project's store. `default` is the store of a project that
+/// sets none.
 pub(crate) fn location(
     (root, project): (&Path, &Project),
     (estate, workspace): (&str, &WorkspaceName),

@@ -1,4 +1,5 @@
-//! Expressions over whole resources inside instances, and limits that are reached early and reported briefly.
+//! Expressions over whole resources inside instances, and limits that are reached early and
+//! reported briefly.
 
 use crate::scene::Scene;
 

@@ -42,7 +42,8 @@ fn commit(scene: &Scene) {
     git(scene, &["commit", "--quiet", "--message=Change"]);
 }
 
-/// Runs setup and the migrations that it recommends, and edits one line. `place` gives the path of an environment's state.
+/// Runs setup and the migrations that it recommends, and edits one line. `place` gives the path of
+/// an environment's state.
 fn adopted(place: fn(&str) -> String, has_backend_files: bool) -> (Scene, Serving) {
     let scene = repository(&[("app/main.tf", MAIN), (".gitignore", "*.tfstate*\n.terraform\n")]);
     for name in ENVIRONMENTS {

@@ -52,7 +52,8 @@ fn a_run_whose_execution_was_not_begun_is_begun_by_the_next_process() {
     serving.reaches(&run, &token, "applied");
 }
 
-/// More provisioners than run at once, each of which waits for a file. Nothing depends on them, so an apply may pause between them.
+/// More provisioners than run at once, each of which waits for a file. Nothing depends on them, so
+/// an apply may pause between them.
 fn slow(folder: &Path) -> String {
     let begun = folder.join("begun");
     let go = folder.join("go");

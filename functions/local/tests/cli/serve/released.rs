@@ -1,5 +1,6 @@
-//! The records that `plumb serve` of release 5fbe3a42 stored for two commits in two stages, and that release's responses from them:
-//! run states, origins, approvals, summaries, findings, order records, ledgers, tallies and catalogs.
+//! The records that `plumb serve` of release 5fbe3a42 stored for two commits in two stages, and
+//! that release's responses from them: run states, origins, approvals, summaries, findings, order
+//! records, ledgers, tallies and catalogs.
 
 use super::Laptop;
 use crate::scene::Scene;

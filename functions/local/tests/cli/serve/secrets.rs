@@ -5,7 +5,8 @@ use super::team::{Team, assert_says};
 
 #[test]
 fn an_error_does_not_repeat_a_secret_that_the_apply_produced() {
-    // `nonsensitive` stands for a provider, which receives the value without its mark and repeats it.
+    // `nonsensitive` stands for a provider, which receives the value without its mark and repeats
+    // it.
     let laptop = Laptop::new(
         r#"
 resource "terraform_data" "seed" {}

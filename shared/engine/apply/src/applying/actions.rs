@@ -47,7 +47,8 @@ pub(super) fn add_invocations(edges: &mut ConfigurationEdges<'_>, plan: &Plan) {
             }
             continue;
         }
-        // A delete-first replacement runs the actions before its deletion, so the deletion also waits for what they depend on.
+        // A delete-first replacement runs the actions before its deletion, so the deletion also
+        // waits for what they depend on.
         let deletion = edges.graph.id(&Vertex::Destroy(resource, None));
         let parts: [Option<VertexId>; 2] = [change, deletion];
         for part in parts.into_iter().flatten() {

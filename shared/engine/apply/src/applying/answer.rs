@@ -215,8 +215,8 @@ impl Target {
     }
 
     /// Ends a call that failed and returned no object. An error does not prove that a create made
-    /// nothing, so its key is looked up, or its type is listed. That is immediate, so that an ordinary
-    /// failure is not delayed.
+    /// nothing, so its key is looked up, or its type is listed. That is immediate, so that an
+    /// ordinary failure is not delayed.
     async fn settle_without_result(
         &self,
         change: &ResourceInstanceChange,
@@ -237,8 +237,8 @@ impl Target {
         }
         match self.walk.answer(settling.look_up(&claim)).await {
             Some(Lookup::Absent | Lookup::NoKey | Lookup::Refused(_)) => self.restore(true).await,
-            // The request token proves which create made the object, so leave the call in flight: the recovery that follows may adopt
-            // it.
+            // The request token proves which create made the object, so leave the call in flight:
+            // the recovery that follows may adopt it.
             _ if claim.token.is_some() => self.walk.members.leave_in_flight(&self.address),
             // A create also fails if the provider's own retry or another client took the name, and
             // their object may be identical.

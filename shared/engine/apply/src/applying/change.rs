@@ -143,7 +143,8 @@ impl Target {
                 report_unread_data(context, &this.address.module, check, diagnostics);
                 let value = unread(&this.schema, &config);
                 context.working.set_instance(&this.address, value.clone());
-                // As in Terraform, the data source's arguments are recorded only if planning also tried to read it.
+                // As in Terraform, the data source's arguments are recorded only if planning also
+                // tried to read it.
                 let tried = this.walk.plan.refreshed.contains_key(&this.address);
                 return this
                     .record_current(tried.then(|| read_object(value, change)).as_ref(), Step::Done)
@@ -414,8 +415,8 @@ impl Target {
         taken.ok && self.made(change, taken.value).await
     }
 
-    /// Describes a call for its claim, with everything needed to find its outcome later. For a create with remote effects and no
-    /// request token, also returns how its object can be found.
+    /// Describes a call for its claim, with everything needed to find its outcome later. For a
+    /// create with remote effects and no request token, also returns how its object can be found.
     async fn described(
         &self,
         change: &ResourceInstanceChange,

@@ -43,7 +43,8 @@ pub(super) fn unchecked(plan: &Plan) -> Unchecked {
     found
 }
 
-/// Evaluates the conditions of instances that stay as they are, once all that they refer to is known.
+/// Evaluates the conditions of instances that stay as they are, once all that they refer to is
+/// known.
 pub(super) fn check_unchanged(walk: &ApplyWalk, resource: &ConfigResource) -> Walked {
     let context = &walk.context;
     let Some(block) = context.configuration.resource(resource) else { return Walked::Done };

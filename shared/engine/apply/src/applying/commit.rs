@@ -1,4 +1,5 @@
-//! The end of an apply: writes the refreshed values of unchanged instances, the side effects on parents, and the outputs.
+//! The end of an apply: writes the refreshed values of unchanged instances, the side effects on
+//! parents, and the outputs.
 
 use super::instance_records::stored;
 use super::{ApplyWalk, outputs};

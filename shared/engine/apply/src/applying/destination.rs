@@ -1,4 +1,5 @@
-//! Works out where a provider's calls go, and whether it would look for an interrupted call in the right place.
+//! Works out where a provider's calls go, and whether it would look for an interrupted call in the
+//! right place.
 
 use super::adoption::PlannedObject;
 use super::blank::is_blank;
@@ -18,7 +19,8 @@ use tokio::sync::OnceCell;
 use values::address::ProviderConfigAddress;
 use values::{Kind, Path, PathStep, Value};
 
-/// A provider's argument selects no place if its name has one of these words, and not "endpoint". Every other argument may.
+/// A provider's argument selects no place if its name has one of these words, and not "endpoint".
+/// Every other argument may.
 const NO_PLACE: [&str; 19] = [
     "agent",
     "annotations",
@@ -71,7 +73,8 @@ impl Destinations {
         cell.get_or_init(|| describe(settling)).await.clone()
     }
 
-    /// Where the call for an object goes. `config` is the configuration of a create. `None` if the provider did not say.
+    /// Where the call for an object goes. `config` is the configuration of a create. `None` if the
+    /// provider did not say.
     pub(super) async fn of_call(
         &self,
         settling: &Settling<'_>,
@@ -187,7 +190,8 @@ async fn describe(settling: &Settling<'_>) -> Described {
     Ok(destination)
 }
 
-/// The digests of the arguments that are set and may select a place. Without a list, whatever else is sensitive is a credential.
+/// The digests of the arguments that are set and may select a place. Without a list, whatever else
+/// is sensitive is a credential.
 fn arguments(config: &Value, credentials: Option<Credentials>) -> BTreeMap<String, String> {
     let is_left_out = |path: &Path, value: &Value| {
         let is_credential = match credentials {
@@ -215,7 +219,8 @@ fn arguments(config: &Value, credentials: Option<Credentials>) -> BTreeMap<Strin
     digests
 }
 
-/// Collects the values that are set, with their paths. Blank ones are left out, so that a provider's upgrade may add arguments.
+/// Collects the values that are set, with their paths. Blank ones are left out, so that a
+/// provider's upgrade may add arguments.
 fn leaves(
     path: &Path,
     value: &Value,

@@ -1,7 +1,8 @@
 //! Checks whether an object was changed by somebody else before a resumed apply changes it.
 //!
-//! The apply's own changes alter other objects too: deleting a rule changes its security group, and detaching a volume changes
-//! the instance. Such differences must not stop it, so only those that it cannot have caused are compared.
+//! The apply's own changes alter other objects too: deleting a rule changes its security group, and
+//! detaching a volume changes the instance. Such differences must not stop it, so only those that
+//! it cannot have caused are compared.
 
 use super::ApplyWalk;
 use engine_model::hashing::HashSet;
@@ -22,8 +23,8 @@ use values::remedy::PLUMB;
 use values::schema::Block;
 use values::{Path, Value};
 
-/// The resources that depend on an object which the plan deletes, or on which such an object depends. A delete can change any
-/// of their arguments, such as the instance of an Elastic IP.
+/// The resources that depend on an object which the plan deletes, or on which such an object
+/// depends. A delete can change any of their arguments, such as the instance of an Elastic IP.
 #[derive(Default)]
 pub(super) struct NextToDeletes(HashSet<ConfigResource>);
 
@@ -57,7 +58,8 @@ pub(super) enum Intent<'a> {
 }
 
 impl ApplyWalk {
-    /// Whether somebody else has changed an object since the plan read it. Reports the differences if so.
+    /// Whether somebody else has changed an object since the plan read it. Reports the differences
+    /// if so.
     pub(super) fn has_drifted(
         &self,
         address: &ResourceInstance,
@@ -96,7 +98,8 @@ impl ApplyWalk {
         };
         let seen = self.plan.refreshed.get(address).map(|refreshed| refreshed.seen);
         let values = seen == Some(Seen::InTheWorld) && !self.next_to_deletes.0.contains(&resource);
-        // A computed-only attribute may change by itself. Changes that use one were checked before the apply began.
+        // A computed-only attribute may change by itself. Changes that use one were checked before
+        // the apply began.
         let configurable = |object: &Object| Object {
             value: configurable_attributes(&schema.block, &object.value),
             ..object.clone()
@@ -111,8 +114,8 @@ impl ApplyWalk {
     }
 }
 
-/// The arguments that another resource may manage: computed attributes and all nested blocks, since the schema does not say which
-/// blocks are computed.
+/// The arguments that another resource may manage: computed attributes and all nested blocks, since
+/// the schema does not say which blocks are computed.
 fn filled_by_others(block: &Block) -> Vec<Path> {
     let computed = block.attributes.iter().filter(|(_, it)| it.computed).map(|(name, _)| name);
     computed.chain(block.blocks.keys()).map(|name| Path::attribute(&**name)).collect()

@@ -1,4 +1,5 @@
-//! The interface through which an apply reports changes that it did not plan, before it copies them into the records.
+//! The interface through which an apply reports changes that it did not plan, before it copies them
+//! into the records.
 
 use async_trait::async_trait;
 use engine_model::object::{Object, StoredObject};
@@ -23,7 +24,8 @@ pub struct ObjectChange {
     pub after: Value,
 }
 
-/// Remembers which recorded values were set outside Plumbline, so that recording them does not accept them.
+/// Remembers which recorded values were set outside Plumbline, so that recording them does not
+/// accept them.
 #[async_trait]
 pub trait DriftLog: Send + Sync {
     /// The paths that an instance's configuration sets; none if the plan has not evaluated it.
@@ -32,14 +34,16 @@ pub trait DriftLog: Send + Sync {
     /// These objects differ from their records, and no call of this invocation can be the cause.
     async fn changed_outside(&self, changes: &[ObjectChange]) -> Result<(), RecordError>;
 
-    /// These objects changed while the apply updated them or changed their children. `records` has the apply's results.
+    /// These objects changed while the apply updated them or changed their children. `records` has
+    /// the apply's results.
     async fn changed_during_calls(
         &self,
         changes: &[ObjectChange],
         records: &State,
     ) -> Result<(), RecordError>;
 
-    /// These changes, which were reported as [changed during calls](Self::changed_during_calls), are not written to the records.
+    /// These changes, which were reported as [changed during calls](Self::changed_during_calls),
+    /// are not written to the records.
     async fn left_unrecorded(&self, changes: &[ObjectChange]) -> Result<(), RecordError>;
 }
 
@@ -50,8 +54,8 @@ pub fn decode_record(stored: &StoredObject, schema: &TypedSchema) -> Option<Obje
     Some(stored.decoded(&value, &schema.block))
 }
 
-/// The difference between a record and the object that a takeover has read for it. The interrupted call may have caused it, but
-/// so may anyone since then.
+/// The difference between a record and the object that a takeover has read for it. The interrupted
+/// call may have caused it, but so may anyone since then.
 pub(crate) fn found_by_takeover(
     plan: &Plan,
     InFlight { address, claim, recorded, .. }: &InFlight,

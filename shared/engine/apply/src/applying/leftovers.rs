@@ -1,8 +1,9 @@
 //! Finds the object that a failed create without a key may have left.
 //!
-//! An error does not show whether the request took effect, and an older object may look just like the planned one. So the type is
-//! listed before its first such create. After a failure, only an object that is new since then, and that no other create of this
-//! apply has returned, can be the create's.
+//! An error does not show whether the request took effect, and an older object may look just like
+//! the planned one. So the type is listed before its first such create. After a failure, only an
+//! object that is new since then, and that no other create of this apply has returned, can be the
+//! create's.
 
 use super::adoption::{CreationTime, PlannedObject};
 use super::lookup::{aws, text};
@@ -18,7 +19,8 @@ use tokio::sync::{Mutex as AsyncMutex, OnceCell, OwnedMutexGuard};
 use values::Value;
 use values::address::ProviderConfigAddress;
 
-/// How many identities are listed, and for how long. The first listing delays every create of its type.
+/// How many identities are listed, and for how long. The first listing delays every create of its
+/// type.
 const MAX_IDENTITIES: i64 = 10_000;
 const MAX_IDENTITIES_TIME: Duration = Duration::from_secs(15);
 
@@ -38,7 +40,8 @@ pub(super) struct Creates(Mutex<HashMap<Arc<str>, CreatesOfType>>);
 
 #[derive(Default)]
 struct CreatesOfType {
-    /// The objects that existed before the first create, by provider configuration and the resource's own region.
+    /// The objects that existed before the first create, by provider configuration and the
+    /// resource's own region.
     before: HashMap<Scope, Arc<OnceCell<Arc<Identities>>>>,
     /// Each is locked until its create has responded.
     in_flight: Vec<Weak<AsyncMutex<()>>>,
@@ -86,7 +89,8 @@ impl Creates {
         Sent { creates: self, ty, _unanswered: locked }
     }
 
-    /// Lists the objects that exist before a create with this configuration, unless an earlier create has done so.
+    /// Lists the objects that exist before a create with this configuration, unless an earlier
+    /// create has done so.
     pub(super) async fn prepare(&self, settling: &Settling<'_>, config: &Value) {
         self.before(settling, config).await;
     }

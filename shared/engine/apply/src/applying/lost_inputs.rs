@@ -1,7 +1,8 @@
 //! Stops a resumed apply from continuing without an input that an earlier invocation had: an
 //! ephemeral value or a written file.
 //!
-//! A pause never comes between their users, but a crash can, and so can calls that overrun their estimates.
+//! A pause never comes between their users, but a crash can, and so can calls that overrun their
+//! estimates.
 
 use super::ApplyWalk;
 use super::call_groups::{is_file, shared_values};
@@ -24,7 +25,8 @@ use values::address::ResourceInstance;
 #[derive(Default)]
 pub(super) struct LostInputs {
     values: Vec<LostValue>,
-    /// For each vertex that must not make calls, the index of the lost ephemeral value that it needs.
+    /// For each vertex that must not make calls, the index of the lost ephemeral value that it
+    /// needs.
     blocked: HashMap<Vertex, usize>,
     /// The changes that calls of this invocation wait for.
     awaited: HashSet<ResourceInstance>,
@@ -140,13 +142,14 @@ fn name(vertex: &Vertex) -> String {
 }
 
 impl Target {
-    /// Whether this change is refused because an ephemeral value or a planned file that it uses was lost.
+    /// Whether this change is refused because an ephemeral value or a planned file that it uses was
+    /// lost.
     pub(super) fn has_lost_value(&self) -> bool {
         self.walk.lost.refuses(&Vertex::Change(self.address.clone()))
     }
 
-    /// Reads a data source again if a file that it wrote in an earlier invocation is missing. Returns `false` after reporting a
-    /// file that differs.
+    /// Reads a data source again if a file that it wrote in an earlier invocation is missing.
+    /// Returns `false` after reporting a file that differs.
     async fn restore_files(self: &Arc<Self>, private: &[u8]) -> bool {
         let written = WrittenFile::of_private_data(private);
         let files = &*self.walk.context.environment.files;
@@ -178,7 +181,8 @@ impl Target {
 }
 
 impl ApplyWalk {
-    /// Whether an earlier invocation wrote a file that is missing here and that calls of this one may need. Reports it if so.
+    /// Whether an earlier invocation wrote a file that is missing here and that calls of this one
+    /// may need. Reports it if so.
     pub(super) async fn has_lost_file(self: &Arc<Self>, address: &ResourceInstance) -> bool {
         let is_read = self.lost.writing.contains(address);
         let Some(change) = self.change(address).filter(|change| is_read || is_file(change)) else {

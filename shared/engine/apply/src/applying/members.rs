@@ -23,7 +23,8 @@ pub(crate) enum Part<'a> {
     Destroy(Option<&'a DeposedKey>),
 }
 
-/// The progress of one step of a change (a create, update, read or delete), as earlier invocations left it.
+/// The progress of one step of a change (a create, update, read or delete), as earlier invocations
+/// left it.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Place {
     /// Not started. `again` is set in a resumed invocation, because the remote object may have
@@ -57,8 +58,8 @@ struct Remaining {
 pub(crate) struct Members {
     resumed: Option<Progress>,
     remaining: Mutex<HashMap<ResourceInstance, Remaining>>,
-    /// A lock for each instance whose change has several steps. A record can show only one call in flight, so the steps run one at a
-    /// time.
+    /// A lock for each instance whose change has several steps. A record can show only one call in
+    /// flight, so the steps run one at a time.
     locks: HashMap<ResourceInstance, Arc<tokio::sync::Mutex<()>>>,
     /// The failures of earlier invocations that this walk has reached.
     failed_earlier: Mutex<BTreeSet<ResourceInstance>>,
@@ -67,7 +68,8 @@ pub(crate) struct Members {
 }
 
 impl Members {
-    /// `parts` yields an instance's address once for each step of its change, so twice for a replacement.
+    /// `parts` yields an instance's address once for each step of its change, so twice for a
+    /// replacement.
     pub(crate) fn new(
         resumed: Option<Progress>,
         parts: impl Iterator<Item = ResourceInstance>,
@@ -110,7 +112,8 @@ impl Members {
         self.remaining.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Notes whether one step of an instance's change succeeded, and returns the progress to record with its result.
+    /// Notes whether one step of an instance's change succeeded, and returns the progress to record
+    /// with its result.
     pub(crate) fn step(&self, address: &ResourceInstance, ok: bool) -> Step {
         let mut all = self.remaining();
         let Some(remaining) = all.get_mut(address) else { return Step::Done };
@@ -135,7 +138,8 @@ impl Members {
         self.remaining().get(address).is_some_and(|remaining| remaining.in_flight)
     }
 
-    /// The progress to record with a move or import, which comes before any other step of the instance's change.
+    /// The progress to record with a move or import, which comes before any other step of the
+    /// instance's change.
     pub(crate) fn step_before_parts(&self, address: &ResourceInstance) -> Step {
         if self.remaining().contains_key(address) { Step::Between } else { Step::Done }
     }
@@ -171,7 +175,8 @@ impl Members {
         self.doubts.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// The progress of one step of a change. `at_first` returns the current object as it was before any step ran.
+    /// The progress of one step of a change. `at_first` returns the current object as it was before
+    /// any step ran.
     pub(crate) fn place(
         &self,
         change: &ResourceInstanceChange,
@@ -231,7 +236,8 @@ impl Members {
                 put_aside(&member.standing).is_some() && current.is_some()
             }
             (Part::Change, Action::DeleteThenCreate) => current.is_some() && replaced,
-            // Work on the instance has begun, but that may have been another step of its change, or only a move or import.
+            // Work on the instance has begun, but that may have been another step of its change, or
+            // only a move or import.
             (Part::Change, _) => {
                 self.locks.contains_key(&change.address) && current.is_some() && replaced
             }

@@ -103,18 +103,21 @@ use std::sync::{Arc, Mutex, PoisonError};
 use turns::{VisitTurns, most_waiting};
 use values::address::{ConfigResource, ResourceInstance};
 
-/// Which walk of the apply graph this is. An invocation walks it a second time to recover from a provider's crash.
+/// Which walk of the apply graph this is. An invocation walks it a second time to recover from a
+/// provider's crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Pass {
     /// The only walk: no recovery follows if a provider dies.
     Only,
-    /// The normal walk. A recovery walk follows if a provider dies during a create whose object can be looked up.
+    /// The normal walk. A recovery walk follows if a provider dies during a create whose object can
+    /// be looked up.
     Main,
     /// Settles the calls that were in flight when a provider died, and starts no other change.
     Recovery,
 }
 
-/// The state that an invocation's normal walk of the graph shares with the recovery walk after a provider's crash.
+/// The state that an invocation's normal walk of the graph shares with the recovery walk after a
+/// provider's crash.
 #[derive(Clone, Default)]
 pub(crate) struct Invocation {
     pub(crate) schedule: Arc<CallSchedule>,
@@ -125,7 +128,8 @@ pub(crate) struct Invocation {
     /// The plan, if it has files that this invocation has not checked yet.
     pub(crate) with_files: Option<Arc<SavedPlan>>,
     pub(crate) targets: Arc<[Target]>,
-    /// Unlike the other fields, this is new for each walk. `None` if the records are not an estate's.
+    /// Unlike the other fields, this is new for each walk. `None` if the records are not an
+    /// estate's.
     pub(crate) parents: Option<Arc<Parents>>,
     /// `None` if the records are not an estate's.
     pub(crate) turns: Option<Arc<Turns>>,
@@ -155,7 +159,8 @@ pub(crate) struct ApplyWalk {
     /// The progress of each instance.
     pub(crate) members: Members,
     pub(crate) waivers: Vec<Waiver>,
-    /// Reads again the data sources that provider blocks use. `None` if providers are configured with planned values.
+    /// Reads again the data sources that provider blocks use. `None` if providers are configured
+    /// with planned values.
     fresh_inputs: Option<Arc<FreshInputs>>,
     validated: Arc<ValidatedUpdates>,
     parents: Option<Arc<Parents>>,
@@ -198,8 +203,8 @@ impl ApplyWalk {
     fn quiet_from(&self, claim: &Claim) -> i64 {
         self.settle_not_before.get(&claim.attempt).copied().unwrap_or_default()
     }
-    /// Waits until the time `quiet`, after which an unanswered call can no longer take effect. Returns `false` if the
-    /// deadline comes first.
+    /// Waits until the time `quiet`, after which an unanswered call can no longer take effect.
+    /// Returns `false` if the deadline comes first.
     async fn outlast(&self, address: &ResourceInstance, quiet: i64) -> bool {
         let environment = &self.context.environment;
         let unanswered = InFlightCalls::until(address, environment.clock.now(), quiet);
@@ -210,7 +215,8 @@ impl ApplyWalk {
         }
         outlasted && self.may_begin()
     }
-    /// Notes a change that had failed before this walk. A recovery walk skips this, because the normal walk has reported the error.
+    /// Notes a change that had failed before this walk. A recovery walk skips this, because the
+    /// normal walk has reported the error.
     fn note_earlier_failure(&self, address: &ResourceInstance) {
         if self.pass != Pass::Recovery {
             self.members.note_earlier_failure(address);

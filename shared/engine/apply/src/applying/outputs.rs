@@ -4,7 +4,8 @@
 //! evaluated from the latest records, and again if another run was active in the meantime. So the
 //! last run to write an output has seen the changes of all of them.
 //!
-//! A run can evaluate only its own definition of an output. If another run has redefined it since, that run's value stays.
+//! A run can evaluate only its own definition of an output. If another run has redefined it since,
+//! that run's value stays.
 
 use super::data_results::{LostResults, Newest, compare, configured_differently, newest};
 use super::graph::value_graph;
@@ -38,8 +39,8 @@ type Outputs = BTreeMap<Arc<str>, Value>;
 /// The maximum number of attempts to write the outputs while other runs are active.
 const ROUNDS: u32 = 16;
 
-/// Writes the outputs, and returns them if they could be evaluated. `parents` has the objects that the apply's calls have changed as a
-/// side effect.
+/// Writes the outputs, and returns them if they could be evaluated. `parents` has the objects that
+/// the apply's calls have changed as a side effect.
 pub(super) async fn write(
     walk: &Arc<ApplyWalk>,
     ending: Ending,
@@ -132,8 +133,8 @@ struct Merged {
     outdated: Vec<Arc<str>>,
 }
 
-/// Chooses between this run's value and the recorded one for each output. `derived` has the values that include other runs' changes, if
-/// there are any.
+/// Chooses between this run's value and the recorded one for each output. `derived` has the values
+/// that include other runs' changes, if there are any.
 fn merge(
     walk: &ApplyWalk,
     own: &Outputs,
@@ -157,14 +158,16 @@ fn merge(
         let is_untouched = record.map(|it| &it.value) == previous.get(name).map(|it| &it.value);
         let change = walk.plan.changes.outputs.get(name);
         let is_shown = is_shown(walk, name);
-        // A value that only the apply computes, such as `timestamp()`, is not older than the record.
+        // A value that only the apply computes, such as `timestamp()`, is not older than the
+        // record.
         let is_fresh = || change.is_some_and(|it| !it.after.is_wholly_known()) || is_affected(name);
         let is_evaluated = [&walk.context.working].into_iter().chain(derived).all(|working| {
             working.named(&ModuleInstance::root(), Named::Output(name.clone())).is_some()
         });
         let definition = assumptions.and_then(|it| it.outputs.get(&**name));
         let is_ours = |it: &OutputDefinition| it.is_planned(definitions.get(&**name));
-        // A replaced definition does not fit the latest records. For example, it would miss the instances of a renamed resource.
+        // A replaced definition does not fit the latest records. For example, it would miss the
+        // instances of a renamed resource.
         let is_derived = is_evaluated && definition.is_none_or(is_ours);
         let value = match &latest {
             Some(latest) if is_derived && (is_shown || is_affected(name)) => latest.get(name),
@@ -172,7 +175,8 @@ fn merge(
         };
         let writes = match definition {
             None => is_untouched,
-            // This is the change that the plan showed, even if another run has changed the definition.
+            // This is the change that the plan showed, even if another run has changed the
+            // definition.
             Some(it) if is_untouched => is_ours(it) || is_shown && it.planned.is_some(),
             // The record has the value of a definition whose result the plan has not seen.
             Some(it) if it.is_changed() && it.is_pending => false,

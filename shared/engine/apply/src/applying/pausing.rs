@@ -1,4 +1,5 @@
-//! Decides where an apply pauses: a [group of calls](super::call_groups) starts only if all of it can finish.
+//! Decides where an apply pauses: a [group of calls](super::call_groups) starts only if all of it
+//! can finish.
 
 use super::call_groups::{CallGroups, Costs};
 use super::remaining::Remaining;
@@ -33,7 +34,8 @@ struct State {
     decisions: Vec<Option<Admission>>,
     /// The estimates of all calls that were admitted and have not ended.
     backlog: Duration,
-    /// Of the admitted groups, the one with the longest chain. Other calls must leave it enough time.
+    /// Of the admitted groups, the one with the longest chain. Other calls must leave it enough
+    /// time.
     longest: Option<GroupEstimate>,
     /// How many vertices that make calls have not ended, for each group.
     vertices_left: Vec<usize>,
@@ -92,16 +94,17 @@ impl Pausing {
         &self.groups
     }
 
-    /// Lets groups of calls start even if there is no time for the calls that they wait for. Use this after an invocation that finished
-    /// nothing: the awaited changes have then failed before their calls, which no record shows, so waiting would never end.
+    /// Lets groups of calls start even if there is no time for the calls that they wait for. Use
+    /// this after an invocation that finished nothing: the awaited changes have then failed before
+    /// their calls, which no record shows, so waiting would never end.
     pub(super) fn without_waiting(mut self) -> Pausing {
         let estimates = self.groups.groups.iter_mut().filter_map(|group| group.estimate.as_mut());
         estimates.for_each(|estimate| estimate.with_prerequisites = None);
         self
     }
 
-    /// Whether a call of a vertex may start now. A data source's read has no `call`. It is held back only with its group, or if
-    /// it may delay a group that has started.
+    /// Whether a call of a vertex may start now. A data source's read has no `call`. It is held
+    /// back only with its group, or if it may delay a group that has started.
     pub(super) fn admit(
         &self,
         vertex: &Vertex,
@@ -144,7 +147,8 @@ impl Pausing {
         admission
     }
 
-    /// Notes that a vertex has ended. If it failed, so have all that depend on it, because the walk skips them.
+    /// Notes that a vertex has ended. If it failed, so have all that depend on it, because the walk
+    /// skips them.
     pub(super) fn ended(&self, vertex: &Vertex, walked: Walked) {
         let mut pending = Vec::from_iter(self.ids.get(vertex).copied());
         let mut state = self.state();
@@ -183,7 +187,8 @@ impl Pausing {
         }
     }
 
-    /// Declines a group, and all that wait for it: some of their calls may be ready, but they could not finish.
+    /// Declines a group, and all that wait for it: some of their calls may be ready, but they could
+    /// not finish.
     fn decline(&self, state: &mut State, index: usize, admission: Admission) {
         state.decisions[index].get_or_insert(admission);
         let mut pending = self.groups.groups[index].dependents.clone();

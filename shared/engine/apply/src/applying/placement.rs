@@ -21,7 +21,8 @@ const DEFAULT_PARALLELISM: usize = 10;
 pub struct TimeBudget {
     /// The time for a single call, which may continue into the reserve before the deadline.
     call: Duration,
-    /// The time for a sequence of calls. The last must start before the time that is reserved ahead of the deadline.
+    /// The time for a sequence of calls. The last must start before the time that is reserved ahead
+    /// of the deadline.
     calls: Duration,
     parallelism: usize,
     may_pause: bool,
@@ -36,8 +37,8 @@ impl TimeBudget {
         TimeBudget { call, calls, parallelism, may_pause: true }
     }
 
-    /// The budget of a future invocation. Calls may continue into the reserve before the deadline, which makes up for
-    /// the time that starting providers takes.
+    /// The budget of a future invocation. Calls may continue into the reserve before the deadline,
+    /// which makes up for the time that starting providers takes.
     pub fn of_length(invocation: Duration, parallelism: usize) -> TimeBudget {
         let calls = invocation - Deadline::threshold_of(invocation);
         TimeBudget { call: calls, calls, parallelism, may_pause: true }
@@ -104,8 +105,9 @@ impl TimeBudget {
     }
 }
 
-/// The calls of a plan that cannot finish in an invocation of this length, longest first. Calls that must run in one invocation
-/// count as one. It assumes the default parallelism, no targets and no limits on calls.
+/// The calls of a plan that cannot finish in an invocation of this length, longest first. Calls
+/// that must run in one invocation count as one. It assumes the default parallelism, no targets and
+/// no limits on calls.
 pub fn long_calls(
     configuration: &Configuration,
     plan: &Plan,

@@ -1,5 +1,5 @@
-//! Checks the files that data sources wrote while planning, before a resumed apply makes a change. It may run on another
-//! machine than the invocation that validated the plan.
+//! Checks the files that data sources wrote while planning, before a resumed apply makes a change.
+//! It may run on another machine than the invocation that validated the plan.
 
 use super::remaining::{Remaining, remaining_users};
 use engine_evaluate::evaluation::{EvalContext, Operation};
@@ -18,8 +18,8 @@ use std::sync::Arc;
 use values::address::ResourceInstance;
 use values::remedy::Remedy;
 
-/// Builds the missing files that the remaining work needs. Reports those that are still not the planned ones, and returns the
-/// vertices that must therefore make no call.
+/// Builds the missing files that the remaining work needs. Reports those that are still not the
+/// planned ones, and returns the vertices that must therefore make no call.
 pub(super) async fn restore(
     context: &EvalContext,
     saved: &Arc<SavedPlan>,

@@ -1,8 +1,8 @@
 //! Starts the updates of a validated plan from the objects as they are now.
 //!
-//! Many providers send the whole object with an update. A value under `ignore_changes`, or one that the configuration does
-//! not set, may have changed since the plan without refusing it. An update from the object that the plan read would then
-//! write the old value back.
+//! Many providers send the whole object with an update. A value under `ignore_changes`, or one that
+//! the configuration does not set, may have changed since the plan without refusing it. An update
+//! from the object that the plan read would then write the old value back.
 
 use engine_evaluate::change_rules::{Untouched, changed_unset_paths, ignore_changes};
 use engine_model::object::Object;
@@ -20,8 +20,8 @@ pub(super) struct Rebase<'a> {
     fresh: &'a Object,
     /// The paths under `ignore_changes` that have changed. Their fresh values are always used.
     ignored: Vec<Path>,
-    /// The unset paths that have changed, and how the saved update treats them. Computed-only attributes are included,
-    /// because a provider may derive them from the other values.
+    /// The unset paths that have changed, and how the saved update treats them. Computed-only
+    /// attributes are included, because a provider may derive them from the other values.
     unset: Vec<(Path, Untouched)>,
 }
 
@@ -50,15 +50,16 @@ impl<'a> Rebase<'a> {
         Rebase { schema, change, fresh, ignored, unset }.if_needed()
     }
 
-    /// If only computed-only attributes have changed, the plan's are used: a provider may rely on a revision or an entity
-    /// tag to detect a concurrent change.
+    /// If only computed-only attributes have changed, the plan's are used: a provider may rely on a
+    /// revision or an entity tag to detect a concurrent change.
     fn if_needed(self) -> Option<Self> {
         let [old, new] = [&self.change.before, &self.prior().value]
             .map(|value| configurable_attributes(self.schema, &value.unmark_deep()));
         (old != new).then_some(self)
     }
 
-    /// The object that the update starts from. Other differences, such as accepted drift, keep their planned values.
+    /// The object that the update starts from. Other differences, such as accepted drift, keep
+    /// their planned values.
     pub(super) fn prior(&self) -> Object {
         let fresh = &self.fresh.value;
         let value = ignore_changes(fresh, &self.change.before, &self.ignored);
@@ -67,7 +68,8 @@ impl<'a> Rebase<'a> {
         Object { value, ..self.fresh.clone() }
     }
 
-    /// The saved update's planned values, changed to those that the provider may plan from [`Rebase::prior`].
+    /// The saved update's planned values, changed to those that the provider may plan from
+    /// [`Rebase::prior`].
     pub(super) fn expected(&self, planned: &Value) -> Value {
         let mut expected = ignore_changes(planned, &self.change.after, &self.ignored);
         for path in &self.ignored {
@@ -85,14 +87,16 @@ impl<'a> Rebase<'a> {
         kept.fold(expected, |expected, (path, _)| restore_path(&expected, &self.fresh.value, path))
     }
 
-    /// Whether the update still uses a fresh value for an argument that the configuration does not set. A retry could do without it.
+    /// Whether the update still uses a fresh value for an argument that the configuration does not
+    /// set. A retry could do without it.
     pub(super) fn can_narrow(&self) -> bool {
         !self.unset.is_empty()
     }
 
-    /// The fresh values to try next, after the provider has planned an update that differs from the saved one. Drops those of the unset
-    /// arguments that the provider did not carry over into its plan, or, if it carried all over, those of all unset arguments. Returns
-    /// `None` if no fresh value is left.
+    /// The fresh values to try next, after the provider has planned an update that differs from the
+    /// saved one. Drops those of the unset arguments that the provider did not carry over into its
+    /// plan, or, if it carried all over, those of all unset arguments. Returns `None` if no fresh
+    /// value is left.
     pub(super) fn narrowed(mut self, planned: &Value) -> Option<Self> {
         let count = self.unset.len();
         self.unset.retain(|(path, untouched)| {

@@ -71,7 +71,8 @@ pub(super) async fn remaining<'a>(
     all
 }
 
-/// The vertices with work left that refer to `source` or wait for it, directly or through named values.
+/// The vertices with work left that refer to `source` or wait for it, directly or through named
+/// values.
 pub(super) fn remaining_users(
     graph: &Graph<Vertex>,
     dependents: &[Vec<VertexId>],

@@ -77,7 +77,8 @@ impl ApplyWalk {
         }));
     }
 
-    /// The error for a call that was stopped by the deadline, or by the end of the server that ran it.
+    /// The error for a call that was stopped by the deadline, or by the end of the server that ran
+    /// it.
     pub(super) fn report_cut_short(
         &self,
         change: &ResourceInstanceChange,

@@ -18,7 +18,8 @@ impl ApplyWalk {
         PlannedCall::of_change(change, kind, provisioned, configuration, &self.plan_facts)
     }
 
-    /// Whether a call of this vertex may start now. If there is no time for it, it is left to another invocation.
+    /// Whether a call of this vertex may start now. If there is no time for it, it is left to
+    /// another invocation.
     pub(super) fn admit(&self, vertex: &Vertex, call: &PlannedCall) -> bool {
         !self.lost.refuses(vertex) && self.has_time_for(vertex, Some(call))
     }
@@ -52,8 +53,8 @@ pub(super) struct Stopwatch<'a> {
 }
 
 impl Stopwatch<'_> {
-    /// Records the duration. A call that failed by itself, or was cancelled by a shutdown, says nothing about how long a
-    /// successful one takes.
+    /// Records the duration. A call that failed by itself, or was cancelled by a shutdown, says
+    /// nothing about how long a successful one takes.
     pub(super) fn stop(self, succeeded: bool) {
         let is_late = self.walk.has_cut_short() && !self.walk.context.stop.is_handing_over();
         let end = match (succeeded, is_late) {

@@ -1,7 +1,7 @@
 //! Lets a [group of calls](super::call_groups) that an earlier invocation left unfinished go first.
 //!
-//! Reads have no estimates. If a slow one could take the permit that the group needs, it would do so in every invocation, and a
-//! replaced object would stay destroyed.
+//! Reads have no estimates. If a slow one could take the permit that the group needs, it would do
+//! so in every invocation, and a replaced object would stay destroyed.
 
 use super::call_groups::CallGroups;
 use super::remaining::Remaining;
@@ -10,11 +10,11 @@ use engine_evaluate::graph::{Graph, VertexId};
 use engine_model::durations::Bond;
 use engine_model::plan::changes::Action;
 
-/// Makes the reads that no split group needs wait until those groups have ended. Other groups wait too, because they may need
-/// such a read after their first call.
+/// Makes the reads that no split group needs wait until those groups have ended. Other groups wait
+/// too, because they may need such a read after their first call.
 ///
-/// If a split group keeps failing slowly, what waits for it is always late. So while the apply makes no progress, the order
-/// changes only in every second invocation.
+/// If a split group keeps failing slowly, what waits for it is always late. So while the apply
+/// makes no progress, the order changes only in every second invocation.
 pub(super) fn finish_first(
     graph: &mut Graph<Vertex>,
     groups: &CallGroups,
@@ -23,8 +23,9 @@ pub(super) fn finish_first(
 ) {
     let has_calls = |id: VertexId| !remaining[id.index()].calls.is_empty();
     let writes_files = |id: VertexId| matches!(groups.bond_of(id), Some(Bond::WrittenFile(_)));
-    // A file is written if the estimate of the whole apply fits, and that assumes the usual order. So with files the order
-    // changes only after an invocation without progress, and no call is delayed.
+    // A file is written if the estimate of the whole apply fits, and that assumes the usual order.
+    // So with files the order changes only after an invocation without progress, and no call is
+    // delayed.
     let has_files = graph.ids().any(writes_files);
     let first_turn = if has_files { 1 } else { 0 };
     let split = split_calls(graph, groups, remaining);

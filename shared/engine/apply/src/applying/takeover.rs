@@ -1,4 +1,5 @@
-//! Settles the calls that another, dead transaction had in flight, from its claims and with our own provider configurations.
+//! Settles the calls that another, dead transaction had in flight, from its claims and with our own
+//! provider configurations.
 
 use super::adoption::{
     Decision, Finishing, Objection, PlannedObject, UnansweredCreate, Unfinished,

@@ -1,4 +1,5 @@
-//! Prepares the change of one instance: evaluates its configuration and plans it again, now that all values are known.
+//! Prepares the change of one instance: evaluates its configuration and plans it again, now that
+//! all values are known.
 
 use super::ApplyWalk;
 use super::drift::Intent;
@@ -52,7 +53,8 @@ pub(super) struct Reported;
 pub(super) struct FinalPlan {
     pub(super) prior: Value,
     pub(super) planned: Value,
-    /// The configuration that was planned. Its sensitivity marks show which parts of unknown values are sensitive.
+    /// The configuration that was planned. Its sensitivity marks show which parts of unknown values
+    /// are sensitive.
     pub(super) config: Value,
     pub(super) private: Arc<[u8]>,
     /// The identity that the provider planned, or else the one that the object has.
@@ -140,7 +142,8 @@ impl Target {
         self.walk.admit(&Vertex::Change(self.address.clone()), call)
     }
 
-    /// Checks the preconditions and evaluates the configuration, with the values that are known now.
+    /// Checks the preconditions and evaluates the configuration, with the values that are known
+    /// now.
     pub(super) async fn configuration(self: &Arc<Self>) -> Option<Value> {
         let this = self.clone();
         let config = evaluating(move || {
@@ -184,7 +187,8 @@ impl Target {
         .await
     }
 
-    /// Plans the change again now that everything is known, and checks it against the approved plan.
+    /// Plans the change again now that everything is known, and checks it against the approved
+    /// plan.
     pub(super) async fn final_plan(
         &self,
         change: &ResourceInstanceChange,
@@ -195,7 +199,8 @@ impl Target {
             Action::Update => Some(self.refreshed()?),
             _ => None,
         };
-        // Values that were unknown while planning have not been validated yet. The plan has reported the warnings.
+        // Values that were unknown while planning have not been validated yet. The plan has
+        // reported the warnings.
         let ty = &self.address.resource.ty;
         let unmarked = config.unmark_deep();
         let valid = accepted(self.provider.validate_resource_config(ty, &unmarked, true).await);
@@ -231,7 +236,8 @@ impl Target {
         problems.is_empty().then_some(plan)
     }
 
-    /// Has the provider plan the change of an object, or a create if there is none. Returns `None` after an error.
+    /// Has the provider plan the change of an object, or a create if there is none. Returns `None`
+    /// after an error.
     async fn plan_from(
         &self,
         known: Option<&Object>,
@@ -283,7 +289,8 @@ impl Target {
         })
     }
 
-    /// Fails an update that can be made as planned only by reverting a value under `ignore_changes`.
+    /// Fails an update that can be made as planned only by reverting a value under
+    /// `ignore_changes`.
     fn fail_on_ignored_value(&self, problem: &str) {
         let detail = format!(
             "A value of {} under ignore_changes has changed since the plan was made. Given the new value, provider {:?} {problem}.\n\nThe planned update could write the old value back, so this resource and its dependents were skipped. Plan and apply again.",
@@ -323,7 +330,8 @@ impl Target {
         Ok(now)
     }
 
-    /// Reads the object again, and returns whether the change may still be made. Reports the differences if not.
+    /// Reads the object again, and returns whether the change may still be made. Reports the
+    /// differences if not.
     pub(super) async fn is_as_planned(
         &self,
         change: &ResourceInstanceChange,
@@ -352,7 +360,8 @@ impl Target {
     }
 }
 
-/// How a final plan contradicts the approved values. As in Terraform, the legacy SDK is not exempt from this check.
+/// How a final plan contradicts the approved values. As in Terraform, the legacy SDK is not exempt
+/// from this check.
 fn inconsistencies(schema: &Block, approved: &Value, plan: &FinalPlan) -> Vec<String> {
     let violations = assert_object_compatible(schema, approved, &plan.planned).into_iter();
     let values =

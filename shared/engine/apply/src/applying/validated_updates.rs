@@ -40,11 +40,13 @@ impl ValidatedUpdates {
 }
 
 impl Target {
-    /// The object as it is now, for an update of a validated plan. `seen` is the object that the plan read.
+    /// The object as it is now, for an update of a validated plan. `seen` is the object that the
+    /// plan read.
     ///
-    /// Validation's reading is current until the apply has changed something. Later updates read their objects again, as in
-    /// a resumed apply. If that fails, validation's reading is used: the update may be what makes the object readable again,
-    /// for example by replacing a key that this apply has deleted.
+    /// Validation's reading is current until the apply has changed something. Later updates read
+    /// their objects again, as in a resumed apply. If that fails, validation's reading is used: the
+    /// update may be what makes the object readable again, for example by replacing a key that this
+    /// apply has deleted.
     ///
     /// An update that takes a turn always reads its object, with or without a validation: another
     /// apply may have edited it until the turn began. If one has run, a failed read is an error.
@@ -79,8 +81,8 @@ impl Target {
         }))
     }
 
-    /// Logs the outside changes that recording the object after an update would copy. `found` is a read that was just made. Returns
-    /// `false` after an error.
+    /// Logs the outside changes that recording the object after an update would copy. `found` is a
+    /// read that was just made. Returns `false` after an error.
     pub(super) async fn note_outside_changes(&self, found: Option<&Object>) -> bool {
         let Some(parents) = &self.walk.parents else { return true };
         let reading = async {
@@ -93,7 +95,8 @@ impl Target {
         noted.map_err(|error| self.fail(&error.summary, error.detail)).is_ok()
     }
 
-    /// The object of an update that no validation has read. The plan's read is current until the apply has changed something.
+    /// The object of an update that no validation has read. The plan's read is current until the
+    /// apply has changed something.
     async fn value_before_update(&self) -> Option<Value> {
         let planned = self.walk.plan.refreshed.get(&self.address)?;
         let seen = planned.current.as_ref()?;
@@ -112,9 +115,9 @@ impl Target {
         Some(value)
     }
 
-    /// The result of a change as other changes see it. They were reviewed with the planned values, so they keep these
-    /// if a validated update has only carried newer ones into its result. A value that the update itself has changed, such as
-    /// the id of a renamed object, is passed on.
+    /// The result of a change as other changes see it. They were reviewed with the planned values,
+    /// so they keep these if a validated update has only carried newer ones into its result. A
+    /// value that the update itself has changed, such as the id of a renamed object, is passed on.
     pub(super) fn for_dependents(&self, change: &ResourceInstanceChange, result: &Value) -> Value {
         let update = self.walk.validated.0.get(&self.address);
         let Some(update) = update.filter(|update| update.used.is_compared()) else {

@@ -8,8 +8,9 @@ use engine_model::plan::changes::ResourceInstanceChange;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
-/// The permit of one visit. Unless the visit makes a call, it does not count against a rate: changes that are declined or that fail
-/// early are visited again in every invocation, and could otherwise use up its time before the others start.
+/// The permit of one visit. Unless the visit makes a call, it does not count against a rate:
+/// changes that are declined or that fail early are visited again in every invocation, and could
+/// otherwise use up its time before the others start.
 pub(super) struct VisitPermit {
     permit: Mutex<Option<Permit>>,
     is_used: AtomicBool,
@@ -38,8 +39,9 @@ impl Drop for VisitPermit {
 }
 
 impl ApplyWalk {
-    /// Waits for a permit to create, update, delete or read an object. The user's limits are waited for here, before the call is
-    /// recorded as started, so that a deadline during the wait leaves nothing in doubt.
+    /// Waits for a permit to create, update, delete or read an object. The user's limits are waited
+    /// for here, before the call is recorded as started, so that a deadline during the wait leaves
+    /// nothing in doubt.
     pub(super) async fn permit(
         &self,
         change: Option<&ResourceInstanceChange>,

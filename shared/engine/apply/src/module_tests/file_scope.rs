@@ -25,7 +25,8 @@ pub(super) struct TestFileScope<'a> {
     pub(super) variables: &'a BTreeMap<Arc<str>, Value>,
 }
 
-/// Evaluates the function calls in a file's mocks and overrides, once for all its runs. Returns the errors.
+/// Evaluates the function calls in a file's mocks and overrides, once for all its runs. Returns the
+/// errors.
 pub(super) fn evaluate_mocks(
     file: &mut TestFile,
     environment: &Environment,

@@ -51,6 +51,7 @@ pub(super) struct RunOutputs {
 pub(super) struct States {
     pub(super) modules: BTreeMap<StateKey, ModuleState>,
     pub(super) outputs: BTreeMap<Arc<str>, RunOutputs>,
-    /// The file's variables that were evaluated so far. All runs get the same value, also from `uuid()`.
+    /// The file's variables that were evaluated so far. All runs get the same value, also from
+    /// `uuid()`.
     pub(super) file_variables: Mutex<Variables>,
 }

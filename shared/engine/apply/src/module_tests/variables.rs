@@ -21,7 +21,8 @@ use values::Value;
 pub(super) struct RunVariables {
     /// The variables that the module declares.
     pub(super) given: Variables,
-    /// The variables that the module does not declare, which assertions and provider blocks may still use.
+    /// The variables that the module does not declare, which assertions and provider blocks may
+    /// still use.
     pub(super) others: BTreeMap<Arc<str>, Value>,
 }
 
@@ -98,8 +99,8 @@ impl Valuation<'_> {
         (RunVariables { given, others }, diagnostics)
     }
 
-    /// The value that the test file gives to a variable, or else the external one. `used_at` is the reference to it in the test
-    /// file, if there is one.
+    /// The value that the test file gives to a variable, or else the external one. `used_at` is the
+    /// reference to it in the test file, if there is one.
     fn lookup(
         &self,
         name: &Arc<str>,

@@ -23,7 +23,8 @@ use values::{Type, Value};
 pub(crate) const LATENCY: Duration = Duration::from_millis(100);
 /// How long a provider waits before it repeats a throttled request.
 const RETRY: Duration = Duration::from_millis(1500);
-/// Each provider has the resource types `PROVIDER_SERVICE_thing`, and the data source `PROVIDER_lookup`.
+/// Each provider has the resource types `PROVIDER_SERVICE_thing`, and the data source
+/// `PROVIDER_lookup`.
 const SERVICES: [&str; 2] = ["s3", "iam"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

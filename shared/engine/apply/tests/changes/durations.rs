@@ -241,7 +241,8 @@ async fn an_update_of_a_server_is_slow_only_if_it_stops_the_server() {
     ] {
         assert_eq!(server(text(name)).needs().await, "15m", "{name}");
     }
-    // Neither quick tags nor a swap that was part of a restart says how long a volume or a swap takes.
+    // Neither quick tags nor a swap that was part of a restart says how long a volume or a swap
+    // takes.
     let history = r#""aws_instance": {"update": {"*tags": 1, "vpc_security_group_ids": 600}}"#;
     for name in ["root_block_device", "vpc_security_group_ids"] {
         assert_eq!(server(text(name)).after_history(history).needs().await, "3m", "{name}");

@@ -19,7 +19,8 @@ fn addresses(estate: &TestEstate) -> Vec<String> {
     estate.state().instances.keys().map(ToString::to_string).collect()
 }
 
-/// Applies `before`, then plans and applies `after`. Returns the moves and the other planned changes.
+/// Applies `before`, then plans and applies `after`. Returns the moves and the other planned
+/// changes.
 async fn moved(before: &str, after: &str) -> (Vec<String>, Vec<String>, Vec<String>) {
     let estate = TestEstate::new();
     estate.apply(before).await;

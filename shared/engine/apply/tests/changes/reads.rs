@@ -48,7 +48,8 @@ async fn after_base() -> TestEstate {
     estate
 }
 
-/// Checks the reads of a new instance with these `arguments`. `more` is the rest of the configuration.
+/// Checks the reads of a new instance with these `arguments`. `more` is the rest of the
+/// configuration.
 async fn assert_reads(more: &str, arguments: &str, expected: &[&str]) {
     let estate = after_base().await;
     let text = format!("{BASE}{more}\nresource \"terraform_data\" \"new\" {{\n{arguments}\n}}\n");

@@ -145,8 +145,8 @@ async fn a_plan_whose_deletions_wait_for_each_other_is_refused() {
         resource "terraform_data" "user" { input = terraform_data.a.id }
     "#;
     estate.apply(before).await;
-    // The dependent must stop using `a` before `a` is deleted. For that it needs the new `b`, which needs `a` to be
-    // gone.
+    // The dependent must stop using `a` before `a` is deleted. For that it needs the new `b`, which
+    // needs `a` to be gone.
     let after = r#"
         resource "terraform_data" "b" { triggers_replace = 2 }
         resource "terraform_data" "user" { input = terraform_data.b.id }

@@ -1,4 +1,5 @@
-//! An in-memory provider with managed resources, ephemeral tokens and functions, and a clock that the test advances.
+//! An in-memory provider with managed resources, ephemeral tokens and functions, and a clock that
+//! the test advances.
 
 use crate::schematic::{Schematic, flat};
 use async_trait::async_trait;

@@ -1,4 +1,5 @@
-//! Adopting and dismissing creates in doubt, and results that were stored separately after a write conflict.
+//! Adopting and dismissing creates in doubt, and results that were stored separately after a write
+//! conflict.
 
 use crate::support::{NOW, TestClock, address, clock, estate_with, object};
 use engine_model::environment::identifiers::{Principal, RunId};

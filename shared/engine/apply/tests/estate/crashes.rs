@@ -17,7 +17,8 @@ use tokio::sync::Notify;
 const CREATE: (&str, ClaimedAction) = ("test_thing.a", ClaimedAction::Create);
 const UPDATE: (&str, ClaimedAction) = ("test_thing.b", ClaimedAction::Update);
 
-/// Makes all writes of an apply, and tracks whether a provider call was made whose result is not recorded yet.
+/// Makes all writes of an apply, and tracks whether a provider call was made whose result is not
+/// recorded yet.
 async fn apply(estate: &Estate, plan: &str, asked: &AtomicBool) {
     let members = members_now(estate, &[CREATE, UPDATE]).await;
     let begun = Transaction::begin(estate, request(plan, "r1")).await.unwrap();
@@ -44,7 +45,8 @@ async fn prepared(store: Arc<MemoryStore>, clock: Arc<TestClock>) {
     run.commit().await.unwrap();
 }
 
-/// Runs a transaction that dies after write number `last`. Returns `false` if it ended before that write.
+/// Runs a transaction that dies after write number `last`. Returns `false` if it ended before that
+/// write.
 async fn dies_after(last: u64, lose_answers: bool) -> bool {
     let below = Arc::new(MemoryStore::new());
     let clock = clock();
@@ -76,7 +78,8 @@ async fn dies_after(last: u64, lose_answers: bool) -> bool {
     let mut next = undecided(&estate, request("p2", "r2")).await;
     let mut verdicts = next.claim(members, None).await.unwrap();
     if !verdicts.is_empty() && verdicts.iter().all(|v| v.code == Some(RejectCode::Stale)) {
-        // The takeover has changed the records that were in flight. A plan from the current records is valid.
+        // The takeover has changed the records that were in flight. A plan from the current records
+        // is valid.
         next.reject().await.unwrap();
         let members = members_now(&estate, &[CREATE, UPDATE]).await;
         next = undecided(&estate, request("p3", "r3")).await;

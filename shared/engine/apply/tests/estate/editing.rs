@@ -70,7 +70,8 @@ async fn a_module_goes_with_what_is_below_it_and_dependents_follow() {
         let instance = &reading.state.instances[&address(name)];
         instance.current.as_ref().unwrap().dependencies[0].to_string()
     };
-    // All dependents of `module.a.test_thing.base` are updated, including unclaimed ones outside the module.
+    // All dependents of `module.a.test_thing.base` are updated, including unclaimed ones outside
+    // the module.
     for name in ["test_thing.y", "module.b[\"k\"].module.in[0].test_thing.x"] {
         assert_eq!(dependencies(name), "module.b.test_thing.base", "{name}");
     }

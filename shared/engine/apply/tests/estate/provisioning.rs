@@ -137,7 +137,8 @@ async fn provisioners_that_died_are_no_doubt_and_the_object_stays_tainted() {
     assert_eq!((&is.doubt, &is.revision), (&None, &was.revision));
     assert_eq!(status(&after), Some(ObjectStatus::Tainted));
 
-    // A late result from the invocation that was taken over leaves no object for the user to look for.
+    // A late result from the invocation that was taken over leaves no object for the user to look
+    // for.
     scene.after(0);
     let late = scene.run.recorder();
     let late = late.write(&address(A), &made(ObjectStatus::Ready), Step::Done).await;

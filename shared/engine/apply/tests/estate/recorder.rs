@@ -143,7 +143,8 @@ async fn a_result_whose_record_was_lost_is_kept_beside_it() {
     let error = recorder.write(&a, &instance("ours"), Step::Done).await.unwrap_err();
     assert!(error.detail.contains("run-p2 by ada"), "{}", error.detail);
     assert!(error.detail.contains("plumb adopt 'test_thing.a'"), "{}", error.detail);
-    // A later result of the same run overwrites the one that it stored separately after the conflict.
+    // A later result of the same run overwrites the one that it stored separately after the
+    // conflict.
     recorder.write(&a, &instance("ours, later"), Step::Done).await.unwrap_err();
     // A refresh changes nothing here.
     recorder.refresh(&a, &instance("ours, refreshed")).await.unwrap();
@@ -332,7 +333,8 @@ async fn an_output_is_written_from_what_was_read_of_it() {
     };
     assert_eq!(write(&other, 1).await, OutputsWritten::Written);
     assert_eq!(write(&run, 2).await, OutputsWritten::OthersWereFirst);
-    // The run reads all records again, and so knows both the output's current value and the one to write.
+    // The run reads all records again, and so knows both the output's current value and the one to
+    // write.
     let now = run.recorder().records_now().await.unwrap();
     assert!(!now.alone);
     assert_eq!(write(&run, 2).await, OutputsWritten::Written);

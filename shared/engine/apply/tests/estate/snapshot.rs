@@ -177,7 +177,8 @@ async fn a_snapshot_that_is_stale_by_more_than_a_tenth_is_written_anew() {
     apply(&counted.estate(1), "p1", 0..100).await;
     apply(&counted.estate(2), "p2", 0..8).await;
     let before = counted.snapshot().await.version;
-    // With the eight records of the last apply, twelve are outdated in the snapshot at the end of this one, so it is rewritten.
+    // With the eight records of the last apply, twelve are outdated in the snapshot at the end of
+    // this one, so it is rewritten.
     apply(&counted.estate(3), "p3", 20..24).await;
     assert_ne!(counted.snapshot().await.version, before);
     counted.trips();

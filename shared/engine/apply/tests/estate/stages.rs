@@ -327,7 +327,8 @@ async fn what_may_exist_and_depends_on_what_is_deleted_rejects() {
     rejects(&verdict, RejectCode::InDoubt, "depends on module.a.test_thing.base");
     assert_eq!(verdict.address.as_deref(), Some("test_thing.late"));
     assert!(verdict.remedy.unwrap().contains("plumb adopt 'test_thing.late' ID`"));
-    // The dependencies of a result that was stored separately after a write conflict must not be deleted either.
+    // The dependencies of a result that was stored separately after a write conflict must not be
+    // deleted either.
     let run = executing(&estate, "p10").await;
     let other = address("test_thing.stray");
     run.recorder().write(&other, &instance("i"), Step::Done).await.unwrap();

@@ -35,7 +35,8 @@ struct Scene {
     dead: Executing,
 }
 
-/// A transaction with an expired lease. It has one change done, one not started, and a create and an update in flight.
+/// A transaction with an expired lease. It has one change done, one not started, and a create and
+/// an update in flight.
 async fn scene() -> Scene {
     let store = Arc::new(MemoryStore::new());
     let clock = clock();
@@ -383,7 +384,8 @@ async fn what_a_person_releases_is_free_before_its_lease_is_over() {
     scene.after(1);
     let next = undecided(&scene.ours, request("p2", "r2")).await;
     let plan = PlanId::from_stored("p1");
-    // The update in flight may still take effect, so neither this takeover nor another releases its claim at once.
+    // The update in flight may still take effect, so neither this takeover nor another releases its
+    // claim at once.
     assert!(next.force_release(&plan).now_or_never().is_none());
     assert_eq!(scene.phase().await, Phase::Fenced);
     let mut other = undecided(&scene.ours, request("p4", "r4")).await;

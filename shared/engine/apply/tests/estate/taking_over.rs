@@ -83,7 +83,8 @@ async fn the_estate_says_what_the_file_said() {
 
 #[tokio::test]
 async fn killed_after_any_write_the_estate_stays_closed_and_the_same_call_begins_anew() {
-    // The writes are the seal, three records and unsealing. The next attempt removes what the interrupted one left.
+    // The writes are the seal, three records and unsealing. The next attempt removes what the
+    // interrupted one left.
     for last in 1..=5 {
         let store = Arc::new(MemoryStore::new());
         let killed = Arc::new(Notify::new());

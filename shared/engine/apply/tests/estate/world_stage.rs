@@ -16,7 +16,8 @@ use values::{Type, Value};
 
 type Read = BTreeMap<ResourceInstance, RefreshedInstance>;
 
-/// The stage's verdicts if `test_thing.a` had the values `planned` during planning and has `actual` now.
+/// The stage's verdicts if `test_thing.a` had the values `planned` during planning and has `actual`
+/// now.
 fn resources(planned: &[(&str, Value)], actual: &[(&str, Value)]) -> Vec<Verdict> {
     let mut saved = plan();
     let a = address("test_thing.a");

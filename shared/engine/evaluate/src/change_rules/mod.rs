@@ -1,4 +1,5 @@
-//! The rules for one object's change: the value proposed to a provider, and the responses that are valid.
+//! The rules for one object's change: the value proposed to a provider, and the responses that are
+//! valid.
 
 mod compatible;
 mod ignore_changes;

@@ -1,5 +1,5 @@
-//! The values of an object that its configuration does not set, such as the rules that other resources add to a security
-//! group.
+//! The values of an object that its configuration does not set, such as the rules that other
+//! resources add to a security group.
 
 use super::changes_at;
 use super::proposed::proposed_new;
@@ -28,11 +28,11 @@ impl Untouched {
     }
 }
 
-/// The paths at which two reads of an object differ and the configuration sets nothing. They may name keys of sensitive
-/// maps, so they must not be shown.
+/// The paths at which two reads of an object differ and the configuration sets nothing. They may
+/// name keys of sensitive maps, so they must not be shown.
 ///
-/// The schema does not say which blocks are computed. The caller must therefore check that the provider leaves these values
-/// [untouched](Untouched).
+/// The schema does not say which blocks are computed. The caller must therefore check that the
+/// provider leaves these values [untouched](Untouched).
 pub fn changed_unset_paths(
     ty: &str,
     schema: &Block,
@@ -45,8 +45,9 @@ pub fn changed_unset_paths(
     }
     let [config, old, new] = [config, old, new].map(Value::unmark_deep);
     let arguments = Arguments::of(ty, &config);
-    // A path cannot point into a set, so sets are compared whole. If merging the configuration with each read gives back that read's
-    // own set, the two sets differ only in attributes that the configuration does not set.
+    // A path cannot point into a set, so sets are compared whole. If merging the configuration with
+    // each read gives back that read's own set, the two sets differ only in attributes that the
+    // configuration does not set.
     let proposals = [&old, &new].map(|read| (read, proposed_new(schema, read, &config)));
     let is_computed =
         |path: &Path| proposals.iter().all(|(read, proposed)| !changes_at(path, read, proposed));

@@ -227,7 +227,8 @@ impl EvalContext {
         is_repeated: bool,
     ) -> Option<Box<dyn FileSystem + '_>> {
         let files = &*self.environment.files;
-        // A directory and a bundle may number their files differently, so the site has the file's name.
+        // A directory and a bundle may number their files differently, so the site has the file's
+        // name.
         let site = || format!("{}:{}", self.configuration.sources.name(site.file), site.start);
         match self.operation {
             Operation::Plan => {

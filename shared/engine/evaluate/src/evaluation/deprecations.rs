@@ -33,7 +33,8 @@ pub(super) fn check_given(
     }
 }
 
-/// Warns about each deprecated output, resource type or attribute that an expression in `node` used.
+/// Warns about each deprecated output, resource type or attribute that an expression in `node`
+/// used.
 pub(super) fn check_reads(context: &EvalContext, node: &ModuleNode, reads: &ReadLog) {
     if !warns(context) {
         return;
@@ -50,7 +51,8 @@ pub(super) fn check_reads(context: &EvalContext, node: &ModuleNode, reads: &Read
     }
 }
 
-/// Whether a call above the module sets `ignore_nested_deprecations`, or the use is in an output that is itself deprecated.
+/// Whether a call above the module sets `ignore_nested_deprecations`, or the use is in an output
+/// that is itself deprecated.
 fn is_suppressed(context: &EvalContext, node: &ModuleNode, used: Span) -> bool {
     let mut paths = std::iter::successors(Some(node.path.clone()), |path| path.parent());
     let ignored = paths.any(|path| {

@@ -404,7 +404,8 @@ fn for_each(
         refuse(evaluation, expression, Some(Cause::Unknown), SUMMARY, detail.into());
         return None;
     }
-    // `each.value` of a concealed collection is concealed. Keys are part of addresses, which are always shown.
+    // `each.value` of a concealed collection is concealed. Keys are part of addresses, which are
+    // always shown.
     let each_value = |item: &Value| item.clone().with_marks(value.marks());
     match value.kind() {
         Kind::Map(_, items) | Kind::Object(items) => Some(Expansion::ForEach(

@@ -1,4 +1,5 @@
-//! Evaluates a block's expressions in the scope of a module instance, and reports their diagnostics.
+//! Evaluates a block's expressions in the scope of a module instance, and reports their
+//! diagnostics.
 
 use crate::evaluation::context::{EvalContext, Operation};
 use crate::evaluation::deferrals::Obstacle;
@@ -49,7 +50,8 @@ impl EvalContext {
         self.evaluate_reading(None, None, module, data, this, evaluate)
     }
 
-    /// Like [`EvalContext::evaluate`], but impure functions return the same values in every invocation of an apply.
+    /// Like [`EvalContext::evaluate`], but impure functions return the same values in every
+    /// invocation of an apply.
     pub fn evaluate_at<T>(
         &self,
         site: Site<'_>,
@@ -116,7 +118,8 @@ impl EvalContext {
         (!errors).then_some(result)
     }
 
-    /// Like `evaluate`, but a planning walk also logs which values were read, and attributes them to `reader`.
+    /// Like `evaluate`, but a planning walk also logs which values were read, and attributes them
+    /// to `reader`.
     pub fn evaluate_for<T>(
         &self,
         reader: &Reader,

@@ -21,8 +21,8 @@ impl Fields {
         self
     }
 
-    /// Adds a value as a provider receives it, and its sensitive paths. `None` for an ephemeral one, whose digest must
-    /// not be stored either.
+    /// Adds a value as a provider receives it, and its sensitive paths. `None` for an ephemeral
+    /// one, whose digest must not be stored either.
     pub fn add_value(&mut self, value: &Value, ty: &Type) -> Option<()> {
         if value.deep_marks().is_ephemeral() {
             return None;
@@ -45,7 +45,8 @@ impl Fields {
 pub struct ProviderFingerprints(RwLock<HashMap<ProviderConfigAddress, Fingerprint>>);
 
 impl ProviderFingerprints {
-    /// Notes how a provider is configured. Until this is called, its resource instances are neither skipped nor noted as unchanged.
+    /// Notes how a provider is configured. Until this is called, its resource instances are neither
+    /// skipped nor noted as unchanged.
     pub(super) fn configured(
         &self,
         address: &ProviderConfigAddress,

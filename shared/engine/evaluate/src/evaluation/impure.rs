@@ -1,8 +1,10 @@
-//! Makes `timestamp()`, `uuid()` and `bcrypt()` return the same values in every invocation of one apply.
+//! Makes `timestamp()`, `uuid()` and `bcrypt()` return the same values in every invocation of one
+//! apply.
 //!
-//! Each invocation evaluates locals, variables, outputs and provider blocks again, where Terraform evaluates them once. So random
-//! bytes are derived from one seed and the place of the expression, and the time at which each named value was first evaluated is
-//! kept. The values themselves are not kept, because they may be large or ephemeral.
+//! Each invocation evaluates locals, variables, outputs and provider blocks again, where Terraform
+//! evaluates them once. So random bytes are derived from one seed and the place of the expression,
+//! and the time at which each named value was first evaluated is kept. The values themselves are
+//! not kept, because they may be large or ephemeral.
 
 use crate::graph::vertex::Vertex;
 use engine_model::environment::Environment;
@@ -14,8 +16,8 @@ use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 use values::address::{ModuleInstance, ProviderConfigAddress, ResourceInstance};
 
-/// The block or named value that an expression belongs to. No two expressions of one module instance may share a site, or they would
-/// get the same UUIDs.
+/// The block or named value that an expression belongs to. No two expressions of one module
+/// instance may share a site, or they would get the same UUIDs.
 #[derive(Clone, Copy)]
 pub enum Site<'a> {
     Variable(&'a ModuleInstance, &'a str),
@@ -29,8 +31,9 @@ pub enum Site<'a> {
 }
 
 impl Site<'_> {
-    /// The key under which the result of `timestamp()` is kept for this expression. The arguments of a resource have none: they are
-    /// evaluated when its call starts, and not again once it has ended.
+    /// The key under which the result of `timestamp()` is kept for this expression. The arguments
+    /// of a resource have none: they are evaluated when its call starts, and not again once it has
+    /// ended.
     fn time_key(self) -> Option<String> {
         match self {
             Site::Variable(module, name) => Some(format!("{}/var.{name}", module.path())),

@@ -1,4 +1,5 @@
-//! Collects the inputs of a plan that is being made, and carries those of a saved plan to its validation and apply.
+//! Collects the inputs of a plan that is being made, and carries those of a saved plan to its
+//! validation and apply.
 
 use engine_model::environment::Environment;
 use engine_model::locking::{read, write};
@@ -21,7 +22,8 @@ pub struct InputTracking {
     pub planned: Option<Arc<PlanInputs>>,
     /// The files that differ from the plan, and that validation has found to alter nothing.
     pub(super) changed_files: Arc<BTreeSet<String>>,
-    /// Set for the checks that an apply makes before its first change. They see `terraform.applying` as true.
+    /// Set for the checks that an apply makes before its first change. They see
+    /// `terraform.applying` as true.
     pub is_within_apply: bool,
 }
 
@@ -52,7 +54,8 @@ impl InputTracking {
         write(&self.recording.as_ref()?.result).take()
     }
 
-    /// Whether a data source has effects, and this operation may therefore only use its planned result.
+    /// Whether a data source has effects, and this operation may therefore only use its planned
+    /// result.
     pub fn forbids_reading(
         &self,
         address: &ResourceInstance,

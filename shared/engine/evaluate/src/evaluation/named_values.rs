@@ -1,4 +1,5 @@
-//! Variables, locals, outputs and module calls: vertices that planning, applying and validating have in common.
+//! Variables, locals, outputs and module calls: vertices that planning, applying and validating
+//! have in common.
 
 use super::working::Named;
 use super::{
@@ -262,7 +263,8 @@ pub(crate) fn output(context: &EvalContext, path: &ModulePath, name: &Arc<str>) 
             ok = false;
             continue;
         }
-        // A test may assert on an ephemeral output. Its state is in memory, and the value stays hidden.
+        // A test may assert on an ephemeral output. Its state is in memory, and the value stays
+        // hidden.
         if output.ephemeral && module.is_root() && context.pool.doubles.is_test() {
             let value = value.unmark_deep().sensitive();
             context.working.set_named(module, Named::Output(name.clone()), value);

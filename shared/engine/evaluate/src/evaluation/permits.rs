@@ -53,13 +53,14 @@ impl EvalContext {
         Some(Permit { limits: LimitPermits::default(), slot: self.shared_slot().await? })
     }
 
-    /// Waits until the parallelism and the user's limits allow a read or a change. A stop ends the wait for the limits, so check
-    /// for one before the call.
+    /// Waits until the parallelism and the user's limits allow a read or a change. A stop ends the
+    /// wait for the limits, so check for one before the call.
     pub async fn permit_to_call(&self, provider: &ProviderAddress, ty: &str) -> Option<Permit> {
         self.within_limits(provider, ty, self.shared_slot()).await
     }
 
-    /// Like [`EvalContext::permit_to_call`], for a cloud provider's refresh, whose concurrency may adapt.
+    /// Like [`EvalContext::permit_to_call`], for a cloud provider's refresh, whose concurrency may
+    /// adapt.
     pub async fn permit_to_refresh(
         &self,
         provider: &ProviderConfigAddress,

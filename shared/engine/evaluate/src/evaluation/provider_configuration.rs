@@ -33,7 +33,8 @@ pub async fn adjusted_provider(
     }
 }
 
-/// The evaluated arguments of a started provider instance. `None` if `context` does not have the instance, or after an error.
+/// The evaluated arguments of a started provider instance. `None` if `context` does not have the
+/// instance, or after an error.
 pub fn instance_arguments(context: &EvalContext, address: &ProviderConfigAddress) -> Option<Value> {
     let block = context.configuration.provider_config(address)?;
     let module = module_of_provider(address);

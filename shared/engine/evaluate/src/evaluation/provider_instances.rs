@@ -1,7 +1,8 @@
 //! Provider blocks with `for_each`.
 //!
-//! Graphs have one vertex for the block, which starts a process for each instance. One more process runs under the block's own
-//! address and is never configured: it serves schemas and upgrades, and cannot reach the objects of any instance.
+//! Graphs have one vertex for the block, which starts a process for each instance. One more process
+//! runs under the block's own address and is never configured: it serves schemas and upgrades, and
+//! cannot reach the objects of any instance.
 
 use super::{EvalContext, Reader, RepetitionData};
 use language::diagnostics::Diagnostic;
@@ -84,7 +85,8 @@ pub fn is_present(
     false
 }
 
-/// The module instance in which a provider block is evaluated. A module with such a block has only one.
+/// The module instance in which a provider block is evaluated. A module with such a block has only
+/// one.
 pub fn module_of_provider(address: &ProviderConfigAddress) -> ModuleInstance {
     let step = |name: &Arc<str>| ModuleStep { name: name.clone(), key: InstanceKey::None };
     ModuleInstance(address.module.0.iter().map(step).collect())

@@ -34,13 +34,13 @@ pub enum Reader {
     Import(ResourceInstance),
 }
 
-/// The values that each evaluation of one walk has read. A log lists only direct references; indirect ones are in the logs of the
-/// values that it names.
+/// The values that each evaluation of one walk has read. A log lists only direct references;
+/// indirect ones are in the logs of the values that it names.
 #[derive(Default)]
 pub struct ReadLogs {
     logs: Mutex<HashMap<Reader, Arc<PartReads>>>,
-    /// The reads that flow into sensitive values. They are kept separately, because a value stays secret even if its
-    /// reader has no change.
+    /// The reads that flow into sensitive values. They are kept separately, because a value stays
+    /// secret even if its reader has no change.
     sensitive: Mutex<Vec<(Reader, SensitiveReads)>>,
 }
 
@@ -61,8 +61,8 @@ impl ReadLogs {
         std::mem::take(&mut *self.sensitive.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// Sets what a value read, separately for each of its attributes or elements. Reads that were added earlier count for the whole
-    /// value.
+    /// Sets what a value read, separately for each of its attributes or elements. Reads that were
+    /// added earlier count for the whole value.
     pub(crate) fn set(&self, reader: Reader, mut reads: PartReads) {
         self.keep_sensitive(&reader, std::mem::take(&mut reads.sensitive));
         let mut logs = self.lock();

@@ -132,7 +132,8 @@ impl<'a> ModuleScope<'a> {
         working.resource(&absolute).or_else(unfinished).unwrap_or_else(Value::dynamic)
     }
 
-    /// The attributes of a resource before planning. As in Terraform, not even the type of a repeated resource is known.
+    /// The attributes of a resource before planning. As in Terraform, not even the type of a
+    /// repeated resource is known.
     fn unplanned_resource(&self, resource: &Resource) -> Option<Value> {
         let block = self.node.module.resources.get(resource)?;
         if !matches!(block.repetition, Repetition::Single) || resource.mode == ResourceMode::List {
@@ -167,7 +168,8 @@ impl<'a> ModuleScope<'a> {
     /// are known.
     fn unknown_module_call(&self, name: &Arc<str>, child: &ModuleNode) -> Value {
         let instance = instance_type(child);
-        // Without any declared type, Terraform assumes a collection although the instances may differ.
+        // Without any declared type, Terraform assumes a collection although the instances may
+        // differ.
         let is_collection = !instance.has_dynamic()
             || child.module.outputs.values().all(|output| output.constraint.is_none());
         match self.node.module.module_calls.get(name).map(|call| &call.repetition) {
@@ -199,7 +201,8 @@ impl<'a> ModuleScope<'a> {
                 (name.clone(), value.unwrap_or_else(|| Value::unknown(output_type(output))))
             }))
         });
-        // If every output declares its exact type, the instances form a list or a map instead of a tuple or an object.
+        // If every output declares its exact type, the instances form a list or a map instead of a
+        // tuple or an object.
         let instance = instance_type(child);
         let collection = match self.node.module.module_calls.get(name).map(|call| &call.repetition)
         {
@@ -482,7 +485,8 @@ impl Scope for ModuleScope<'_> {
     }
 
     fn files_of_call(&self, site: Span) -> Option<Box<dyn FileSystem + '_>> {
-        // As in Terraform, provisioners and provider blocks may read a file that the apply has just written.
+        // As in Terraform, provisioners and provider blocks may read a file that the apply has just
+        // written.
         let is_exempt = self.own.is_some() || self.is_provider_block;
         if is_exempt && self.context.operation == Operation::Apply {
             return None;

@@ -23,7 +23,8 @@ pub fn end_after_use(graph: &mut Graph<Vertex>, parallelism: usize) {
         while let Some(user) = users.pop() {
             graph.connect(retire, user);
             match graph.vertex(user) {
-                // Provider, expansion and action vertices make no calls themselves. Their dependents use the provider.
+                // Provider, expansion and action vertices make no calls themselves. Their
+                // dependents use the provider.
                 Vertex::Provider(_) | Vertex::Expansion(_) | Vertex::Action(_) => {
                     users.extend(&dependents[user.index()])
                 }

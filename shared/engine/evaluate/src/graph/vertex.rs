@@ -34,7 +34,8 @@ pub enum Vertex {
     Check(ModulePath, Arc<str>),
     /// Applying: the end of all changes, after which check blocks read their data sources.
     Settled,
-    /// Applying: the end of the groups of calls that an earlier invocation left unfinished, whether they succeed or not.
+    /// Applying: the end of the groups of calls that an earlier invocation left unfinished, whether
+    /// they succeed or not.
     SplitGroupsEnded,
     /// Configuring a provider.
     Provider(ProviderConfigAddress),

@@ -17,8 +17,9 @@ pub enum Walked {
     Failed,
 }
 
-/// A boxed visit. Rust compiles an `async fn` in the crate that boxes or spawns it, and with that crate's optimisation level. Plans
-/// and applies return this, so that their work is compiled once, in this crate.
+/// A boxed visit. Rust compiles an `async fn` in the crate that boxes or spawns it, and with that
+/// crate's optimisation level. Plans and applies return this, so that their work is compiled once,
+/// in this crate.
 pub type Visit = futures::future::BoxFuture<'static, Walked>;
 
 /// Scheduling rules for a vertex in addition to its edges.
@@ -28,10 +29,12 @@ pub enum Role {
     Works,
     /// The vertex is visited even if its dependencies failed.
     CleansUp,
-    /// The vertex starts a provider process, which takes one of a limited number of slots. If the graph frees slots, it waits until one
-    /// is free and it is the last thing that some other vertex waits for. If nothing else can run, it starts regardless.
+    /// The vertex starts a provider process, which takes one of a limited number of slots. If the
+    /// graph frees slots, it waits until one is free and it is the last thing that some other
+    /// vertex waits for. If nothing else can run, it starts regardless.
     TakesSlot,
-    /// The vertex stops a provider process and frees its slot. It is visited even if its dependencies failed.
+    /// The vertex stops a provider process and frees its slot. It is visited even if its
+    /// dependencies failed.
     FreesSlot,
 }
 
@@ -116,7 +119,8 @@ struct Schedule<'g, V> {
 struct Slots {
     limit: usize,
     taken: usize,
-    /// Vertices whose dependencies are done, and that wait only until another provider process may start.
+    /// Vertices whose dependencies are done, and that wait only until another provider process may
+    /// start.
     queued: VecDeque<VertexId>,
     /// For each unfinished vertex, whether it is the last dependency of some other vertex.
     needed: Vec<bool>,

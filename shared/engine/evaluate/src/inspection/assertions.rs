@@ -142,8 +142,8 @@ impl Scope for TestScope<'_> {
             Subject::Variable(name) if self.names.variables.contains_key(name) => {
                 self.names.variables.get(name).cloned().unwrap_or_else(unknown)
             }
-            // The console shows a resource without a value as an object. In an assertion, `!= null` must not hold for a resource that
-            // the run left out.
+            // The console shows a resource without a value as an object. In an assertion, `!= null`
+            // must not hold for a resource that the run left out.
             Subject::Resource(resource)
                 if resource.mode != ResourceMode::Ephemeral
                     && self

@@ -21,14 +21,16 @@ pub fn mark_by_schema(schema: &TypedSchema, value: &Value) -> Value {
     value.mark_paths(paths.iter().map(|path| (path, Marks::SENSITIVE)))
 }
 
-/// A value with the sensitive and concealed marks of the configuration that it came from, and its schema's.
+/// A value with the sensitive and concealed marks of the configuration that it came from, and its
+/// schema's.
 pub fn mark_by_configuration(schema: &TypedSchema, config: &Value, value: &Value) -> Value {
     let paths = config.marked_paths();
     let kept = paths.iter().map(|(path, marks)| (path, marks.without(Marks::EPHEMERAL)));
     mark_by_schema(schema, &concealment::mark_copies(config, value.mark_paths(kept)))
 }
 
-/// The [stored paths](concealment::stored_paths) of a value, except those that its schema makes sensitive.
+/// The [stored paths](concealment::stored_paths) of a value, except those that its schema makes
+/// sensitive.
 pub fn paths_beyond_schema(schema: &TypedSchema, value: &Value) -> Vec<Path> {
     if value.deep_marks().is_empty() {
         return Vec::new();

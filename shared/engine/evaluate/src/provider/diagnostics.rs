@@ -108,10 +108,12 @@ const NO_RESPONSE: &str = "Plugin did not respond";
 /// The lines of a crash's detail up to the first line of the plugin's output.
 const LINES_BEFORE_TRACE: usize = 3;
 
-/// Keeps one error for each crash of a provider. Every call in flight fails with it, and the copies would hide all other errors.
+/// Keeps one error for each crash of a provider. Every call in flight fails with it, and the copies
+/// would hide all other errors.
 pub(crate) fn without_repeated_crashes(diagnostics: Diagnostics) -> Diagnostics {
     let mut seen = HashSet::default();
-    // Processes that crash for one reason have different addresses in the stack trace that follows it.
+    // Processes that crash for one reason have different addresses in the stack trace that follows
+    // it.
     let reason = |d: &Diagnostic| d.detail.lines().take(LINES_BEFORE_TRACE).collect::<String>();
     let is_new = |d: &Diagnostic| d.summary != NO_RESPONSE || seen.insert(reason(d));
     diagnostics.into_iter().filter(is_new).collect()

@@ -166,7 +166,8 @@ impl ProviderPool {
     /// Stops the processes of a configuration that is no longer needed.
     pub async fn retire(&self, address: &ProviderConfigAddress) {
         let _unborrowed = self.borrowed.write().await;
-        // Each process stays in the pool until it has exited, so that an abort in the meantime stops it too.
+        // Each process stays in the pool until it has exited, so that an abort in the meantime
+        // stops it too.
         for (instance, provider) in self.instances(address) {
             provider.close().await;
             write(&self.running).remove(&instance);

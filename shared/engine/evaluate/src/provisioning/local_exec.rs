@@ -158,7 +158,8 @@ fn remember(tail: &Mutex<VecDeque<u8>>, line: &str) {
     tail.push_back(b'\n');
     let surplus = tail.len().saturating_sub(TAIL);
     if surplus > 0 {
-        // The rest of a secret that is cut would not be recognised, so the cut is at the end of a line if there is one nearby.
+        // The rest of a secret that is cut would not be recognised, so the cut is at the end of a
+        // line if there is one nearby.
         let end = tail.range(surplus - 1..).take(TAIL / 2).position(|byte| *byte == b'\n');
         tail.drain(..surplus + end.unwrap_or(LONGEST_SECRET));
     }

@@ -27,18 +27,20 @@ const SDK_TIMEOUTS: &str = "e2bfb730-ecaa-11e6-8f88-34363bc7c4c0";
 /// The attribute name under which a call's duration is recorded for the object as a whole.
 const WHOLE_OBJECT: &str = "*";
 
-/// The attribute name under which tag-only updates are recorded, so that they have their own history of durations. A type's other
-/// quick attributes get a `*` for the same reason.
+/// The attribute name under which tag-only updates are recorded, so that they have their own
+/// history of durations. A type's other quick attributes get a `*` for the same reason.
 const TAGS_ONLY: &str = "*tags";
 
-/// The attribute name for deletes that match a conditional row of the table, so that they do not make ordinary deletes
-/// look slow.
+/// The attribute name for deletes that match a conditional row of the table, so that they do not
+/// make ordinary deletes look slow.
 const CONDITIONAL_DELETE: &str = "*conditional";
 
-/// The attributes that an update of tags alone may change. A change of `timeouts` is not sent to the remote system.
+/// The attributes that an update of tags alone may change. A change of `timeouts` is not sent to
+/// the remote system.
 const TAG_UPDATE_ATTRIBUTES: [&str; 3] = ["tags", "tags_all", "timeouts"];
 
-/// Whether a provider's calls can change anything outside the record. An interrupted call that cannot is simply made again.
+/// Whether a provider's calls can change anything outside the record. An interrupted call that
+/// cannot is simply made again.
 pub fn has_remote_effects(provider: &ProviderAddress) -> bool {
     let is_official = matches!(&*provider.namespace, "hashicorp" | "opentofu");
     !(provider.is_builtin() || is_official && WITHOUT_REMOTE_EFFECTS.contains(&&*provider.ty))
@@ -67,7 +69,8 @@ pub(super) enum Work {
 pub(super) struct RemoteWork {
     /// The top-level attributes that the call sets or changes. Its duration is recorded under each.
     pub(super) attributes: BTreeSet<Arc<str>>,
-    /// The address of the resource block, if provisioners run: their time says nothing about other resources of the type.
+    /// The address of the resource block, if provisioners run: their time says nothing about other
+    /// resources of the type.
     pub(super) provisioned: Option<Arc<str>>,
     /// From the `timeouts` block.
     pub(super) configured_timeout: Option<Duration>,
@@ -196,7 +199,8 @@ fn are_quick(
         && changed.iter().all(|name| is_quick(name) || is_computed(after, name, block))
 }
 
-/// Whether an attribute is unknown only because the provider computes it. One that the resource's `block` sets may become anything.
+/// Whether an attribute is unknown only because the provider computes it. One that the resource's
+/// `block` sets may become anything.
 fn is_computed(object: &Value, name: &str, block: Option<&Body>) -> bool {
     object.attribute(name).is_some_and(|value| !value.is_known())
         && block.is_some_and(|block| !may_set(block, name))

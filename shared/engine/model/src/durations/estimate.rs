@@ -7,7 +7,8 @@ pub(super) const SLOW: Duration = Duration::from_secs(60 * 60);
 
 pub(super) const UNKNOWN: Estimate = Estimate { duration: SLOW, source: Source::Unknown };
 
-/// The longest estimate of a create that is worth waiting out, in order to adopt its object after a crash.
+/// The longest estimate of a create that is worth waiting out, in order to adopt its object after a
+/// crash.
 const FAST: Duration = Duration::from_secs(3 * 60);
 
 /// Where an estimate comes from.
@@ -46,8 +47,8 @@ impl Estimate {
         self.duration <= FAST
     }
 
-    /// The second from which the object of an unanswered create, started at `started`, may be looked up. `quiet` is the second
-    /// from which its request cannot arrive any more.
+    /// The second from which the object of an unanswered create, started at `started`, may be
+    /// looked up. `quiet` is the second from which its request cannot arrive any more.
     pub fn lookup_from(self, started: Option<i64>, quiet: i64) -> i64 {
         let seconds = i64::try_from(self.duration.as_secs()).ok().filter(|_| self.is_fast());
         let done = started.zip(seconds).map(|(started, seconds)| started.saturating_add(seconds));

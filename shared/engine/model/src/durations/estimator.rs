@@ -27,7 +27,8 @@ impl FromIterator<(String, Duration)> for DurationSettings {
     }
 }
 
-/// Estimates calls from the user's settings, the estate's history, the plan, and the built-in table.
+/// Estimates calls from the user's settings, the estate's history, the plan, and the built-in
+/// table.
 #[derive(Clone, Debug, Default)]
 pub struct Estimator {
     settings: DurationSettings,
@@ -51,13 +52,15 @@ impl Estimator {
         let history = self.recorded.history(work.subject(&call.ty), call.kind, &work.attributes);
         match history.longest {
             Some(recorded) if history.is_complete => recorded.longer(minimum(work)),
-            // A quick change of one attribute says nothing about a change of instance class, but a slow call is a warning.
+            // A quick change of one attribute says nothing about a change of instance class, but a
+            // slow call is a warning.
             partial => without_history(work).longer(partial),
         }
     }
 
-    /// The estimate that decides whether the object of an unanswered create may be adopted, and after what wait. History can only
-    /// raise it: an estimate that is too low would record an object that is still being created as done.
+    /// The estimate that decides whether the object of an unanswered create may be adopted, and
+    /// after what wait. History can only raise it: an estimate that is too low would record an
+    /// object that is still being created as done.
     pub fn estimate_for_adoption(&self, call: &PlannedCall) -> Estimate {
         let estimate = self.estimate(call);
         match &call.work {
@@ -71,8 +74,8 @@ impl Estimator {
         }
     }
 
-    /// Like [`Self::estimate_for_adoption`], for a create of which only the type is known: the longest that any create of the
-    /// type could get.
+    /// Like [`Self::estimate_for_adoption`], for a create of which only the type is known: the
+    /// longest that any create of the type could get.
     pub fn estimate_any_create(&self, ty: &str) -> Estimate {
         self.setting(ty).unwrap_or_else(|| {
             let recorded = self.recorded.longest(ty, CallKind::Create);
@@ -129,7 +132,8 @@ fn waiting_time(work: &RemoteWork, wait: WaitLimit) -> Option<Estimate> {
     }
 }
 
-/// The estimate that quick earlier calls cannot lower, because they were made for other objects or in other circumstances.
+/// The estimate that quick earlier calls cannot lower, because they were made for other objects or
+/// in other circumstances.
 fn minimum(work: &RemoteWork) -> Option<Estimate> {
     if work.tag_update.is_some() {
         return None;

@@ -28,7 +28,8 @@ impl fmt::Display for Bond {
 #[derive(Clone, Debug)]
 pub struct GroupEstimate {
     pub bond: Bond,
-    /// The duration of the group's longest sequence of calls in which each waits for the one before.
+    /// The duration of the group's longest sequence of calls in which each waits for the one
+    /// before.
     pub chain: Duration,
     /// The part of `work` that is in that sequence.
     pub chain_work: Duration,
@@ -37,14 +38,14 @@ pub struct GroupEstimate {
     /// Whether a user's limit has lengthened the estimate.
     pub is_limited: bool,
     pub parallelism: usize,
-    /// When the group ends, measured from the start of the walk, if it has to wait for calls outside it. Some of its own calls may be
-    /// ready earlier.
+    /// When the group ends, measured from the start of the walk, if it has to wait for calls
+    /// outside it. Some of its own calls may be ready earlier.
     pub with_prerequisites: Option<Duration>,
 }
 
 impl GroupEstimate {
-    /// The longest time that the group takes while `other_work` competes with it. The chain is delayed only while all
-    /// slots are busy.
+    /// The longest time that the group takes while `other_work` competes with it. The chain is
+    /// delayed only while all slots are busy.
     pub fn duration(&self, other_work: Duration) -> Duration {
         let competing = self.work.saturating_sub(self.chain_work).saturating_add(other_work);
         self.chain.saturating_add(competing / u32::try_from(self.parallelism).unwrap_or(1).max(1))

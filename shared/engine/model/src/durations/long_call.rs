@@ -11,7 +11,8 @@ use values::address::ResourceInstance;
 /// A provider call that an invocation is too short for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LongCall {
-    /// The address of the resource instance or action. Empty, like `ty`, if the time went into no particular one.
+    /// The address of the resource instance or action. Empty, like `ty`, if the time went into no
+    /// particular one.
     pub address: String,
     /// The resource type or action type, which is the key of its setting.
     pub ty: String,
@@ -70,7 +71,8 @@ impl LongCall {
         matches!(self.subject, Subject::Call(..))
     }
 
-    /// Makes this describe a group of calls that must run in one invocation, of which this call is the slowest.
+    /// Makes this describe a group of calls that must run in one invocation, of which this call is
+    /// the slowest.
     pub fn with_group(self, group: &GroupEstimate) -> LongCall {
         self.among(Some(group.bond.clone()), group.duration(Duration::ZERO), group.is_limited)
     }

@@ -1,7 +1,8 @@
 //! How long provider calls take, and whether one may start before a deadline.
 //!
-//! A call cannot be resumed: a read does not tell whether an object is ready, and providers do more work after their own wait.
-//! So an [`Estimator`] says how long each call may take, and a [`CallSchedule`] starts it only if that much time is left.
+//! A call cannot be resumed: a read does not tell whether an object is ready, and providers do more
+//! work after their own wait. So an [`Estimator`] says how long each call may take, and a
+//! [`CallSchedule`] starts it only if that much time is left.
 
 mod call;
 mod call_kind;

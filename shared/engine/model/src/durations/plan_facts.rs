@@ -10,7 +10,8 @@ use values::Value;
 /// Computed once for each plan, in time that is linear in its changes.
 #[derive(Clone, Debug)]
 pub struct PlanFacts {
-    /// The deletes in this plan that make other calls slower, according to the built-in table of estimates.
+    /// The deletes in this plan that make other calls slower, according to the built-in table of
+    /// estimates.
     removals: BTreeSet<&'static Removal>,
 }
 
@@ -47,7 +48,8 @@ pub(super) fn differs(change: &ResourceInstanceChange, name: &str) -> bool {
     after.as_ref().is_some_and(|value| !value.is_wholly_known()) || after != of(&change.before)
 }
 
-/// Whether an object may have an attribute set. SDKv2 stores an empty string or zero for one that is not.
+/// Whether an object may have an attribute set. SDKv2 stores an empty string or zero for one that
+/// is not.
 pub(super) fn has(object: &Value, name: &str) -> bool {
     object.attribute(name).map(|value| value.unmark()).is_some_and(|value| {
         let is_zero = value.as_str() == Some("") || value.as_number().is_some_and(|n| n.is_zero());
@@ -55,7 +57,8 @@ pub(super) fn has(object: &Value, name: &str) -> bool {
     })
 }
 
-/// Unknown attributes of a new object are nearly all computed ones, which say nothing about its configuration.
+/// Unknown attributes of a new object are nearly all computed ones, which say nothing about its
+/// configuration.
 pub(super) fn is_set(value: &Value) -> bool {
     let is_empty = value.as_slice().is_some_and(<[Value]>::is_empty)
         || value.as_map().is_some_and(|map| map.is_empty());

@@ -11,7 +11,8 @@ use std::time::Duration;
 /// A call is expected to take at most this many times as long as the recorded ones.
 const HEADROOM: u64 = 2;
 
-/// How long calls took, by type (or by resource block, if provisioners ran), operation, and attribute that was set or changed.
+/// How long calls took, by type (or by resource block, if provisioners ran), operation, and
+/// attribute that was set or changed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecordedDurations(BTreeMap<Arc<str>, BTreeMap<CallKind, Samples>>);
 
@@ -114,8 +115,8 @@ impl RecordedDurations {
         }
     }
 
-    /// Adds the calls of one invocation. A longer duration counts at once; a shorter one lowers the old by a quarter at most, so
-    /// that one quick call does not make a slow type look fast.
+    /// Adds the calls of one invocation. A longer duration counts at once; a shorter one lowers the
+    /// old by a quarter at most, so that one quick call does not make a slow type look fast.
     pub fn merge(&mut self, observed: &RecordedDurations) {
         for (subject, kinds) in &observed.0 {
             for (kind, new) in kinds {

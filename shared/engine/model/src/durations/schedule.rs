@@ -28,8 +28,9 @@ pub enum CallEnd {
     Interrupted,
 }
 
-/// The timetable of one invocation. A call starts only if its estimate fits into the time that is left. A call with remote
-/// effects starts only in the first third, so that one which was estimated as short has time to overrun.
+/// The timetable of one invocation. A call starts only if its estimate fits into the time that is
+/// left. A call with remote effects starts only in the first third, so that one which was estimated
+/// as short has time to overrun.
 #[derive(Debug, Default)]
 pub struct CallSchedule {
     estimator: Estimator,
@@ -46,7 +47,8 @@ struct State {
     /// Whether work is left that another invocation of the same length can do.
     postponed: bool,
     declined: Vec<(LongCall, Admission)>,
-    /// The reads of data sources that have started, and that no record keeps the next invocation from repeating.
+    /// The reads of data sources that have started, and that no record keeps the next invocation
+    /// from repeating.
     unrecorded_reads: BTreeSet<ResourceInstance>,
     /// Whether the deadline, a hand-over or an admission has left work undone.
     is_out_of_time: bool,
@@ -72,8 +74,9 @@ struct Window {
 impl CallSchedule {
     /// Without a deadline, every call may start.
     ///
-    /// Pass `started` if the invocation validated the plan first, which the next one will not do. Without it the time counts
-    /// from the first change that is ready, so that providers that are slow to start cannot prevent all progress.
+    /// Pass `started` if the invocation validated the plan first, which the next one will not do.
+    /// Without it the time counts from the first change that is ready, so that providers that are
+    /// slow to start cannot prevent all progress.
     pub fn new(
         estimator: Estimator,
         deadline: Option<Deadline>,
@@ -93,8 +96,8 @@ impl CallSchedule {
         }
     }
 
-    /// Every call that was not started, or not finished, for lack of time. If time was short but no such call can be named, the
-    /// list says what else used it up.
+    /// Every call that was not started, or not finished, for lack of time. If time was short but no
+    /// such call can be named, the list says what else used it up.
     pub fn declined_calls(&self) -> Vec<LongCall> {
         let state = self.state();
         if !state.declined.is_empty() || !state.is_out_of_time {
@@ -152,8 +155,9 @@ impl CallSchedule {
         self.deadline.is_some()
     }
 
-    /// Decides whether a data source is read now, if that may delay the groups already started. `reserved` is the time that those
-    /// would then need. Reads have no estimates, so none starts late while a group is `unfinished`.
+    /// Decides whether a data source is read now, if that may delay the groups already started.
+    /// `reserved` is the time that those would then need. Reads have no estimates, so none starts
+    /// late while a group is `unfinished`.
     pub fn admit_read(&self, reserved: Duration, unfinished: bool, now: Timestamp) -> Admission {
         let fits = |time: Time| reserved <= time.group.left && (time.is_early || !unfinished);
         if self.time(now).is_none_or(fits) {
@@ -162,8 +166,8 @@ impl CallSchedule {
         self.decline(None, Admission::Later)
     }
 
-    /// Decides whether a call that belongs to no group starts now. `reserved` is the time that the groups already started would then
-    /// need.
+    /// Decides whether a call that belongs to no group starts now. `reserved` is the time that the
+    /// groups already started would then need.
     pub fn admit(&self, call: &PlannedCall, reserved: Duration, now: Timestamp) -> Admission {
         let Some(time) = self.time(now) else { return Admission::Now };
         let estimate = self.estimate(call);
@@ -181,7 +185,8 @@ impl CallSchedule {
         self.decline(Some(LongCall::new(call, estimate)), admission)
     }
 
-    /// Decides whether a group starts now. `backlog` is the work that was admitted and has not ended.
+    /// Decides whether a group starts now. `backlog` is the work that was admitted and has not
+    /// ended.
     pub fn admit_group(
         &self,
         group: &GroupEstimate,
@@ -204,7 +209,8 @@ impl CallSchedule {
         self.decline(slowest.map(|call| call.clone().with_group(group)), admission)
     }
 
-    /// Decides whether a call may start, given that its group has started. It only has to fit into the remaining time.
+    /// Decides whether a call may start, given that its group has started. It only has to fit into
+    /// the remaining time.
     pub fn admit_promised(&self, call: &PlannedCall, now: Timestamp) -> Admission {
         let estimate = self.estimate(call);
         if self.time(now).is_none_or(|time| estimate.duration <= time.call.left) {

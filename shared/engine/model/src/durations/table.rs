@@ -13,7 +13,8 @@ const DERIVED_TEXT: &str = include_str!("../../providers/derived_aws.txt");
 static DERIVED: LazyLock<BTreeMap<&str, UsualDuration>> =
     LazyLock::new(|| derived_lines().filter_map(derived_row).collect());
 
-/// The estimate for an update of tags alone, unless a row has another. It leaves time for the tags to propagate.
+/// The estimate for an update of tags alone, unless a row has another. It leaves time for the tags
+/// to propagate.
 const TAG_UPDATE: Duration = Duration::from_secs(2 * 60);
 
 /// The circumstance in which a row applies.

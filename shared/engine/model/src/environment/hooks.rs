@@ -60,7 +60,8 @@ pub trait Hook: Send + Sync {
     fn post_import(&self, address: &ResourceInstance, key: &ImportKey) -> HookAction {
         HookAction::Continue
     }
-    /// The configuration of a managed instance was evaluated for a plan. `ignored` has the paths of `ignore_changes`.
+    /// The configuration of a managed instance was evaluated for a plan. `ignored` has the paths of
+    /// `ignore_changes`.
     fn configured(
         &self,
         address: &ResourceInstance,
@@ -130,7 +131,8 @@ pub trait Hook: Send + Sync {
     ) -> HookAction {
         HookAction::Continue
     }
-    /// An ephemeral resource is not opened in this operation, since its configuration is not known yet.
+    /// An ephemeral resource is not opened in this operation, since its configuration is not known
+    /// yet.
     fn ephemeral_deferred(&self, address: &ResourceInstance) -> HookAction {
         HookAction::Continue
     }
@@ -138,8 +140,8 @@ pub trait Hook: Send + Sync {
     fn pre_ephemeral(&self, address: &ResourceInstance, step: EphemeralStep) -> HookAction {
         HookAction::Continue
     }
-    /// A provider has finished opening, renewing or closing an ephemeral resource. `error` is a message without the
-    /// resource's values.
+    /// A provider has finished opening, renewing or closing an ephemeral resource. `error` is a
+    /// message without the resource's values.
     fn post_ephemeral(
         &self,
         address: &ResourceInstance,

@@ -1,4 +1,5 @@
-//! Provider calls that got no response. They may take effect for some time, so their outcome is not looked up before then.
+//! Provider calls that got no response. They may take effect for some time, so their outcome is not
+//! looked up before then.
 
 use crate::environment::Environment;
 use crate::environment::clock::Clock;

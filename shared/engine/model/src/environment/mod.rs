@@ -1,4 +1,5 @@
-//! The engine's dependencies: clock, randomness, files, hooks and the stop signal. It accesses none of them directly.
+//! The engine's dependencies: clock, randomness, files, hooks and the stop signal. It accesses none
+//! of them directly.
 
 pub mod clock;
 pub mod hooks;

@@ -62,8 +62,8 @@ struct HandOver {
     delays: usize,
 }
 
-/// While this guard exists, a request to pause ([`Stop::hand_over`]) does not take effect, so that calls which must run in one
-/// invocation can still start.
+/// While this guard exists, a request to pause ([`Stop::hand_over`]) does not take effect, so that
+/// calls which must run in one invocation can still start.
 pub struct DelayedHandOver(Stop);
 
 impl Drop for DelayedHandOver {
@@ -114,8 +114,9 @@ impl Stop {
     fn interrupts(&self) -> u8 {
         self.0.interrupts.load(Ordering::SeqCst)
     }
-    /// Interrupts the operation. The first request cancels reads and lets changes in flight finish. The second abandons reads and
-    /// cancels changes, which are abandoned a few seconds later or by a third request.
+    /// Interrupts the operation. The first request cancels reads and lets changes in flight finish.
+    /// The second abandons reads and cancels changes, which are abandoned a few seconds later or by
+    /// a third request.
     pub fn request(&self) -> StopLevel {
         let count = |earlier: u8| Some(earlier.saturating_add(1));
         match self.0.interrupts.fetch_update(Ordering::SeqCst, Ordering::SeqCst, count) {
@@ -130,8 +131,8 @@ impl Stop {
         self.request();
         self.raise(StopLevel::Graceful);
     }
-    /// Asks providers to cancel the changes in flight, because the process is about to be killed. What they return is recorded,
-    /// however long that takes.
+    /// Asks providers to cancel the changes in flight, because the process is about to be killed.
+    /// What they return is recorded, however long that takes.
     pub fn cancel_changes(&self) {
         self.raise_each(StopLevel::Running, StopLevel::Graceful);
     }
@@ -213,7 +214,8 @@ impl Deadline {
         Deadline { end, threshold: Deadline::THRESHOLD }
     }
 
-    /// How long before its deadline an invocation of this length stops starting calls. It is at most half of the invocation.
+    /// How long before its deadline an invocation of this length stops starting calls. It is at
+    /// most half of the invocation.
     pub fn threshold_of(invocation: Duration) -> Duration {
         (invocation / 2).min(Deadline::THRESHOLD)
     }

@@ -1,15 +1,18 @@
-//! The [`Marks::CONCEALED`] mark on objects: how it passes through providers, and how it is stored and shown.
+//! The [`Marks::CONCEALED`] mark on objects: how it passes through providers, and how it is stored
+//! and shown.
 //!
-//! The mark only affects display. Equality of values ignores it, and code that tests marks to decide what to plan or apply must
-//! ignore it too.
+//! The mark only affects display. Equality of values ignores it, and code that tests marks to
+//! decide what to plan or apply must ignore it too.
 
 use std::collections::BTreeSet;
 use values::{Marks, Path, PathStep, Value};
 
-/// The first step of a path that is concealed instead of sensitive, in a list that holds both kinds. No attribute has this
-/// name, so a release that does not know the mark ignores the path. Records store the two kinds separately.
+/// The first step of a path that is concealed instead of sensitive, in a list that holds both
+/// kinds. No attribute has this name, so a release that does not know the mark ignores the path.
+/// Records store the two kinds separately.
 pub(crate) const CONCEALED_STEP: &str = "(concealed)";
-/// A shorter secret is recognized only as a whole string, because it would be found inside unrelated words.
+/// A shorter secret is recognized only as a whole string, because it would be found inside
+/// unrelated words.
 const SHORTEST_PART: usize = 6;
 
 /// Encodes a value's marked paths as one list, for stored objects and saved plans.
@@ -67,8 +70,9 @@ pub fn mark_like(value: &Value, source: &Value, marks: Marks) -> Value {
     value.mark_paths(concealed_paths(source).iter().map(|path| (path, marks)))
 }
 
-/// Conceals the parts of `after` that are concealed in `before` and have not changed. A plan may not know that they are secrets, as
-/// when a variable came from a deployment before and comes from the command line now.
+/// Conceals the parts of `after` that are concealed in `before` and have not changed. A plan may
+/// not know that they are secrets, as when a variable came from a deployment before and comes from
+/// the command line now.
 pub fn keep_marks(before: &Value, after: &Value) -> Value {
     let plain = |path: &Path, of: &Value| path.get(of).map(|part| part.unmark_deep());
     let mut paths = concealed_paths(before);
@@ -81,8 +85,8 @@ pub fn as_sensitive(value: &Value) -> Value {
     mark_like(value, value, Marks::SENSITIVE)
 }
 
-/// Conceals the computed attributes that repeat a concealed argument, such as `tags_all` or the `output` of
-/// `terraform_data`. A mark cannot pass through a provider, so the values are compared.
+/// Conceals the computed attributes that repeat a concealed argument, such as `tags_all` or the
+/// `output` of `terraform_data`. A mark cannot pass through a provider, so the values are compared.
 pub fn mark_copies(config: &Value, object: Value) -> Value {
     let Some(arguments) = config.as_map().filter(|_| has_concealed(config)) else { return object };
     let mut texts = SecretTexts::default();

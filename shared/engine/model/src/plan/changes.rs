@@ -198,7 +198,8 @@ impl Changes {
         }
         s
     }
-    /// Whether applying would do nothing at all: no instance and no output changes, and no action is invoked.
+    /// Whether applying would do nothing at all: no instance and no output changes, and no action
+    /// is invoked.
     pub fn is_empty(&self) -> bool {
         self.resources.iter().all(|c| c.action == Action::NoOp && c.previous_address.is_none())
             && self.outputs.values().all(|o| o.action == Action::NoOp)

@@ -1,5 +1,5 @@
-//! Records which instances were *clean* in their last plan (no drift and no change), and with which inputs. A plan with
-//! `-refresh=changed` skips those whose inputs are the same.
+//! Records which instances were *clean* in their last plan (no drift and no change), and with which
+//! inputs. A plan with `-refresh=changed` skips those whose inputs are the same.
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -14,7 +14,8 @@ pub enum RefreshScope {
     /// All of them.
     #[default]
     All,
-    /// The instances whose inputs have changed since a plan last found no change for them, and those that the changes read.
+    /// The instances whose inputs have changed since a plan last found no change for them, and
+    /// those that the changes read.
     Changed {
         /// An instance that was last read longer ago than this is read again.
         max_age: Duration,
@@ -34,8 +35,8 @@ pub struct Observation {
     pub clean: Option<Fingerprint>,
 }
 
-/// A digest of everything that a provider's plan for an instance depends on, except the remote object, and of the writes that may
-/// have changed that object.
+/// A digest of everything that a provider's plan for an instance depends on, except the remote
+/// object, and of the writes that may have changed that object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fingerprint(#[serde(with = "serde_bytes")] pub [u8; 32]);
 
@@ -51,8 +52,9 @@ impl CleanIndex {
         self.0.retain(|address, observation| !is_outdated(address, observation.at / 1_000));
     }
 
-    /// Adds observations. Of two for one instance the later wins, so a slow plan cannot hide drift that was found after it
-    /// began. One dated after `now` comes from a wrong clock, and always loses.
+    /// Adds observations. Of two for one instance the later wins, so a slow plan cannot hide drift
+    /// that was found after it began. One dated after `now` comes from a wrong clock, and always
+    /// loses.
     pub fn merge(&mut self, observed: CleanIndex, now: Timestamp) {
         for (address, new) in observed.0 {
             let kept = self.0.entry(address).or_insert(new);

@@ -1,7 +1,8 @@
 //! Decides which recorded dependencies may refer to an instance that a plan deletes or renames.
 //!
-//! A dependency names a resource in all instances of its module. But a reference stays within the module instances that both of its
-//! ends are in, unless the module is [self-referring](SelfReferringModules).
+//! A dependency names a resource in all instances of its module. But a reference stays within the
+//! module instances that both of its ends are in, unless the module is
+//! [self-referring](SelfReferringModules).
 
 use crate::hashing::{HashMap, HashSet};
 use crate::plan::changes::{Action, ResourceInstanceChange};
@@ -10,7 +11,8 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use values::address::{ConfigResource, ModulePath, ModuleStep, ResourceInstance, ResourceMode};
 
-/// Modules with `count` or `for_each` whose arguments come from their own outputs, so that one instance may refer to another.
+/// Modules with `count` or `for_each` whose arguments come from their own outputs, so that one
+/// instance may refer to another.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct SelfReferringModules(BTreeSet<String>);
@@ -122,7 +124,8 @@ impl<'a> Leaving<'a> {
         })
     }
 
-    /// The first of these recorded dependencies that may refer to one of the deleted or moved instances.
+    /// The first of these recorded dependencies that may refer to one of the deleted or moved
+    /// instances.
     pub fn first_referring(
         &self,
         dependent: &ResourceInstance,

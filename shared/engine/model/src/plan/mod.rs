@@ -91,7 +91,8 @@ impl Plan {
                             .keys()
                             .any(|address| address.resource.mode == ResourceMode::Data)
             }
-            // A refresh-only plan creates nothing, so an unknown output stays unknown and is not a change.
+            // A refresh-only plan creates nothing, so an unknown output stays unknown and is not a
+            // change.
             PlanMode::RefreshOnly => {
                 self.drift.iter().any(|change| change.action != Action::NoOp)
                     || !changes.actions.all.is_empty()

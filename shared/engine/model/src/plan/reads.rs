@@ -24,9 +24,11 @@ pub enum LookedAt {
     /// The whole instance was read.
     #[default]
     Whole,
-    /// The paths that were read, sorted, with none inside another. If empty, only the instance's existence was read.
+    /// The paths that were read, sorted, with none inside another. If empty, only the instance's
+    /// existence was read.
     Paths(Vec<ReadPath>),
-    /// Paths whose values flow only into provider configurations and ephemeral values. They are evaluated again, and never compared.
+    /// Paths whose values flow only into provider configurations and ephemeral values. They are
+    /// evaluated again, and never compared.
     Configuring(Vec<Path>),
 }
 
@@ -75,9 +77,9 @@ impl LookedAt {
         }
     }
 
-    /// Whether the value at a path is, holds or is part of a secret that the plan read. This includes values that carry no
-    /// mark at their source and become sensitive only where they are used. Neither the planned nor a later value at such a
-    /// path may be shown.
+    /// Whether the value at a path is, holds or is part of a secret that the plan read. This
+    /// includes values that carry no mark at their source and become sensitive only where they are
+    /// used. Neither the planned nor a later value at such a path may be shown.
     pub fn is_sensitive(&self, path: &Path) -> bool {
         let LookedAt::Paths(reads) = self else { return false };
         let overlaps = |other: &Path| other.0.iter().zip(&path.0).all(|(a, b)| same_step(a, b));

@@ -1,9 +1,9 @@
 //! Keys of an estate's records.
 //!
-//! An address becomes one segment of a key. The bytes `a-z`, `0-9`, `.` and `-` are kept, and every other byte becomes
-//! `_hh` in lower-case hexadecimal. This is reversible, and keeps addresses distinct in stores that fold case or normalise
-//! Unicode. A segment longer than [`MAX_SEGMENT`] bytes is truncated and ends in `~` and a digest. The record's body has
-//! the full address.
+//! An address becomes one segment of a key. The bytes `a-z`, `0-9`, `.` and `-` are kept, and every
+//! other byte becomes `_hh` in lower-case hexadecimal. This is reversible, and keeps addresses
+//! distinct in stores that fold case or normalise Unicode. A segment longer than [`MAX_SEGMENT`]
+//! bytes is truncated and ends in `~` and a digest. The record's body has the full address.
 
 use crate::environment::identifiers::{PlanId, RunId};
 use records::{Key, StoreError};
@@ -255,7 +255,8 @@ impl EstateKeys {
     pub fn clean_index(&self) -> Result<Key, StoreError> {
         Key::new(format!("{}/clean", self.root))
     }
-    /// The prefix of instances, outputs, check results, and results that were stored separately after a write conflict.
+    /// The prefix of instances, outputs, check results, and results that were stored separately
+    /// after a write conflict.
     pub fn records(&self) -> String {
         format!("{}/r/", self.root)
     }
@@ -297,7 +298,8 @@ impl EstateKeys {
     pub fn transactions(&self) -> String {
         format!("{}/t/", self.root)
     }
-    /// The kind of a key under [`EstateKeys::records`], or `None` if the key is not part of the layout.
+    /// The kind of a key under [`EstateKeys::records`], or `None` if the key is not part of the
+    /// layout.
     pub fn kind(&self, key: &Key) -> Option<KeyKind> {
         let rest = key.as_str().strip_prefix(&self.root)?.strip_prefix("/r/")?;
         let (kind, name) = rest.split_once('/')?;

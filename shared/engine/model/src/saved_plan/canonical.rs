@@ -1,5 +1,5 @@
-//! The canonical form of a plan's changes. Validation compares it, and the change digest hashes it, so the two agree on
-//! when changes are the same.
+//! The canonical form of a plan's changes. Validation compares it, and the change digest hashes it,
+//! so the two agree on when changes are the same.
 
 use super::SavedPlan;
 use crate::object::DeposedKey;
@@ -44,8 +44,8 @@ impl fmt::Display for ChangeKey {
     }
 }
 
-/// The parts of a change that decide whether it is the same as another. Values keep their marks for display; marks are
-/// not compared.
+/// The parts of a change that decide whether it is the same as another. Values keep their marks for
+/// display; marks are not compared.
 #[derive(Clone, Debug)]
 pub struct CanonicalChange {
     /// `None` for an action invocation.
@@ -54,9 +54,11 @@ pub struct CanonicalChange {
     pub header: Value,
     /// The configurable attributes before the change, except those under `ignore_changes`.
     pub before: Value,
-    /// The planned values, except computed-only and ignored ones that an in-place change only carries over.
+    /// The planned values, except computed-only and ignored ones that an in-place change only
+    /// carries over.
     pub after: Value,
-    /// The recorded inputs, once [`with_inputs`] has added them. The change digest does not cover them.
+    /// The recorded inputs, once [`with_inputs`] has added them. The change digest does not cover
+    /// them.
     pub inputs: Parts,
 }
 
@@ -81,7 +83,8 @@ impl SavedPlan {
         )
     }
 
-    /// Changes that were planned for the same configuration, whose schemas and `ignore_changes` this plan has.
+    /// Changes that were planned for the same configuration, whose schemas and `ignore_changes`
+    /// this plan has.
     pub fn canonicalize<'c>(
         &self,
         changes: impl IntoIterator<Item = &'c ResourceInstanceChange>,
@@ -213,7 +216,8 @@ impl<'a> Shape<'a> {
     }
 }
 
-/// A value without its types, without the `ignored` paths, and without the computed-only parts that `prior` has too.
+/// A value without its types, without the `ignored` paths, and without the computed-only parts that
+/// `prior` has too.
 fn project(
     shape: Shape<'_>,
     value: &Value,
@@ -251,7 +255,8 @@ fn project(
             Value::tuple(items.collect::<Vec<_>>())
         }
         Kind::Set(_, items) => {
-            // Set elements cannot be paired with prior ones, so their computed-only attributes count as carried over.
+            // Set elements cannot be paired with prior ones, so their computed-only attributes
+            // count as carried over.
             let element = |item| match shape {
                 Shape::Collection(members) => {
                     project(Shape::Object(members), item, Some(item), &[])
@@ -285,8 +290,8 @@ fn below<'p>(paths: &[&'p [PathStep]], is_step: impl Fn(&PathStep) -> bool) -> V
     split.filter(|(first, _)| is_step(first)).map(|(_, rest)| rest).collect()
 }
 
-/// A refined unknown as a plan file stores it, which shortens long prefixes. The apply holds providers to refinements, so
-/// they are part of the change.
+/// A refined unknown as a plan file stores it, which shortens long prefixes. The apply holds
+/// providers to refinements, so they are part of the change.
 fn stored_refinement(unknown: &Value) -> Value {
     let encoded = to_msgpack(unknown, &Type::Dynamic).ok();
     let stored = encoded.and_then(|bytes| from_msgpack(&bytes, &Type::Dynamic).ok());

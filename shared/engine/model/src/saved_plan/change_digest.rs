@@ -33,9 +33,10 @@ impl fmt::Debug for ChangeDigest {
 impl SavedPlan {
     /// The digest of the plan's changes, whatever the commit, time or run that planned them.
     ///
-    /// The key is the estate's lineage. It is random, constant for the estate's life, and available to exactly those who
-    /// can read the records or the plan file, which hold the secrets anyway. Computing the digest therefore needs no
-    /// request and no permission to sign plans, and a reader of the digest cannot test guesses of a secret against it.
+    /// The key is the estate's lineage. It is random, constant for the estate's life, and available
+    /// to exactly those who can read the records or the plan file, which hold the secrets anyway.
+    /// Computing the digest therefore needs no request and no permission to sign plans, and a
+    /// reader of the digest cannot test guesses of a secret against it.
     ///
     /// `None` if the estate had no lineage yet when the plan was made.
     pub fn change_digest(&self) -> Option<ChangeDigest> {
@@ -57,8 +58,8 @@ impl SavedPlan {
         Some(ChangeDigest(encoder.0.finalize().into_bytes().into()))
     }
 
-    /// A digest of each change on its own, by the address of its object or the id of its action invocation. A deposed object's
-    /// address ends in ` (deposed object KEY)`.
+    /// A digest of each change on its own, by the address of its object or the id of its action
+    /// invocation. A deposed object's address ends in ` (deposed object KEY)`.
     ///
     /// Anyone who has both `key` and a digest can test guesses of the change's sensitive values.
     pub fn digests_by_change(&self, key: &[u8; 64]) -> BTreeMap<String, ChangeDigest> {

@@ -1,7 +1,7 @@
 //! Saved plans: immutable, authenticated, and complete enough to be checked and applied elsewhere.
 //!
-//! [`UnverifiedPlan::parse`] reads a file and trusts nothing in it. Only the authenticity stage turns that
-//! into an [`AuthenticatedPlan`], and only that gives a plan to apply.
+//! [`UnverifiedPlan::parse`] reads a file and trusts nothing in it. Only the authenticity stage
+//! turns that into an [`AuthenticatedPlan`], and only that gives a plan to apply.
 
 pub mod authenticity;
 mod canonical;
@@ -114,8 +114,8 @@ impl SavedPlan {
         all.filter(|address| self.plan.refreshed.contains_key(*address)).cloned().collect()
     }
 
-    /// The instances of the write set and read set whose records decide whether the plan is still valid. Data sources that were only
-    /// read are left out, because their values are read again.
+    /// The instances of the write set and read set whose records decide whether the plan is still
+    /// valid. Data sources that were only read are left out, because their values are read again.
     pub fn recorded_members(&self) -> impl Iterator<Item = (&ResourceInstance, &SetMember)> {
         let read = self.read_set.iter();
         let read = read.filter(|(address, _)| address.resource.mode == ResourceMode::Managed);
@@ -161,7 +161,8 @@ pub struct SetMember {
     pub version: Version,
     /// Its revision. Empty if the instance did not exist.
     pub revision: Revision,
-    /// The paths of the instance that the changes read. An instance in the write set is always compared whole.
+    /// The paths of the instance that the changes read. An instance in the write set is always
+    /// compared whole.
     pub looked_at: LookedAt,
 }
 
@@ -177,7 +178,8 @@ pub struct RecordedOptions {
     /// The digest of the source archive that a deployment planned from. Scripts and templates are
     /// in that archive, and not in the plan.
     pub archive_digest: Option<String>,
-    /// The digest of the files that providers wrote into the unpacked source archive while planning, if any.
+    /// The digest of the files that providers wrote into the unpacked source archive while
+    /// planning, if any.
     pub written_files_digest: Option<String>,
     /// `-exclude`, as given. If it is empty, it is left out of the file.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

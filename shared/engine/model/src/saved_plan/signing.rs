@@ -64,8 +64,8 @@ pub trait PlanVerifier: Send + Sync {
         signature: &PlanSignature,
     ) -> Result<bool, SigningError>;
 
-    /// The refusal for a MAC that did not verify, if it was made with a key that this verifier does not have. It names the
-    /// key and says what to set.
+    /// The refusal for a MAC that did not verify, if it was made with a key that this verifier does
+    /// not have. It names the key and says what to set.
     fn missing_key(&self, _signature: &PlanSignature) -> Option<Verdict> {
         None
     }

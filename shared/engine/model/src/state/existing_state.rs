@@ -1,7 +1,7 @@
 //! Detects Terraform state outside the records.
 //!
-//! Planning from empty records would create existing infrastructure a second time. So an estate without records is
-//! refused if there is any sign that its state is kept elsewhere.
+//! Planning from empty records would create existing infrastructure a second time. So an estate
+//! without records is refused if there is any sign that its state is kept elsewhere.
 
 use values::remedy::{PLUMB, Remedy};
 

@@ -31,11 +31,12 @@ pub struct State {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Lineage(pub Arc<str>);
 
-/// The random id in a record's body that changes only when a run changes the instance. Empty if the record is absent or holds no
-/// object.
+/// The random id in a record's body that changes only when a run changes the instance. Empty if the
+/// record is absent or holds no object.
 ///
-/// Its first half identifies the object. Only a write that knows the record to describe the same object keeps that half. Every other
-/// change, such as a replacement under the same name or an update without a response, renews both.
+/// Its first half identifies the object. Only a write that knows the record to describe the same
+/// object keeps that half. Every other change, such as a replacement under the same name or an
+/// update without a response, renews both.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
 pub struct Revision(pub Arc<str>);
 

@@ -1,11 +1,13 @@
 //! Provider addresses as Terraform 0.12 wrote them: `module.m.provider.aws.west`.
 //!
-//! They have no namespace. Guessing one could hand a resource to the wrong provider, so the user has to choose it.
+//! They have no namespace. Guessing one could hand a resource to the wrong provider, so the user
+//! has to choose it.
 
 use super::form::ResourceForm;
 use std::collections::BTreeSet;
 
-/// Rewrites the addresses of the built-in provider, and returns the names of all other legacy providers.
+/// Rewrites the addresses of the built-in provider, and returns the names of all other legacy
+/// providers.
 pub(super) fn upgrade(resources: &mut [ResourceForm]) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for resource in resources {

@@ -11,7 +11,8 @@ pub use writing::write;
 /// The format that is read and written.
 const FORMAT: u64 = 4;
 
-/// The type of the data resource that points from a migrated state to its records. It is not part of the state that is read.
+/// The type of the data resource that points from a migrated state to its records. It is not part
+/// of the state that is read.
 pub const POINTER_TYPE: &str = "terraform_remote_state";
 /// The name of the data resource that points from a migrated state to its records.
 pub const POINTER_NAME: &str = "plumbline_records";

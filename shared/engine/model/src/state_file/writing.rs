@@ -13,8 +13,9 @@ use values::address::{AbsoluteResource, InstanceKey};
 use values::json::{JsonError, to_json, type_to_json};
 use values::{Path, PathStep, Type};
 
-/// Writes a state file as Terraform `terraform_version` would, with two-space indentation and a final newline. The
-/// format cannot express `prevent_destroy` or that an object is incomplete, so those are left out.
+/// Writes a state file as Terraform `terraform_version` would, with two-space indentation and a
+/// final newline. The format cannot express `prevent_destroy` or that an object is incomplete, so
+/// those are left out.
 ///
 /// # Errors
 /// If a value is not wholly known, or a record holds invalid JSON.

@@ -238,7 +238,8 @@ impl Definitions<'_> {
         self.reduce(module, None, node.module.module_calls.get(call)?.repetition.for_each()?)
     }
 
-    /// The keys of a module call belong to the definition, because an apply knows only its own instances of a module.
+    /// The keys of a module call belong to the definition, because an apply knows only its own
+    /// instances of a module.
     fn call(
         &self,
         parent: &ModuleInstance,
@@ -302,7 +303,8 @@ impl DefinitionScope<'_, '_> {
         residual.unwrap_or_else(|| unknown(&reference.subject.to_string(), []))
     }
 
-    /// The output that a reference to a module names. The others may depend on the expression that contains the reference.
+    /// The output that a reference to a module names. The others may depend on the expression that
+    /// contains the reference.
     fn selected_output(&self, call: &str, reference: &Reference) -> Option<Arc<str>> {
         let node = self.definitions.context.node(&self.module.path())?;
         let repetition = &node.module.module_calls.get(call)?.repetition;

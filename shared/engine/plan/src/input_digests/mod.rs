@@ -22,7 +22,8 @@ use std::collections::BTreeSet;
 pub(crate) fn record(context: &EvalContext, plan: &Plan, assumptions: Assumptions) {
     let Some(recording) = &context.inputs.recording else { return };
     let mut inputs = digests(context, plan);
-    // Expressions that the walk has left to the apply may ask for further directories, and read further files.
+    // Expressions that the walk has left to the apply may ask for further directories, and read
+    // further files.
     while inputs.directories != context.inputs.directories() {
         inputs = digests(context, plan);
     }

@@ -8,8 +8,9 @@ use engine_model::saved_plan::inputs::effects::runs_program;
 use std::collections::BTreeSet;
 use values::address::{ConfigResource, ResourceMode};
 
-/// The addresses of the blocks that run a program, except those that only provider blocks and ephemeral resources use. Such a
-/// program usually returns a token, which may have expired by the time of the apply.
+/// The addresses of the blocks that run a program, except those that only provider blocks and
+/// ephemeral resources use. Such a program usually returns a token, which may have expired by the
+/// time of the apply.
 pub(crate) fn read_once(context: &EvalContext, plan: &Plan) -> BTreeSet<String> {
     let configuration = &*context.configuration;
     let blocks = || {

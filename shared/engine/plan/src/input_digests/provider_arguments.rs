@@ -1,4 +1,5 @@
-//! Digests of the arguments of provider blocks. Credentials may differ in every run, so their values are left out.
+//! Digests of the arguments of provider blocks. Credentials may differ in every run, so their
+//! values are left out.
 
 use super::tracer::{Place, Tracer};
 use engine_evaluate::evaluation::provider_instances::module_of_provider;
@@ -16,7 +17,8 @@ use std::sync::Arc;
 use values::address::{InstanceKey, ProviderConfigAddress};
 use values::schema::{Attribute, AttributeType, Block, NestedBlock};
 
-/// The listed credentials of a provider. Without a list, its sensitive arguments count as credentials.
+/// The listed credentials of a provider. Without a list, its sensitive arguments count as
+/// credentials.
 pub(crate) fn listed(context: &EvalContext, block: &ProviderConfigAddress) -> Option<Credentials> {
     let has_lists = context.inputs.planned.as_ref().is_none_or(|it| it.has_credential_lists);
     Credentials::of(&block.provider).filter(|_| has_lists)
@@ -30,7 +32,8 @@ pub(crate) fn of_provider(context: &EvalContext, block: &ProviderConfigAddress) 
     all.into_iter().map(|(address, arguments)| (address.to_string(), arguments)).collect()
 }
 
-/// The arguments of the provider instances that a plan uses, with the configuration behind their credentials.
+/// The arguments of the provider instances that a plan uses, with the configuration behind their
+/// credentials.
 pub(super) fn with_credential_sources(
     context: &EvalContext,
     used: &BTreeSet<&ProviderConfigAddress>,
@@ -132,7 +135,8 @@ pub(crate) fn member_path(path: &str, name: &str) -> String {
     if is_identifier(name) { format!("{path}.{name}") } else { format!("{path}[{name:?}]") }
 }
 
-/// Identifies the credentials in a value: the provider's list, or else the part of its schema that describes the value.
+/// Identifies the credentials in a value: the provider's list, or else the part of its schema that
+/// describes the value.
 #[derive(Clone, Copy)]
 enum Shape<'a> {
     /// An object with these attributes and nested blocks, or a collection of such objects.

@@ -1,6 +1,8 @@
-//! Follows unknown values through locals, variables, module outputs and `each.value`, after a walk has evaluated them.
+//! Follows unknown values through locals, variables, module outputs and `each.value`, after a walk
+//! has evaluated them.
 //!
-//! Ephemeral values count as unknown. They may differ in every run, so only the configuration that produces them is digested.
+//! Ephemeral values count as unknown. They may differ in every run, so only the configuration that
+//! produces them is digested.
 
 use engine_evaluate::evaluation::{EvalContext, Expansion, ModuleScope, Named, RepetitionData};
 use engine_model::hashing::HashMap;
@@ -24,7 +26,8 @@ use values::address::{InstanceKey, ModuleInstance, Resource, ResourceMode};
 use values::json::type_to_json;
 use values::{Kind, Type, Value};
 
-/// Evaluates the known parts of expressions after a graph walk has finished. Each variable, local and output is processed once.
+/// Evaluates the known parts of expressions after a graph walk has finished. Each variable, local
+/// and output is processed once.
 pub(super) struct Tracer<'a> {
     pub(super) context: &'a EvalContext,
     pub(super) digester: Digester,
@@ -37,9 +40,11 @@ pub(super) struct Tracer<'a> {
 }
 
 enum View<'a> {
-    /// Uses the values from the graph walk. Ephemeral values are traced by `source`, which sees only the configuration.
+    /// Uses the values from the graph walk. Ephemeral values are traced by `source`, which sees
+    /// only the configuration.
     Evaluated { source: Box<Tracer<'a>> },
-    /// Only the configuration and the root variables, which are the same for as long as a plan exists.
+    /// Only the configuration and the root variables, which are the same for as long as a plan
+    /// exists.
     Source { no_files: Memory },
 }
 
@@ -117,7 +122,8 @@ impl<'a> Tracer<'a> {
         Some(with_stack(|| reduce(&mut Reducer::new(&scope, &self.digester, &cache))))
     }
 
-    /// The residual of a variable, a local or an output: its expression with the known parts evaluated.
+    /// The residual of a variable, a local or an output: its expression with the known parts
+    /// evaluated.
     pub(super) fn named(&self, module: &ModuleInstance, name: Named) -> Residual {
         let value = self.named_value(module, &name);
         if value.is_wholly_known() {
@@ -191,8 +197,8 @@ impl<'a> Tracer<'a> {
             }
             Named::Local(_) => (false, false),
         };
-        // If part of the value is ephemeral anyway, Terraform requires `ephemeral = true`, so that setting does not show that the rest
-        // of the value is a credential.
+        // If part of the value is ephemeral anyway, Terraform requires `ephemeral = true`, so that
+        // setting does not show that the rest of the value is a credential.
         if is_ephemeral && (is_sensitive || residual.value.is_wholly_known()) && !self.is_source() {
             return Some(self.source().definition(module, Definition::Named(name.clone())));
         }
@@ -240,8 +246,8 @@ impl<'a> Tracer<'a> {
         Some(Pending::of(&resource.to_string(), [self.digester.digest(&arguments)]))
     }
 
-    /// Traces a reference to a module call. Follows only the outputs that the reference selects, since the others may depend on the
-    /// expression that contains it.
+    /// Traces a reference to a module call. Follows only the outputs that the reference selects,
+    /// since the others may depend on the expression that contains it.
     fn call(
         &self,
         parent: &ModuleInstance,

@@ -118,7 +118,8 @@ pub fn unread(schema: &TypedSchema, config: &Value) -> Value {
 /// read during planning could be out of date after the apply.
 fn dependency_pending(walk: &PlanWalk, declared: &Declared, address: &ResourceInstance) -> bool {
     if walk.options.mode == PlanMode::Destroy {
-        // A destroy plan reads the data source now to configure providers, while its dependencies still exist.
+        // A destroy plan reads the data source now to configure providers, while its dependencies
+        // still exist.
         return false;
     }
     let Some(depended) = walk.plan_graph.data_depends_on.get(&declared.resource) else {

@@ -322,7 +322,8 @@ impl Target {
     }
 }
 
-/// Reports that `prevent_destroy` forbids a change. The incomplete plan keeps the change, which shows why it was planned.
+/// Reports that `prevent_destroy` forbids a change. The incomplete plan keeps the change, which
+/// shows why it was planned.
 pub(crate) fn refuse_prevented(
     walk: &PlanWalk,
     change: ResourceInstanceChange,

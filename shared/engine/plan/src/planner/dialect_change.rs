@@ -6,8 +6,9 @@ use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
 use std::collections::BTreeSet;
 
-/// Warns that providers move to another registry. If OpenTofu wrote the state and the configuration is read as Terraform's, a
-/// `removed` block without `destroy` is refused: it was probably written to keep its objects, and would destroy them.
+/// Warns that providers move to another registry. If OpenTofu wrote the state and the configuration
+/// is read as Terraform's, a `removed` block without `destroy` is refused: it was probably written
+/// to keep its objects, and would destroy them.
 pub fn check(configuration: &Configuration, previous: &State) -> Diagnostics {
     let objects =
         previous.instances.values().flat_map(|one| one.current.iter().chain(one.deposed.values()));

@@ -1,10 +1,12 @@
-//! Reads objects before the walk reaches them. A refresh needs only the object's record and its configured provider.
+//! Reads objects before the walk reaches them. A refresh needs only the object's record and its
+//! configured provider.
 //!
-//! Only the refreshes of [cloud providers](is_cloud_provider) start early. Those of others may depend on their order: refreshing an
-//! `archive_file` writes a file that the next one may read.
+//! Only the refreshes of [cloud providers](is_cloud_provider) start early. Those of others may
+//! depend on their order: refreshing an `archive_file` writes a file that the next one may read.
 //!
-//! A read's result and its diagnostics are kept until the walk asks for them, so the plan is the same as if the walk had made the
-//! read. The walk does make it if no result is there: for deposed and imported objects, after a failure, and with a parallelism of 1.
+//! A read's result and its diagnostics are kept until the walk asks for them, so the plan is the
+//! same as if the walk had made the read. The walk does make it if no result is there: for deposed
+//! and imported objects, after a failure, and with a parallelism of 1.
 
 use engine_evaluate::evaluation::provider_meta::running_at;
 use engine_evaluate::evaluation::{EvalContext, Permit};
@@ -56,7 +58,8 @@ enum Progress {
 
 type Queued = (Refresh, oneshot::Sender<Box<Responses>>);
 
-/// Refreshes queue by provider configuration and resource type, because limits and windows differ by those.
+/// Refreshes queue by provider configuration and resource type, because limits and windows differ
+/// by those.
 type Lane = (ProviderConfigAddress, Arc<str>);
 
 /// The early reads of one walk.
@@ -73,7 +76,8 @@ struct Shared {
 
 #[derive(Default)]
 struct State {
-    /// Refreshes whose provider block is not configured yet, each with whether it follows a [local effect](has_local_effects).
+    /// Refreshes whose provider block is not configured yet, each with whether it follows a
+    /// [local effect](has_local_effects).
     unconfigured: HashMap<ProviderConfigAddress, Vec<(Refresh, bool)>>,
     /// Refreshes that wait only for local effects.
     held: Vec<Refresh>,
@@ -83,7 +87,8 @@ struct State {
     progress: HashMap<ResourceInstance, Progress>,
 }
 
-/// Whether a vertex may prepare this machine for later reads, for example by opening a tunnel or by logging in.
+/// Whether a vertex may prepare this machine for later reads, for example by opening a tunnel or by
+/// logging in.
 fn has_local_effects(context: &EvalContext, vertex: &Vertex) -> bool {
     let Vertex::Resource(resource) = vertex else { return false };
     matches!(resource.resource.mode, ResourceMode::Data | ResourceMode::Ephemeral)
@@ -98,8 +103,9 @@ impl EarlyReads {
         EarlyReads { shared, lanes: Mutex::default() }
     }
 
-    /// Registers the refreshes that a walk of `graph` will need. Each starts when its provider is configured. One whose resource
-    /// depends on a local effect also waits until those are all done, or until the walk reaches it.
+    /// Registers the refreshes that a walk of `graph` will need. Each starts when its provider is
+    /// configured. One whose resource depends on a local effect also waits until those are all
+    /// done, or until the walk reaches it.
     pub(super) fn expect(&self, graph: &Graph<Vertex>, refreshes: Vec<Refresh>) {
         if refreshes.is_empty() {
             return;
@@ -118,7 +124,8 @@ impl EarlyReads {
         }
     }
 
-    /// Starts the refreshes that waited for a vertex. After a failure the walk may never reach them, so all are withdrawn.
+    /// Starts the refreshes that waited for a vertex. After a failure the walk may never reach
+    /// them, so all are withdrawn.
     pub(super) fn visited(&self, vertex: &Vertex, walked: Walked) {
         let mut ready = Vec::new();
         match vertex {
@@ -171,8 +178,8 @@ impl EarlyReads {
         queue.push_back((refresh, sender));
     }
 
-    /// Waits until an instance's refresh is done, and then for a permit to plan the instance. `reads` counts all objects that
-    /// planning it reads. `None` if the walk is stopping.
+    /// Waits until an instance's refresh is done, and then for a permit to plan the instance.
+    /// `reads` counts all objects that planning it reads. `None` if the walk is stopping.
     ///
     /// The caller must hold no permit, because the refresh may need one.
     pub(super) async fn turn(

@@ -1,4 +1,5 @@
-//! Writes configuration for an object that exists: a whole resource block for an import, or one of its arguments.
+//! Writes configuration for an object that exists: a whole resource block for an import, or one of
+//! its arguments.
 
 use language::decode::accepts_blocks;
 use language::formatting::format;
@@ -39,8 +40,9 @@ pub(super) fn resource_block(
     laid_out(text)
 }
 
-/// The argument or the nested blocks called `name` that configure an object as it is, without a newline at the end. Nested arguments
-/// that are unset or computed-only are left out. `None` if the configuration has to leave `name` out.
+/// The argument or the nested blocks called `name` that configure an object as it is, without a
+/// newline at the end. Nested arguments that are unset or computed-only are left out. `None` if the
+/// configuration has to leave `name` out.
 pub fn argument_text(schema: &Block, name: &str, object: &Value) -> Option<String> {
     let value = object.attribute(name).filter(|value| !value.is_null())?;
     let mut text = String::new();

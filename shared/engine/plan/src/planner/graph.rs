@@ -124,7 +124,8 @@ pub fn build(
             .filter_map(|address| previous.instances.get(address))
             .flat_map(|i| i.current.iter().chain(i.deposed.values()))
             .map(|object| &object.provider)
-            // If a provider with `for_each` created the object, the same provider instance deletes it, whatever its resource uses now.
+            // If a provider with `for_each` created the object, the same provider instance deletes
+            // it, whatever its resource uses now.
             .filter(|provider| only_deletes || provider.has_key())
             .collect();
         let providers =

@@ -287,8 +287,8 @@ pub(super) fn report_undeclared(walk: &PlanWalk, addresses: &[ResourceInstance])
     }));
 }
 
-/// The arguments of an instance that a command imports, as far as they can be evaluated. Errors are not reported, because an
-/// import does not need a complete configuration.
+/// The arguments of an instance that a command imports, as far as they can be evaluated. Errors are
+/// not reported, because an import does not need a complete configuration.
 pub(super) async fn requested_configuration(
     walk: &Arc<PlanWalk>,
     declared: &Arc<Declared>,

@@ -46,7 +46,8 @@ pub(super) fn objection(configuration: &Configuration, import: &Import) -> Optio
         return Some(Diagnostic::error(MISSING, detail).at(import.to.span));
     }
     if is_repeated && configuration.resource(target).is_some() {
-        // The address's keys are checked later for each `for_each` element, of which there may be none.
+        // The address's keys are checked later for each `for_each` element, of which there may be
+        // none.
         return self_reference(import);
     }
     unsuitable_target(configuration, import, key).or_else(|| self_reference(import))

@@ -145,8 +145,8 @@ impl PlanOptions {
         self.query.is_none() && self.imports.is_empty()
     }
 
-    /// The warning that a plan with these options gives because it leaves something out. It advises against routine use, so a
-    /// program that chooses the targets by itself may remove it.
+    /// The warning that a plan with these options gives because it leaves something out. It advises
+    /// against routine use, so a program that chooses the targets by itself may remove it.
     pub fn targeting_warning(&self) -> Option<Diagnostic> {
         let option = if self.targets.is_empty() { "-exclude" } else { "-target" };
         (self.has_named_targets() && self.is_targeted()).then(|| targeting::warning(option))
@@ -214,7 +214,8 @@ pub struct PlanWalk {
     pub(crate) outcome: Outcome,
     pub(crate) rehearsed: Rehearsed,
     pub(crate) early: EarlyReads,
-    /// Set if the walk notes the instances that have no drift and no change, and may skip those that an earlier plan found so.
+    /// Set if the walk notes the instances that have no drift and no change, and may skip those
+    /// that an earlier plan found so.
     clean: Option<Arc<CleanTracker>>,
     influences: upstream::Influences,
 }
@@ -246,7 +247,8 @@ pub async fn plan(
     let Planning { walk: walk_state, errored, behind } =
         walked(context, options, previous.clone(), rehearsed, clean, end_after_use).await;
     if walk_state.context.has_too_many_instances() {
-        // Return an empty plan: up to a million planned changes would only bury the error about too many instances.
+        // Return an empty plan: up to a million planned changes would only bury the error about too
+        // many instances.
         let errors = walk_state.context.take_diagnostics();
         return (Plan::empty(mode, started.as_second(), previous), errors);
     }

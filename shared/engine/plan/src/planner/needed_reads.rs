@@ -34,7 +34,8 @@ pub(super) fn certain(walk: &PlanWalk) -> Vec<Refresh> {
     refreshes.collect()
 }
 
-/// Waits for the refresh of a managed instance, and then for a permit to plan it. `None` if the walk is stopping.
+/// Waits for the refresh of a managed instance, and then for a permit to plan it. `None` if the
+/// walk is stopping.
 pub(super) async fn turn(
     walk: &PlanWalk,
     address: &ResourceInstance,

@@ -1,11 +1,12 @@
 //! A digest of the writes that may have changed a resource's objects, other than its own.
 //!
-//! Replacing a bucket deletes its policy, and deleting a rule changes its security group. An instance is therefore clean only
-//! while the records of its *neighbours* stay the same: all that it depends on, all that depends on it, and its siblings. Every
-//! call is preceded by a claim in a record, so no writer has to know about this.
+//! Replacing a bucket deletes its policy, and deleting a rule changes its security group. An
+//! instance is therefore clean only while the records of its *neighbours* stay the same: all that
+//! it depends on, all that depends on it, and its siblings. Every call is preceded by a claim in a
+//! record, so no writer has to know about this.
 //!
-//! Dependencies name resources, not instances. Digests are therefore computed once for each resource and passed along the edges,
-//! which takes linear time.
+//! Dependencies name resources, not instances. Digests are therefore computed once for each
+//! resource and passed along the edges, which takes linear time.
 
 use super::graph::PlanGraph;
 use engine_evaluate::graph::{Graph, VertexId};
@@ -17,11 +18,13 @@ use std::collections::BTreeSet;
 use std::ops::AddAssign;
 use values::address::{ConfigResource, InstanceKey, ModuleStep, ResourceInstance, ResourceMode};
 
-/// If at most this many instances depend directly on one resource, a write to any of them makes the next plan read all of them. A
-/// resource with more dependents is shared, like a network or a key, and a write to one must not have all the others read.
+/// If at most this many instances depend directly on one resource, a write to any of them makes the
+/// next plan read all of them. A resource with more dependents is shared, like a network or a key,
+/// and a write to one must not have all the others read.
 const MAX_SIBLINGS: usize = 16;
 
-/// The instances of a resource within one instance of a repeated module, or in the whole estate if `scope` is empty.
+/// The instances of a resource within one instance of a repeated module, or in the whole estate if
+/// `scope` is empty.
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct Group {
     resource: ConfigResource,
@@ -46,7 +49,8 @@ impl Group {
         Group::new(on.clone(), &self.scope[..shared])
     }
 
-    /// Whether the type is named as a part of another, as `aws_s3_bucket_acl` is of `aws_s3_bucket`.
+    /// Whether the type is named as a part of another, as `aws_s3_bucket_acl` is of
+    /// `aws_s3_bucket`.
     fn is_part_of(&self, parent: &Group) -> bool {
         let rest = self.resource.resource.ty.strip_prefix(&*parent.resource.resource.ty);
         rest.is_some_and(|rest| rest.starts_with('_'))
@@ -71,8 +75,9 @@ impl Writes {
     }
 
     fn of_record(address: &ResourceInstance, record: &RecordFacts) -> Writes {
-        // A claim stays in its record until the next claim replaces it, so the claim and the revision together show every provider
-        // call, even a failed one. The record's version would not do: it also changes when an apply only records what it has read.
+        // A claim stays in its record until the next claim replaces it, so the claim and the
+        // revision together show every provider call, even a failed one. The record's version would
+        // not do: it also changes when an apply only records what it has read.
         let write = match record.claim.as_ref().and_then(|it| serde_json::to_string(it).ok()) {
             Some(claim) => format!("{address} {} {claim}", record.revision.0),
             None => format!("{address} {}", record.version.as_str()),
@@ -84,8 +89,8 @@ impl Writes {
         Writes { unsettled, ..Writes::digest(write.as_bytes()) }
     }
 
-    /// Hashes the sum before it is passed along an edge. A plain sum would double wherever two paths of the graph meet again, and
-    /// overflow to zero after 128 such places.
+    /// Hashes the sum before it is passed along an edge. A plain sum would double wherever two
+    /// paths of the graph meet again, and overflow to zero after 128 such places.
     fn sealed(self) -> Writes {
         let sum = if self.sum == 0 { 0 } else { Writes::digest(&self.sum.to_be_bytes()).sum };
         Writes { sum, unsettled: self.unsettled.min(1) }
@@ -110,7 +115,8 @@ struct Records<'a> {
     /// How many managed instances exist.
     instances: usize,
     dependencies: HashSet<&'a ConfigResource>,
-    /// The dependencies listed in claims, doubts and results stored after a write conflict. A deleted instance has only these.
+    /// The dependencies listed in claims, doubts and results stored after a write conflict. A
+    /// deleted instance has only these.
     named_dependencies: HashSet<&'a String>,
 }
 
@@ -144,8 +150,8 @@ impl Neighbours {
         Neighbours { graph, writes }
     }
 
-    /// The digest of the writes to an instance's dependencies, dependents and siblings. `None` while a call on one of those is in
-    /// flight or in doubt.
+    /// The digest of the writes to an instance's dependencies, dependents and siblings. `None`
+    /// while a call on one of those is in flight or in doubt.
     pub(super) fn digest(&self, address: &ResourceInstance) -> Option<[u8; 16]> {
         let writes = self.writes[self.graph.id(&Group::of(address))?.index()];
         (writes.unsettled == 0).then(|| writes.sum.to_be_bytes())
@@ -188,7 +194,8 @@ fn connect(records: &HashMap<Group, Records<'_>>, plan_graph: &PlanGraph) -> Gra
     for group in records.keys() {
         let id = graph.add(group.clone());
         pending.push(id);
-        // From outside a repeated module, a dependency means the resource in all of the module's instances.
+        // From outside a repeated module, a dependency means the resource in all of the module's
+        // instances.
         for depth in 0..group.scope.len() {
             let wider = graph.add(Group::new(group.resource.clone(), &group.scope[..depth]));
             graph.connect(wider, id);
@@ -211,7 +218,8 @@ fn connect(records: &HashMap<Group, Records<'_>>, plan_graph: &PlanGraph) -> Gra
     graph
 }
 
-/// For each vertex, one index that its whole cycle shares. Old records and a new configuration together may form cycles.
+/// For each vertex, one index that its whole cycle shares. Old records and a new configuration
+/// together may form cycles.
 fn components(graph: &Graph<Group>) -> Vec<usize> {
     let mut component = Vec::from_iter(0..graph.len());
     for cycle in graph.cycles() {

@@ -116,7 +116,8 @@ impl Outcome {
     pub(crate) fn take(&self) -> Found {
         let mut inner = std::mem::take(&mut *self.inner());
         inner.actions.all.sort_by_cached_key(ActionInvocation::order);
-        // A record may have been written before its arguments were hidden as secrets of another state, so hide them in the drift too.
+        // A record may have been written before its arguments were hidden as secrets of another
+        // state, so hide them in the drift too.
         for (address, drift) in &mut inner.drift {
             if let Some(change) = inner.changes.get(&(address.clone(), None)) {
                 for value in [&mut drift.before, &mut drift.after] {

@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 use values::Value;
 use values::address::{AbsoluteResource, InstanceKey, ResourceInstance};
 
-/// Planned values by resource. An instance that changes has its value after the change, except in a destroy plan.
+/// Planned values by resource. An instance that changes has its value after the change, except in a
+/// destroy plan.
 pub struct PlannedValues(HashMap<AbsoluteResource, BTreeMap<InstanceKey, Value>>);
 
 impl PlannedValues {
@@ -44,7 +45,8 @@ impl PlannedValues {
         instances.map(|(key, value)| (resource.instance(key.clone()), value))
     }
 
-    /// Gives a resource its planned instances without evaluating anything. `newer` overrides planned values.
+    /// Gives a resource its planned instances without evaluating anything. `newer` overrides
+    /// planned values.
     pub fn restore(
         &self,
         working: &Working,

@@ -1,4 +1,5 @@
-//! `replace_triggered_by`: decides whether the referenced resource, instance or attribute is about to change.
+//! `replace_triggered_by`: decides whether the referenced resource, instance or attribute is about
+//! to change.
 
 use super::PlanWalk;
 use engine_evaluate::evaluation::declared::Declared;
@@ -46,8 +47,8 @@ impl Trigger<'_> {
         }
     }
 
-    /// Evaluates the steps for one instance. The path starts with the instance key, if there is one. `None` after an
-    /// error.
+    /// Evaluates the steps for one instance. The path starts with the instance key, if there is
+    /// one. `None` after an error.
     fn path(
         &self,
         walk: &PlanWalk,
@@ -101,8 +102,8 @@ fn written(step: &TraversalStep) -> Option<PathStep> {
     }
 }
 
-/// Reports triggers that cannot be evaluated, and returns whether all can. An attribute that the schema lacks never
-/// triggers a replacement, and gets a warning.
+/// Reports triggers that cannot be evaluated, and returns whether all can. An attribute that the
+/// schema lacks never triggers a replacement, and gets a warning.
 pub(super) fn check(context: &EvalContext, declared: &Declared) -> bool {
     let Some(block) = declared.block() else { return true };
     let unsupported = block.lifecycle.replace_triggered_by.iter().filter_map(|expression| {
@@ -173,14 +174,15 @@ fn triggered_by(
     None
 }
 
-/// Whether a change updates or replaces an object, and alters the value at `path`. Creates and deletes do not count.
+/// Whether a change updates or replaces an object, and alters the value at `path`. Creates and
+/// deletes do not count.
 fn alters(change: &ResourceInstanceChange, path: &[PathStep]) -> bool {
     (change.action == Action::Update || change.action.is_replace())
         && (path.is_empty() || part(&change.before, path) != part(&change.after, path))
 }
 
-/// The value at a path. As in Terraform, a dot selects only from objects and brackets only from other types, so nothing
-/// is replaced that Terraform would keep.
+/// The value at a path. As in Terraform, a dot selects only from objects and brackets only from
+/// other types, so nothing is replaced that Terraform would keep.
 fn part(value: &Value, path: &[PathStep]) -> Option<Value> {
     path.iter().try_fold(value.clone(), |value, step| {
         match &(step, value.ty()) {

@@ -1,4 +1,5 @@
-//! Reads instances from their providers again, to compare the remote objects with the values that a plan depends on.
+//! Reads instances from their providers again, to compare the remote objects with the values that a
+//! plan depends on.
 
 use super::early_reads::{EarlyReads, Refresh, Start};
 use super::refresh::{read_object, refresh};
@@ -38,7 +39,8 @@ pub struct Reading {
     found: Mutex<Found>,
 }
 
-/// Splits the instances that the plan has read into batches, each of which needs a limited number of providers.
+/// Splits the instances that the plan has read into batches, each of which needs a limited number
+/// of providers.
 pub fn by_providers(
     plan: &Plan,
     addresses: &BTreeSet<ResourceInstance>,
@@ -59,8 +61,9 @@ pub fn by_providers(
 
 /// Refreshes the recorded objects of these instances, as planning did.
 ///
-/// Providers are configured with the planned values of managed resources. Data sources that provider blocks use are
-/// read again, because they may return short-lived tokens, unless that has effects. Ephemeral resources are opened.
+/// Providers are configured with the planned values of managed resources. Data sources that
+/// provider blocks use are read again, because they may return short-lived tokens, unless that has
+/// effects. Ephemeral resources are opened.
 pub async fn read_world(
     context: EvalContext,
     plan: &Plan,
@@ -91,8 +94,8 @@ pub async fn read_world(
     (found, diagnostics)
 }
 
-/// Starts providers and configures them with the plan's values of resources. The caller must close the ephemeral
-/// resources that were opened for them.
+/// Starts providers and configures them with the plan's values of resources. The caller must close
+/// the ephemeral resources that were opened for them.
 pub async fn with_providers(
     context: EvalContext,
     plan: &Plan,
@@ -118,7 +121,8 @@ pub async fn with_providers(
         outcome: Outcome::default(),
         rehearsed: Rehearsed::default(),
     };
-    // Provider blocks see planned values. For a resource that changes, that is its value after the change.
+    // Provider blocks see planned values. For a resource that changes, that is its value after the
+    // change.
     let is_needed =
         |address: &ResourceInstance| graph.id(&Vertex::Resource(address.config())).is_some();
     let inputs = walk_state.context.inputs.planned.clone().unwrap_or_else(|| {
@@ -243,8 +247,8 @@ pub(super) fn refresh_of(plan: &Plan, address: &ResourceInstance) -> Option<Refr
     refresh.filter(|_| address.resource.mode == ResourceMode::Managed)
 }
 
-/// Waits for the early first read, and then for a permit to read the rest of the instance. `None` if the walk is
-/// stopping.
+/// Waits for the early first read, and then for a permit to read the rest of the instance. `None`
+/// if the walk is stopping.
 pub(super) async fn turn(
     walk: &PlanWalk,
     plan: &Plan,
@@ -274,7 +278,8 @@ pub(super) async fn read_managed(
     };
     let reader = ObjectReader { walk, provider: &*provider, schema, address };
     if plan.is_taken_over(address) {
-        // An imported or converted object has no record in this form, so read it from the planned object.
+        // An imported or converted object has no record in this form, so read it from the planned
+        // object.
         instance.current = reader.read(None, planned.current.as_ref(), None).await?;
         return Some(instance);
     }
@@ -301,8 +306,9 @@ struct ObjectReader<'a> {
 impl ObjectReader<'_> {
     /// `None` after an error; `Some(None)` if there is no object.
     ///
-    /// The provider is given the object that the plan read, not the recorded one. It keeps the given form of a value that
-    /// means the same, such as a policy whose principals come back in another order.
+    /// The provider is given the object that the plan read, not the recorded one. It keeps the
+    /// given form of a value that means the same, such as a policy whose principals come back in
+    /// another order.
     async fn read(
         &self,
         key: Option<&DeposedKey>,

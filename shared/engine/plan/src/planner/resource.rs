@@ -135,7 +135,8 @@ async fn keep_recorded(
         let has_instances = configuration.has_provider_instances(&declared.provider_address);
         let object = recorded.current.iter().chain(recorded.deposed.values()).next();
         let provider = match object.map(|object| &object.provider) {
-            // No provider key was evaluated for this instance, so it keeps its recorded provider instance.
+            // No provider key was evaluated for this instance, so it keeps its recorded provider
+            // instance.
             Some(own) if has_instances || own.has_key() => configuration.recorded_provider(own),
             _ => declared.provider_address.clone(),
         };

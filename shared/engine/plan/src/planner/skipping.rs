@@ -1,7 +1,8 @@
 //! Recognises instances that would plan clean again, and notes those that do.
 //!
-//! An instance is *clean* if its remote object equals its record and its provider plans no change. While its
-//! [`Fingerprint`] and its remote object stay the same, the provider gets the same request, so its response is known.
+//! An instance is *clean* if its remote object equals its record and its provider plans no change.
+//! While its [`Fingerprint`] and its remote object stay the same, the provider gets the same
+//! request, so its response is known.
 
 use super::PlanWalk;
 use super::ignored::ignored_paths;
@@ -27,7 +28,8 @@ pub struct CleanTracker {
     /// The instances that may be skipped.
     skippable: Arc<CleanIndex>,
     reading: Arc<EstateReading>,
-    /// The writes to related resources. Computed on first use, because that needs the graph of the walk.
+    /// The writes to related resources. Computed on first use, because that needs the graph of the
+    /// walk.
     neighbours: OnceLock<Neighbours>,
     /// When the plan began, in milliseconds since the epoch.
     started: i64,
@@ -36,7 +38,8 @@ pub struct CleanTracker {
     skipped: RwLock<BTreeMap<ResourceInstance, i64>>,
 }
 
-/// An instance that had no drift and no change in its last plan, and is skipped if its configuration is the same.
+/// An instance that had no drift and no change in its last plan, and is skipped if its
+/// configuration is the same.
 pub(super) struct Candidate {
     last: Observation,
     pub(super) object: Object,
@@ -58,13 +61,14 @@ impl CleanTracker {
         }
     }
 
-    /// Forgets that an instance is clean (equal to its record, with no planned change), so that the next plan does not
-    /// skip it.
+    /// Forgets that an instance is clean (equal to its record, with no planned change), so that the
+    /// next plan does not skip it.
     pub fn mark_unclean(&self, address: &ResourceInstance) {
         self.observe(address, None);
     }
 
-    /// Takes the index of the instances that this plan found clean or not, and the instances that it skipped.
+    /// Takes the index of the instances that this plan found clean or not, and the instances that
+    /// it skipped.
     pub fn take(&self) -> (CleanIndex, BTreeMap<ResourceInstance, i64>) {
         (std::mem::take(&mut *write(&self.observed)), std::mem::take(&mut *write(&self.skipped)))
     }
@@ -102,7 +106,8 @@ impl CleanTracker {
         is_same
     }
 
-    /// Notes that the instance may be skipped next time, if `read` equals its record and the provider has planned no change.
+    /// Notes that the instance may be skipped next time, if `read` equals its record and the
+    /// provider has planned no change.
     pub(super) fn planned(
         &self,
         walk: &PlanWalk,
@@ -142,7 +147,8 @@ impl CleanTracker {
         if !assert_write_only_null(&schema.block, &config.unmark_deep()).is_empty() {
             return None;
         }
-        // Every write of a record gives it a new version, even the claim of an apply that then fails.
+        // Every write of a record gives it a new version, even the claim of an apply that then
+        // fails.
         let version = walk.prior.instances.get(address)?.version.as_ref()?;
         let mut digest = Fields::default();
         digest.add(walk.context.provider_fingerprints.as_ref()?.of(provider)?.0);

@@ -22,7 +22,8 @@ pub(super) enum ChangeDifference {
         action: Option<(Action, Action)>,
         /// Paths in the object before the change.
         before: Vec<Path>,
-        /// Paths in the planned values, the most informative first, and then the names of recorded inputs.
+        /// Paths in the planned values, the most informative first, and then the names of recorded
+        /// inputs.
         after: Vec<Path>,
     },
 }

@@ -39,10 +39,12 @@ pub struct Subject<'a> {
     pub effects: Option<&'a Effects>,
 }
 
-/// The objects to plan from when a saved plan is checked: the freshly read values, except where the planned ones are kept.
+/// The objects to plan from when a saved plan is checked: the freshly read values, except where the
+/// planned ones are kept.
 ///
-/// Those are the paths that `kept` names, and attributes that the provider has only filled in. An object that vanished or
-/// appeared is taken as planned too, because that is a finding whatever it does to the changes.
+/// Those are the paths that `kept` names, and attributes that the provider has only filled in. An
+/// object that vanished or appeared is taken as planned too, because that is a finding whatever it
+/// does to the changes.
 pub(super) fn adjust(
     saved: &SavedPlan,
     kept: &[Waiver],
@@ -78,7 +80,8 @@ pub(super) fn adjust(
 }
 
 impl<'a> Subject<'a> {
-    /// Prepares the comparison of an instance in the write set, or in the compared part of the read set.
+    /// Prepares the comparison of an instance in the write set, or in the compared part of the read
+    /// set.
     pub(super) fn of(
         saved: &'a SavedPlan,
         address: &'a ResourceInstance,
@@ -174,7 +177,8 @@ impl<'a> Subject<'a> {
                 let waivable = !self.is_deleted && deposed.is_none();
                 vec![self.finding(message, None, waivable).compared("absent", "present")]
             }
-            // The plan did not refresh this object, so its recorded values are not compared with fresh ones.
+            // The plan did not refresh this object, so its recorded values are not compared with
+            // fresh ones.
             (Some(_), Some(_)) if !values => Vec::new(),
             (Some(planned), Some(actual)) => {
                 let found = self.differences(planned, actual).into_iter();
@@ -262,7 +266,8 @@ impl<'a> Subject<'a> {
                     Some(consequence) => {
                         at_path(self.finding(format!("{changed}, so {consequence}"), Some(path), true))
                     }
-                    // Without values: an unused attribute may repeat a secret that is marked only in another one.
+                    // Without values: an unused attribute may repeat a secret that is marked only
+                    // in another one.
                     None => return remark(Outcome::Pass, format!("{changed}, but no planned change differs")),
                 }
             }

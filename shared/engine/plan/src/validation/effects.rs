@@ -13,7 +13,8 @@ use values::address::ResourceInstance;
 /// What planning again has shown about each difference.
 #[derive(Default)]
 pub struct Effects {
-    /// By instance, the paths behind a change that differs, each with a clause that says how it differs.
+    /// By instance, the paths behind a change that differs, each with a clause that says how it
+    /// differs.
     consequences: BTreeMap<ResourceInstance, Vec<(Path, String)>>,
     volatile: Vec<Waiver>,
     skipped: BTreeSet<ResourceInstance>,

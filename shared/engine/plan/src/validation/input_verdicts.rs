@@ -1,4 +1,5 @@
-//! Verdicts on recorded inputs that belong to no single change: provider blocks, outputs and written files.
+//! Verdicts on recorded inputs that belong to no single change: provider blocks, outputs and
+//! written files.
 
 use super::change_difference::overlap;
 use super::unexplained::{on_input, refusal};
@@ -77,7 +78,8 @@ pub(super) fn outputs(planned: &Parts, now: &Parts) -> Vec<Verdict> {
     changed.map(|(name, _)| verdict(name)).collect()
 }
 
-/// At most one verdict for each data source. `rebuilt` lists those whose files validation has tried to write again.
+/// At most one verdict for each data source. `rebuilt` lists those whose files validation has tried
+/// to write again.
 pub(super) fn written_files(
     inputs: &PlanInputs,
     files: &dyn FileSystem,

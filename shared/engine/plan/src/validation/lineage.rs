@@ -46,7 +46,8 @@ pub fn check_lineage(
     vec![verdict]
 }
 
-/// The start of a lineage. Verdicts are published, and the whole lineage is the key of the change digest.
+/// The start of a lineage. Verdicts are published, and the whole lineage is the key of the change
+/// digest.
 fn abbreviated(lineage: &Lineage) -> String {
     match lineage.0.char_indices().nth(8) {
         Some((end, _)) => format!("{}…", &lineage.0[..end]),

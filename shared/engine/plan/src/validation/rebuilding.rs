@@ -16,7 +16,8 @@ use values::address::ResourceInstance;
 /// Selects files, each with the data source that wrote it.
 type Selection<'a> = &'a (dyn Fn(&ResourceInstance, &WrittenFile) -> bool + Sync);
 
-/// Reads data sources again so that they write their files. Their results are dropped: the planned ones stay in use.
+/// Reads data sources again so that they write their files. Their results are dropped: the planned
+/// ones stay in use.
 pub struct Rebuilding<'a> {
     pub saved: &'a Arc<SavedPlan>,
     pub inputs: &'a Arc<FreshInputs>,
@@ -55,7 +56,8 @@ impl Rebuilding<'_> {
         }
     }
 
-    /// Builds the missing files that no change needs, if an output reads them. Evaluating that output reports a failure.
+    /// Builds the missing files that no change needs, if an output reads them. Evaluating that
+    /// output reports a failure.
     pub async fn missing_for_outputs(&self) {
         let sources = self.sources_of_missing(&|_, file| {
             !file.reaches_change && file.is_read_by_every_invocation
@@ -98,7 +100,8 @@ impl Rebuilding<'_> {
         plan.refreshed.keys().filter(|at| blocks.contains(&at.config())).cloned().collect()
     }
 
-    /// Leaves no provider running, since one may have been configured before a file that it needs was there.
+    /// Leaves no provider running, since one may have been configured before a file that it needs
+    /// was there.
     async fn read(&self, goal: Goal, members: BTreeSet<ResourceInstance>) -> Diagnostics {
         let saved = self.saved.clone();
         let inputs = self.inputs.clone();

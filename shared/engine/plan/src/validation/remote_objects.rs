@@ -14,8 +14,8 @@ pub enum RemoteObjects<'a> {
     /// The instances of [`SavedPlan::read_again`], as far as their providers could read them. Every
     /// difference in the write set, and at the paths of the read set, refuses the plan.
     Read(&'a BTreeMap<ResourceInstance, RefreshedInstance>),
-    /// The remote objects were read, and the changes were planned again from them. Only a difference that alters a change refuses the
-    /// plan.
+    /// The remote objects were read, and the changes were planned again from them. Only a
+    /// difference that alters a change refuses the plan.
     Replanned(&'a Replanning),
 }
 

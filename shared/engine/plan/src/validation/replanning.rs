@@ -1,13 +1,14 @@
 //! Deciding whether a saved plan still holds, by planning its changes again.
 //!
-//! The *fresh* pass reads the write set and the read set and plans from what it finds. If its changes are the saved ones
-//! and nothing that they read has moved, that is all. Otherwise a *baseline* pass plans from the planned values, as the
-//! apply will. If that differs too, the cause is a file, a path or a provider's configuration. If only the fresh pass
-//! differs, the cause is drift, and the baseline's read logs say which. Further passes tell volatile data sources from
+//! The *fresh* pass reads the write set and the read set and plans from what it finds. If its
+//! changes are the saved ones and nothing that they read has moved, that is all. Otherwise a
+//! *baseline* pass plans from the planned values, as the apply will. If that differs too, the cause
+//! is a file, a path or a provider's configuration. If only the fresh pass differs, the cause is
+//! drift, and the baseline's read logs say which. Further passes tell volatile data sources from
 //! ones that changed once.
 //!
-//! Changes are compared with their [recorded inputs](engine_model::saved_plan::inputs). The apply evaluates outputs again too, so they get a pass
-//! of their own if a file has changed.
+//! Changes are compared with their [recorded inputs](engine_model::saved_plan::inputs). The apply
+//! evaluates outputs again too, so they get a pass of their own if a file has changed.
 
 use super::change_difference::{ChangeDifference, ChangeDifferences, compare, overlap};
 use super::comparison::Subject;
@@ -45,13 +46,15 @@ pub struct Replanning {
 }
 
 impl Replanning {
-    /// Volatile values that provider configurations pass on to changes, such as a timestamp in default tags. The apply must
-    /// be given these in addition to its waivers, so that it keeps their planned values.
+    /// Volatile values that provider configurations pass on to changes, such as a timestamp in
+    /// default tags. The apply must be given these in addition to its waivers, so that it keeps
+    /// their planned values.
     pub fn volatile_provider_inputs(&self) -> &[Waiver] {
         &self.volatile_inputs
     }
 
-    /// The files that functions read for the plan and that have changed since. If the plan holds, they alter no change.
+    /// The files that functions read for the plan and that have changed since. If the plan holds,
+    /// they alter no change.
     pub fn changed_files(&self) -> &[String] {
         &self.changed_files
     }
@@ -260,8 +263,9 @@ impl Validation<'_> {
         (replanning, errors)
     }
 
-    /// Within the second in which the plan was made, a timestamp that configures a provider would seem to be constant. The
-    /// apply would then read it again, and the provider would plan other values after some changes were already made.
+    /// Within the second in which the plan was made, a timestamp that configures a provider would
+    /// seem to be constant. The apply would then read it again, and the provider would plan other
+    /// values after some changes were already made.
     async fn wait_for_next_second(&self) {
         if self.inputs.reads_data_sources() {
             let clock = (self.new_context)().environment.clock.clone();
@@ -286,16 +290,16 @@ impl Validation<'_> {
         let inputs = self.inputs.clone();
         let pass = Pass { saved, inputs, goal, basis, members };
         let pass = pass.run((self.new_context)()).await;
-        // The next round of planning reuses running providers, unless their credentials were closed or configuring them may have
-        // failed.
+        // The next round of planning reuses running providers, unless their credentials were closed
+        // or configuring them may have failed.
         if pass.used_ephemerals || !pass.errors.is_empty() {
             self.inputs.restart(pass.context(), self.provider_waivers.clone()).await;
         }
         pass
     }
 
-    /// Plans from fresh values. If these make a change read an instance that the saved plan did not, as in the other
-    /// branch of a conditional, that instance is read too.
+    /// Plans from fresh values. If these make a change read an instance that the saved plan did
+    /// not, as in the other branch of a conditional, that instance is read too.
     async fn fresh(&mut self, mut reuse: Readings) -> Compared {
         loop {
             let saved = self.saved.clone();
@@ -320,7 +324,8 @@ impl Validation<'_> {
         }
     }
 
-    /// Plans from the values that the saved plan read. A data source is traced to its own inputs only if its result has changed.
+    /// Plans from the values that the saved plan read. A data source is traced to its own inputs
+    /// only if its result has changed.
     async fn baseline(&self, fresh: &Compared) -> Compared {
         let moved = self.moved_reads(fresh).into_keys();
         let unread = self.members.iter().filter(|at| !fresh.pass.readings.contains_key(*at));
@@ -343,9 +348,9 @@ impl Validation<'_> {
         moved.collect()
     }
 
-    /// Planning from the saved values may give other changes only because providers were configured with fresh values. This finds out
-    /// by planning once more with the providers' planned inputs. That reads their data sources a second time, which shows the ones that
-    /// differ on every read.
+    /// Planning from the saved values may give other changes only because providers were configured
+    /// with fresh values. This finds out by planning once more with the providers' planned inputs.
+    /// That reads their data sources a second time, which shows the ones that differ on every read.
     async fn find_provider_causes(&mut self, fresh: &Compared) -> ProviderCauses {
         let mut first = self.inputs.take_changed();
         first.retain(|(at, path), _| !self.waivers.iter().any(|w| w.accepts(at, Some(path))));
@@ -369,7 +374,8 @@ impl Validation<'_> {
         causes
     }
 
-    /// Reads the data sources behind differing changes once more. Paths that differ again keep their planned values.
+    /// Reads the data sources behind differing changes once more. Paths that differ again keep
+    /// their planned values.
     async fn keep_volatile_values(&mut self, mut fresh: Compared, baseline: &Compared) -> Compared {
         let mut probed = BTreeSet::new();
         // If a new plan would fail, volatile values are not what keeps it from matching.
@@ -399,8 +405,9 @@ impl Validation<'_> {
             let known = self.volatile.len();
             for (address, paths) in suspects {
                 let readings = [&fresh, &again].map(|read| read.pass.readings.get(&address));
-                // If the data source's arguments changed between the two reads, it is tested again later, once the data sources that
-                // supply those arguments keep their planned values.
+                // If the data source's arguments changed between the two reads, it is tested again
+                // later, once the data sources that supply those arguments keep their planned
+                // values.
                 let [Some(first), Some(second)] = readings else { continue };
                 if first.configuration != second.configuration {
                     continue;
@@ -416,7 +423,8 @@ impl Validation<'_> {
                 break;
             }
             let kept = self.fresh(fresh.pass.readings.clone()).await;
-            // A volatile value, such as a response body with a timestamp in it, may also hold something that changed once.
+            // A volatile value, such as a response body with a timestamp in it, may also hold
+            // something that changed once.
             if kept.holds() && has_lasting_difference(&fresh, &again) {
                 self.volatile.truncate(known);
                 break;
@@ -452,7 +460,8 @@ impl Validation<'_> {
     }
 }
 
-/// Whether two rounds of planning from fresh values agree on a planned value that differs from the saved plan's.
+/// Whether two rounds of planning from fresh values agree on a planned value that differs from the
+/// saved plan's.
 fn has_lasting_difference(first: &Compared, second: &Compared) -> bool {
     let between = compare(&first.pass.changes, &second.pass.changes);
     first.differences.iter().any(|(key, from_saved)| match between.get(key) {

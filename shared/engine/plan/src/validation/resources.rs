@@ -92,7 +92,8 @@ pub fn check_resources(
     verdicts
 }
 
-/// Adds the setting that ends them to the refusals that reading a data source again has caused, once for each type.
+/// Adds the setting that ends them to the refusals that reading a data source again has caused,
+/// once for each type.
 fn advise_reading_once(plan: &SavedPlan, verdicts: &mut [Verdict]) {
     let mut advised = BTreeSet::new();
     for verdict in verdicts.iter_mut().filter(|verdict| verdict.is_reject()) {

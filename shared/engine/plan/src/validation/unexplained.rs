@@ -32,8 +32,8 @@ pub(super) fn failure() -> Verdict {
         .remedy("fix the errors that are reported with this verdict, then try again")
 }
 
-/// Verdicts on changes that differ even when planned from the values that the saved plan read. `-accept-drift` cannot accept these,
-/// because the apply would fail on them.
+/// Verdicts on changes that differ even when planned from the values that the saved plan read.
+/// `-accept-drift` cannot accept these, because the apply would fail on them.
 pub(super) fn changes(
     saved: &SavedPlan,
     configuration: &Configuration,
@@ -80,8 +80,8 @@ fn location(configuration: &Configuration, key: &ChangeKey, path: &Path) -> Opti
     Some(format!("{} line {}", range.filename, range.start.line))
 }
 
-/// Data sources that alter changes through a provider's configuration. Their values are not shown, since an unmarked
-/// credential may be among them.
+/// Data sources that alter changes through a provider's configuration. Their values are not shown,
+/// since an unmarked credential may be among them.
 pub(super) fn changed_inputs(
     inputs: &[Waiver],
     baseline: &Replanned,

@@ -63,7 +63,8 @@ impl Edits {
         bundle
     }
 
-    /// The edits as a plan with their write set and no changes, so that a transaction can verify them like any plan.
+    /// The edits as a plan with their write set and no changes, so that a transaction can verify
+    /// them like any plan.
     pub fn as_plan(&self, id: PlanId, estate: &Estate, reading: &EstateReading) -> SavedPlan {
         let now = estate.clock.seconds();
         let member = |address: ResourceInstance| {

@@ -1,4 +1,5 @@
-//! Rewrites recorded dependencies after a move, so that a destroy before the next apply still deletes in the right order.
+//! Rewrites recorded dependencies after a move, so that a destroy before the next apply still
+//! deletes in the right order.
 
 use super::{Edit, Edits};
 use engine_model::object::StoredObject;

@@ -29,7 +29,8 @@ impl Edits {
             return self.restoration.carry_out(&*recorder, state).await;
         }
         let renames = Renames::of(self, state);
-        // During the move, dependents name both addresses, so that a crash does not lose the order of deletions.
+        // During the move, dependents name both addresses, so that a crash does not lose the order
+        // of deletions.
         let mut unprepared =
             relabel(&*recorder, &renames.with_former_names(), state.instances.iter()).await;
         let forgotten = self.by_instance.iter().filter(|(_, edit)| matches!(edit, Edit::Forget));

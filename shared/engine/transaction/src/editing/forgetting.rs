@@ -6,7 +6,8 @@ use engine_model::state::State;
 use engine_model::target::Target;
 use values::address::ResourceInstance;
 
-/// The edits that forget every instance that `targets` match, with those instances in the order to report them.
+/// The edits that forget every instance that `targets` match, with those instances in the order to
+/// report them.
 ///
 /// # Errors
 /// If no target matches a recorded instance.

@@ -5,7 +5,8 @@ use engine_model::object::{ObjectStatus, StoredObject};
 use engine_model::state::State;
 use values::address::ResourceInstance;
 
-/// Taints the current object of an instance. There is no edit if it is already tainted or incomplete.
+/// Taints the current object of an instance. There is no edit if it is already tainted or
+/// incomplete.
 ///
 /// # Errors
 /// If the instance has no current object.

@@ -1,7 +1,8 @@
 //! State edits that need no provider, such as moving an instance to another address.
 //!
-//! An edit runs as a transaction, with the same claims, journal and commit as an apply, so the two never collide. Edits are
-//! computed from the records, and computed again once those are claimed. Both results must be equal.
+//! An edit runs as a transaction, with the same claims, journal and commit as an apply, so the two
+//! never collide. Edits are computed from the records, and computed again once those are claimed.
+//! Both results must be equal.
 
 mod claims;
 mod dependencies;
@@ -50,7 +51,8 @@ pub enum Edit {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Edits {
     by_instance: BTreeMap<ResourceInstance, Edit>,
-    /// Resources that are edited as a whole. Their set of instances must not change during the edit.
+    /// Resources that are edited as a whole. Their set of instances must not change during the
+    /// edit.
     whole: BTreeSet<AbsoluteResource>,
     /// The resource or module instance that is moved as a whole.
     vacated: Option<AddressPrefix>,

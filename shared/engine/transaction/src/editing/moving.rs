@@ -22,11 +22,12 @@ impl Relocation {
 
 /// Moves what is recorded at one address to another.
 ///
-/// Instances that an interrupted move between the same addresses has already moved stay where they are, so repeating the
-/// move completes it.
+/// Instances that an interrupted move between the same addresses has already moved stay where they
+/// are, so repeating the move completes it.
 ///
 /// # Errors
-/// If nothing is recorded at the source, the target is occupied, or the two addresses are of incompatible kinds.
+/// If nothing is recorded at the source, the target is occupied, or the two addresses are of
+/// incompatible kinds.
 pub fn relocate(
     reading: &EstateReading,
     source: &Target,

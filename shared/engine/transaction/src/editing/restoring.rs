@@ -17,7 +17,8 @@ use values::address::{ResourceInstance, ResourceMode};
 
 /// How many records are written at once.
 const PARALLELISM: usize = 16;
-/// IDs that providers give to every object of a type. For example, each `random_password` has the ID `none`.
+/// IDs that providers give to every object of a type. For example, each `random_password` has the
+/// ID `none`.
 const PLACEHOLDER_IDS: [&str; 5] = ["", "-", "none", "static", "id-attribute-not-set"];
 
 type Addresses = BTreeSet<ResourceInstance>;
@@ -37,8 +38,9 @@ pub(super) struct Restoration {
 
 /// The edits that make the selected records equal to those of `past`, with their description.
 ///
-/// If an object has moved since, both of its addresses are restored, even if only one is selected. Otherwise the object would have
-/// two records, or none. `vanished` has the last known content of records that are gone; those that `past` lacks are recorded as removed.
+/// If an object has moved since, both of its addresses are restored, even if only one is selected.
+/// Otherwise the object would have two records, or none. `vanished` has the last known content of
+/// records that are gone; those that `past` lacks are recorded as removed.
 pub fn restore(
     reading: &EstateReading,
     past: &State,
@@ -120,13 +122,15 @@ fn same_output(a: &Value, b: &Value) -> bool {
         && a.unmark_deep() == b.unmark_deep()
 }
 
-/// Identifies an object across addresses: its `id`, or all its attributes if the `id` is missing or a placeholder.
+/// Identifies an object across addresses: its `id`, or all its attributes if the `id` is missing or
+/// a placeholder.
 fn identity(object: &StoredObject) -> String {
     let id = identifier(object).filter(|id| !PLACEHOLDER_IDS.contains(&id.as_str()));
     id.unwrap_or_else(|| object.attributes.to_string())
 }
 
-/// Finds the objects that have changed their address: by their identity, or else by the move that their record names.
+/// Finds the objects that have changed their address: by their identity, or else by the move that
+/// their record names.
 fn moves(reading: &EstateReading, now: &State, past: &State, differing: &Addresses) -> Moves {
     let id = |state: &State, address: &ResourceInstance| {
         let id = identity(state.instances.get(address)?.current.as_ref()?);
@@ -208,12 +212,13 @@ impl Restoration {
         members
     }
 
-    /// Writes the records. Moves come first and use the protocol of a move, so that an interruption leaves each object in one record.
+    /// Writes the records. Moves come first and use the protocol of a move, so that an interruption
+    /// leaves each object in one record.
     pub(super) async fn carry_out(&self, recorder: &dyn Recorder, now: &State) -> Vec<RecordError> {
         let sources: BTreeSet<&ResourceInstance> = self.moves.values().collect();
         let mut written = BTreeSet::new();
-        // A chain of moves starts at an address whose present object is not moved elsewhere. A cycle has no such address, and its
-        // records are simply overwritten.
+        // A chain of moves starts at an address whose present object is not moved elsewhere. A
+        // cycle has no such address, and its records are simply overwritten.
         for mut to in self.moves.keys().filter(|to| !sources.contains(to)) {
             while let Some((from, instance)) = self.moves.get(to).zip(self.instances.get(to)) {
                 if let Err(error) = recorder.write_moved(from, to, instance, Step::Done).await {

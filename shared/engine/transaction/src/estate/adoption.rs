@@ -1,5 +1,6 @@
-//! Adopts or dismisses creates in doubt and stray results (results stored separately after a write conflict), at a user's request. Each
-//! decision is journaled before it takes effect. Records are written by compare-and-swap, as in a transaction with an empty read set.
+//! Adopts or dismisses creates in doubt and stray results (results stored separately after a write
+//! conflict), at a user's request. Each decision is journaled before it takes effect. Records are
+//! written by compare-and-swap, as in a transaction with an empty read set.
 
 use super::{Estate, EstateError, Swapped, swap_instance};
 use crate::estate::TransactionConfig;
@@ -155,10 +156,12 @@ fn several<'s>(
 }
 
 impl Estate {
-    /// Replaces the instance's record with a stray result: one that a run stored separately after a write conflict.
+    /// Replaces the instance's record with a stray result: one that a run stored separately after a
+    /// write conflict.
     ///
     /// # Errors
-    /// If there is no stray result, there are several and `run` is `None`, or a transaction has claimed the instance.
+    /// If there is no stray result, there are several and `run` is `None`, or a transaction has
+    /// claimed the instance.
     pub async fn adopt_stray(
         &self,
         address: &ResourceInstance,
@@ -213,11 +216,12 @@ impl Estate {
         self.take(address, found, kept, Decided::AdoptFile(file.to_owned()), by).await
     }
 
-    /// Records an object that a provider has found, for a create that is in doubt. It is never tainted, even if its provisioners did
-    /// not run.
+    /// Records an object that a provider has found, for a create that is in doubt. It is never
+    /// tainted, even if its provisioners did not run.
     ///
     /// # Errors
-    /// If no create is in doubt, the instance already has an object, or a transaction has claimed it.
+    /// If no create is in doubt, the instance already has an object, or a transaction has claimed
+    /// it.
     pub async fn adopt_object(
         &self,
         address: &ResourceInstance,
@@ -239,7 +243,8 @@ impl Estate {
         self.take(address, found, body, Decided::AdoptObject(id.to_owned()), by).await
     }
 
-    /// Checks that an object may be adopted: a create of the instance is in doubt, and it has no current object.
+    /// Checks that an object may be adopted: a create of the instance is in doubt, and it has no
+    /// current object.
     ///
     /// # Errors
     /// If that is not the case, or a transaction has claimed the instance.
@@ -247,12 +252,12 @@ impl Estate {
         self.doubtful(address).await.map(|_| ())
     }
 
-    /// Discards the instance's doubt and all results that were stored separately after write conflicts, or only the result of `run`.
-    /// Returns how many were discarded.
+    /// Discards the instance's doubt and all results that were stored separately after write
+    /// conflicts, or only the result of `run`. Returns how many were discarded.
     ///
     /// # Errors
-    /// If there is nothing to discard, the create in doubt may still complete within the margins of `config`, or a transaction
-    /// has claimed the instance.
+    /// If there is nothing to discard, the create in doubt may still complete within the margins of
+    /// `config`, or a transaction has claimed the instance.
     pub async fn dismiss(
         &self,
         address: &ResourceInstance,
@@ -267,7 +272,8 @@ impl Estate {
             return Err(AdoptionError::NothingOpen { address: Box::new(address.clone()) });
         }
         if let Some(doubt) = doubted.as_ref().and_then(|body| body.doubt.as_ref()) {
-            // Allow for clock skew in the process that recorded the doubt, and round up to a whole second.
+            // Allow for clock skew in the process that recorded the doubt, and round up to a whole
+            // second.
             let wait = config.margin.saturating_add(config.skew);
             let until = doubt.since.saturating_add(wait).saturating_add(i64::from(wait > 0));
             if self.clock.seconds() < until {
@@ -278,7 +284,8 @@ impl Estate {
         if let Some(mut body) = doubted {
             let run = self.note(address, Decided::DismissDoubt, by).await?;
             let author = self.by(run, by);
-            // Nothing was created, so the object that was deposed for the replacement becomes current again.
+            // Nothing was created, so the object that was deposed for the replacement becomes
+            // current again.
             let put_aside = body.doubt.take().and_then(|doubt| doubt.put_aside);
             DoubtDetails::remove(&mut body.unknown);
             if body.object.is_none()
@@ -313,7 +320,8 @@ impl Estate {
         }
     }
 
-    /// Reads the instance's record. Fails if a transaction has claimed it or a takeover has reserved it.
+    /// Reads the instance's record. Fails if a transaction has claimed it or a takeover has
+    /// reserved it.
     async fn found(&self, address: &ResourceInstance) -> Result<Found, AdoptionError> {
         // Fails if the estate is sealed.
         self.read_header().await?;

@@ -7,8 +7,8 @@ use values::address::ResourceInstance;
 const ATTEMPTS: u32 = 8;
 
 impl Estate {
-    /// Changes a record by compare-and-swap, retrying on conflicts. `change` returns whether there is anything to write.
-    /// Returns whether the record was written.
+    /// Changes a record by compare-and-swap, retrying on conflicts. `change` returns whether there
+    /// is anything to write. Returns whether the record was written.
     pub(crate) async fn amend(
         &self,
         address: &ResourceInstance,

@@ -34,7 +34,8 @@ impl Estate {
         }
     }
 
-    /// Replaces the objects in a record with those of `state`. A record that has objects gets a new revision.
+    /// Replaces the objects in a record with those of `state`. A record that has objects gets a new
+    /// revision.
     pub(crate) fn put_objects(
         &self,
         key: &Key,

@@ -11,8 +11,8 @@ use engine_model::state::ChecksState;
 use records::{Key, Record, Version};
 
 impl Estate {
-    /// Writes the results if the record still has version `known`. A conflict is ignored, because the other writer's
-    /// results are newer.
+    /// Writes the results if the record still has version `known`. A conflict is ignored, because
+    /// the other writer's results are newer.
     pub(crate) async fn write_checks(
         &self,
         results: &CheckResults,

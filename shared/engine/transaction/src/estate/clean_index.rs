@@ -1,4 +1,5 @@
-//! Keeps an estate's [`CleanIndex`] as an artifact. It is safe to delete: without it, every instance is read.
+//! Keeps an estate's [`CleanIndex`] as an artifact. It is safe to delete: without it, every
+//! instance is read.
 
 use super::Estate;
 use engine_model::plan::clean::CleanIndex;

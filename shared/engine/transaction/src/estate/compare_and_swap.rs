@@ -14,8 +14,8 @@ pub(crate) enum Swapped {
 
 /// Writes `body` if the key has the version `expected`.
 ///
-/// If the write gets no response, or a conflict that its own earlier attempt may have caused, the key is read back. Every
-/// body is unique, so equal bytes mean that the write succeeded.
+/// If the write gets no response, or a conflict that its own earlier attempt may have caused, the
+/// key is read back. Every body is unique, so equal bytes mean that the write succeeded.
 pub(crate) async fn swap(
     store: &dyn RecordStore,
     key: &Key,
@@ -25,7 +25,8 @@ pub(crate) async fn swap(
     swap_by(store, key, body, expected, false).await
 }
 
-/// Like [`swap`], for a body that must not be lost. If it is too large, it is split into parts in stores that support that.
+/// Like [`swap`], for a body that must not be lost. If it is too large, it is split into parts in
+/// stores that support that.
 pub(crate) async fn swap_instance(
     store: &dyn RecordStore,
     key: &Key,

@@ -1,5 +1,5 @@
-//! Copies an estate to another store. Both ends are sealed during the copy, the target is verified before it is unsealed,
-//! and an interrupted copy can be resumed.
+//! Copies an estate to another store. Both ends are sealed during the copy, the target is verified
+//! before it is unsealed, and an interrupted copy can be resumed.
 
 use super::{Estate, EstateError, EstateHeader, Journals, Swapped, swap, swap_instance};
 use bytes::Bytes;
@@ -91,20 +91,23 @@ impl From<StoreError> for CopyError {
 
 /// The contents of the target of a copy.
 enum Target {
-    /// Nothing but what `init`, `plan` and `workspace new` write. The copy replaces the header, which has this version.
+    /// Nothing but what `init`, `plan` and `workspace new` write. The copy replaces the header,
+    /// which has this version.
     Empty(Version),
     /// The estate that is being copied.
     Same(Box<EstateHeader>),
 }
 
 impl Estate {
-    /// Copies every record to `target` byte for byte, so that revisions are preserved. This estate is sealed first, and
-    /// stays sealed. The target's header is written before all other records, sealed, and is unsealed once they have been
-    /// read back and compared. Repeating the call resumes an interrupted copy. Returns the number of records without the
-    /// header, or `None` if the copy was already complete.
+    /// Copies every record to `target` byte for byte, so that revisions are preserved. This estate
+    /// is sealed first, and stays sealed. The target's header is written before all other records,
+    /// sealed, and is unsealed once they have been read back and compared. Repeating the call
+    /// resumes an interrupted copy. Returns the number of records without the header, or `None` if
+    /// the copy was already complete.
     ///
     /// # Errors
-    /// If either end is in use, or a store fails. The source's records never change, except for the seal.
+    /// If either end is in use, or a store fails. The source's records never change, except for the
+    /// seal.
     pub async fn copy_to(&self, target: &Estate) -> Result<Option<usize>, CopyError> {
         let source = self.sealed_for(target).await?;
         let Some(arriving) = self.target_of(target, &source).await? else {
@@ -131,8 +134,8 @@ impl Estate {
         Ok(Some(bodies.len() + journals.len()))
     }
 
-    /// All records except the header, the snapshots, whose versions are those of one store, and the list of workspaces, which the
-    /// target has already if they were copied before the default one.
+    /// All records except the header, the snapshots, whose versions are those of one store, and the
+    /// list of workspaces, which the target has already if they were copied before the default one.
     async fn records_to_copy(&self) -> Result<BTreeMap<Key, Record>, StoreError> {
         let header = self.keys.estate()?;
         let snapshots = self.keys.snapshot()?;
@@ -144,7 +147,8 @@ impl Estate {
             .collect())
     }
 
-    /// Removes the plan key that `init` has left in the target of a copy, unless it is the source's.
+    /// Removes the plan key that `init` has left in the target of a copy, unless it is the
+    /// source's.
     async fn remove_other_plan_key(
         &self,
         sealed: &EstateHeader,
@@ -159,8 +163,8 @@ impl Estate {
         Ok(self.store.delete(&key, &other.version).await?)
     }
 
-    /// Fails if the header has changed. Checked after reading a record, so that no record of a copy that another process has finished
-    /// is deleted.
+    /// Fails if the header has changed. Checked after reading a record, so that no record of a copy
+    /// that another process has finished is deleted.
     async fn require_header(&self, sealed: &EstateHeader) -> Result<(), EstateError> {
         if self.read_header_of_sealed().await?.as_ref() == Some(sealed) {
             Ok(())
@@ -169,7 +173,8 @@ impl Estate {
         }
     }
 
-    /// The journals that the source or the target keeps as artifacts. Any that are in `bodies` are removed from it.
+    /// The journals that the source or the target keeps as artifacts. Any that are in `bodies` are
+    /// removed from it.
     async fn take_journals(
         &self,
         target: &Estate,
@@ -282,8 +287,8 @@ impl Estate {
                 Some(Seal::MovedTo(place)) if *place == self.place() => {
                     Ok(Target::Same(header.into()))
                 }
-                // Fails if the target has any other seal. If its records moved elsewhere, this copy would duplicate the
-                // estate.
+                // Fails if the target has any other seal. If its records moved elsewhere, this copy
+                // would duplicate the estate.
                 _ => Ok(Target::Same(target.unsealed(header)?.into())),
             },
             Some(header) if header.has_history() || header.sealed.is_some() => Err(occupied()),
@@ -303,7 +308,8 @@ impl Estate {
         }
     }
 
-    /// Seals the target for the copy and returns its header, or `None` if the copy is already complete.
+    /// Seals the target for the copy and returns its header, or `None` if the copy is already
+    /// complete.
     async fn target_of(
         &self,
         target: &Estate,

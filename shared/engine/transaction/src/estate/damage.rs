@@ -5,7 +5,8 @@ use super::{Estate, EstateError, EstateReading};
 use crate::estate::reading::{DamagedRecord, OnDamage};
 
 impl Estate {
-    /// The estate with a [`read`](Estate::read) that leaves damaged records out. It must not be used to plan.
+    /// The estate with a [`read`](Estate::read) that leaves damaged records out. It must not be
+    /// used to plan.
     #[must_use]
     pub fn skipping_damaged(self) -> Estate {
         Estate { on_damage: OnDamage::Skip, ..self }

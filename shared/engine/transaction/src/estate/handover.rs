@@ -1,4 +1,5 @@
-//! Moves an estate between Terraform and Plumbline: its records take the place of a Terraform state, or give it back.
+//! Moves an estate between Terraform and Plumbline: its records take the place of a Terraform
+//! state, or give it back.
 
 use super::{Estate, EstateError, EstateHeader};
 use bytes::Bytes;
@@ -14,8 +15,8 @@ use records::{Key, PutMode};
 const PARALLELISM: usize = 16;
 
 impl EstateHeader {
-    /// The random id by which the pointer left in Terraform's state names these records. The lineage would not do: two migrations of
-    /// one state share it.
+    /// The random id by which the pointer left in Terraform's state names these records. The
+    /// lineage would not do: two migrations of one state share it.
     pub fn handover(&self) -> Option<&str> {
         HANDOVER.text(&self.unknown)
     }
@@ -25,7 +26,8 @@ impl EstateHeader {
         POINTER_WRITTEN.read(&self.unknown).unwrap_or(false)
     }
 
-    /// Removes the check results that would make the migrated state's Terraform version refuse the whole file.
+    /// Removes the check results that would make the migrated state's Terraform version refuse the
+    /// whole file.
     pub fn fit_to_terraform(&self, state: &mut State) {
         let version = TERRAFORM_VERSION.text(&self.unknown);
         let mut numbers = version.unwrap_or_default().split('.').map(str::parse::<u32>);
@@ -54,8 +56,9 @@ impl Estate {
         self.change_header(Some(header), note).await.map(drop)
     }
 
-    /// Gives the records a handover id, and a serial above that of a state with `serial` once it has the pointer. Terraform accepts
-    /// a pushed state with other content only if its serial is higher. If there is no state, the serial stays.
+    /// Gives the records a handover id, and a serial above that of a state with `serial` once it
+    /// has the pointer. Terraform accepts a pushed state with other content only if its serial is
+    /// higher. If there is no state, the serial stays.
     pub async fn begin_handover(
         &self,
         header: EstateHeader,
@@ -80,7 +83,8 @@ impl Estate {
         self.change_header(Some(header), confirm).await.map(drop)
     }
 
-    /// Stores a Terraform state among the artifacts before it is overwritten. Returns its key, or `None` without an artifact store.
+    /// Stores a Terraform state among the artifacts before it is overwritten. Returns its key, or
+    /// `None` without an artifact store.
     pub async fn back_up_state(&self, file: Bytes) -> Result<Option<Key>, EstateError> {
         let Some(artifacts) = &self.artifacts else { return Ok(None) };
         let root = self.keys.all();
@@ -91,7 +95,8 @@ impl Estate {
         Ok(Some(key))
     }
 
-    /// Removes the records, unless they have changed since they had `serial`. Returns whether they are gone.
+    /// Removes the records, unless they have changed since they had `serial`. Returns whether they
+    /// are gone.
     pub async fn retire(&self, serial: u64) -> Result<bool, EstateError> {
         let Some(header) = self.read_header().await? else { return Ok(true) };
         if header.serial != serial || !header.under_way.is_empty() {
@@ -102,7 +107,8 @@ impl Estate {
         self.finish_retiring().await
     }
 
-    /// Completes a removal that has begun, and returns whether there was one. The other workspaces stay listed.
+    /// Completes a removal that has begun, and returns whether there was one. The other workspaces
+    /// stay listed.
     pub async fn finish_retiring(&self) -> Result<bool, EstateError> {
         let header = self.read_header_of_sealed().await?;
         let Some(header) = header.filter(|it| it.sealed == Some(Seal::Removing)) else {

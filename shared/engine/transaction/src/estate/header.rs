@@ -112,7 +112,8 @@ impl Estate {
     /// Reads the estate's header in one request. Returns `None` if it has not been created yet.
     ///
     /// # Errors
-    /// If the store fails, the record cannot be read, or the estate is sealed or belongs to another backend's state.
+    /// If the store fails, the record cannot be read, or the estate is sealed or belongs to another
+    /// backend's state.
     pub async fn read_header(&self) -> Result<Option<EstateHeader>, EstateError> {
         let header = self.read_header_of_sealed().await?;
         header.map(|header| self.unsealed(header)).transpose()
@@ -141,7 +142,8 @@ impl Estate {
         }
     }
 
-    /// Replaces the recorded backend with the one that this estate was opened for. Does nothing if there is no header.
+    /// Replaces the recorded backend with the one that this estate was opened for. Does nothing if
+    /// there is no header.
     ///
     /// # Errors
     /// If the store fails, or the estate is sealed.
@@ -154,8 +156,8 @@ impl Estate {
         Ok(())
     }
 
-    /// Deletes the header if it was created for another backend and nothing has been recorded since, so that it can be
-    /// created again.
+    /// Deletes the header if it was created for another backend and nothing has been recorded
+    /// since, so that it can be created again.
     ///
     /// # Errors
     /// If the store fails, or another process writes the header at the same time.
@@ -182,13 +184,15 @@ impl Estate {
     /// Creates the header, with a new lineage, unless it exists.
     ///
     /// # Errors
-    /// If the store refuses the write. A planner with read-only access then continues without a lineage.
+    /// If the store refuses the write. A planner with read-only access then continues without a
+    /// lineage.
     pub async fn create_if_absent(&self) -> Result<EstateHeader, EstateError> {
         self.change_header(None, |_| {}).await
     }
 
-    /// Creates the header in a store whose settings must meet Plumbline's requirements (its contract), and checks that the store lists
-    /// it. The header is removed again if the contract is violated. Returns the notices to show to the user.
+    /// Creates the header in a store whose settings must meet Plumbline's requirements (its
+    /// contract), and checks that the store lists it. The header is removed again if the contract
+    /// is violated. Returns the notices to show to the user.
     ///
     /// # Errors
     /// If the store violates its contract, or fails.
@@ -227,8 +231,8 @@ impl Estate {
         }
     }
 
-    /// Changes the header by compare-and-swap, starting from `known` and retrying on conflicts. Creates it if there is
-    /// none.
+    /// Changes the header by compare-and-swap, starting from `known` and retrying on conflicts.
+    /// Creates it if there is none.
     pub(crate) async fn change_header(
         &self,
         known: Option<EstateHeader>,

@@ -40,7 +40,8 @@ impl Estate {
         }
     }
 
-    /// All journals. Older ones may be in the record store even if new ones go to the artifact store.
+    /// All journals. Older ones may be in the record store even if new ones go to the artifact
+    /// store.
     pub(super) async fn journals(&self) -> Result<Vec<(Key, Bytes)>, StoreError> {
         let records = self.bodies(Part::Journals).await?.records.into_iter();
         let mut journals = self.artifact_journals().await?;

@@ -72,7 +72,8 @@ pub enum EstateError {
          same command again"
     )]
     Contended { key: Key, attempts: u32 },
-    /// The estate is sealed: it has moved to another store, or is being copied, migrated, replaced or removed.
+    /// The estate is sealed: it has moved to another store, or is being copied, migrated, replaced
+    /// or removed.
     #[error(
         "estate {estate} in {place} is sealed and cannot be planned or changed: {seal}. {}",
         remedy(seal)
@@ -148,8 +149,8 @@ pub struct Estate {
     pub(crate) takes_turns: bool,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) random: Arc<dyn Random>,
-    /// Serializes checks of whether a transaction is alive. A check briefly takes the transaction's lock, so a concurrent
-    /// check in this process would mistake it for the transaction's owner.
+    /// Serializes checks of whether a transaction is alive. A check briefly takes the transaction's
+    /// lock, so a concurrent check in this process would mistake it for the transaction's owner.
     pub(crate) liveness_check: Arc<tokio::sync::Mutex<()>>,
 }
 
@@ -190,14 +191,14 @@ impl Estate {
     pub fn with_artifacts(self, artifacts: Arc<dyn ArtifactStore>) -> Estate {
         Estate { artifacts: Some(artifacts), ..self }
     }
-    /// Sets where journals are kept. In the artifact store, if there is one, they expire like other artifacts. That suits
-    /// stores whose every listing fetches the bodies of all records.
+    /// Sets where journals are kept. In the artifact store, if there is one, they expire like other
+    /// artifacts. That suits stores whose every listing fetches the bodies of all records.
     #[must_use]
     pub fn with_journals(self, journals: Journals) -> Estate {
         Estate { journals, ..self }
     }
-    /// Ties the estate to the state at `backend`. Reads then fail if the records belong to another backend. If they belong
-    /// to none yet, the next change to the header records this one.
+    /// Ties the estate to the state at `backend`. Reads then fail if the records belong to another
+    /// backend. If they belong to none yet, the next change to the header records this one.
     #[must_use]
     pub fn for_backend(self, backend: BackendLocation) -> Estate {
         Estate { backend: Some(backend), ..self }
@@ -212,8 +213,8 @@ impl Estate {
     pub fn with_commit(self, commit: CommitSource) -> Estate {
         Estate { commit: Some(commit), ..self }
     }
-    /// Makes its transactions renew their leases, instead of holding them until a near deadline. That suits a process that can
-    /// crash and restart long before its deadline.
+    /// Makes its transactions renew their leases, instead of holding them until a near deadline.
+    /// That suits a process that can crash and restart long before its deadline.
     #[must_use]
     pub fn with_renewed_leases(self) -> Estate {
         Estate { renews_leases: true, ..self }

@@ -1,4 +1,5 @@
-//! How an estate relates to Terraform state files: where it came from, and which files its records account for.
+//! How an estate relates to Terraform state files: where it came from, and which files its records
+//! account for.
 
 use super::{Estate, EstateError, EstateHeader};
 use engine_model::record_format::body::fields::{
@@ -32,7 +33,8 @@ impl KnownState {
 /// The estate that records belong to.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Owner {
-    /// Its name in `plumb.toml`, with its workspace. `None` for a directory that is not listed there.
+    /// Its name in `plumb.toml`, with its workspace. `None` for a directory that is not listed
+    /// there.
     pub name: Option<String>,
     /// Its directory, from the top of the repository. `None` if that is not known.
     pub directory: Option<String>,
@@ -45,7 +47,8 @@ impl Owner {
     }
 }
 
-/// The identity and origin of an estate. Unlike [`EstateHeader`], it can also be read from a sealed estate.
+/// The identity and origin of an estate. Unlike [`EstateHeader`], it can also be read from a sealed
+/// estate.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct EstateOrigin {
@@ -67,7 +70,8 @@ pub struct EstateOrigin {
 }
 
 impl EstateOrigin {
-    /// The estate that the records name as their owner. It is empty if an earlier release stored them.
+    /// The estate that the records name as their owner. It is empty if an earlier release stored
+    /// them.
     pub fn recorded_owner(&self) -> Owner {
         Owner { name: self.owner.clone(), directory: self.owner_directory.clone() }
     }
@@ -94,7 +98,8 @@ impl EstateHeader {
         }
     }
 
-    /// Whether anything was ever applied, migrated or pushed. An estate that was only initialized has no history.
+    /// Whether anything was ever applied, migrated or pushed. An estate that was only initialized
+    /// has no history.
     pub fn has_history(&self) -> bool {
         self.serial > 0 || self.taken_over_at.is_some() || !self.under_way.is_empty()
     }
@@ -104,7 +109,8 @@ impl EstateHeader {
         self.taken_over_at
     }
 
-    /// The fingerprints of the Terraform state files that the records have superseded or were mirrored to, oldest first.
+    /// The fingerprints of the Terraform state files that the records have superseded or were
+    /// mirrored to, oldest first.
     pub fn known_states(&self, kind: KnownState) -> Vec<&str> {
         kind.field().texts(&self.unknown)
     }
@@ -120,7 +126,8 @@ impl Estate {
         Ok(header.map(|header| header.origin()))
     }
 
-    /// Records the fingerprints of state files as the newest of their kind. The serial does not change.
+    /// Records the fingerprints of state files as the newest of their kind. The serial does not
+    /// change.
     ///
     /// # Errors
     /// If the store fails, or the estate is sealed.
@@ -140,7 +147,8 @@ impl Estate {
         self.change_header(Some(header), note).await.map(drop)
     }
 
-    /// Records the name of the estate that owns these records. Does nothing if there is no header yet.
+    /// Records the name of the estate that owns these records. Does nothing if there is no header
+    /// yet.
     ///
     /// # Errors
     /// If the store fails, or the estate is sealed.

@@ -22,7 +22,8 @@ impl Estate {
         self.read_outputs(&Outputs::new()).await
     }
 
-    /// The current outputs: one LIST, and one request for each output that `known` lacks at its current version.
+    /// The current outputs: one LIST, and one request for each output that `known` lacks at its
+    /// current version.
     pub(crate) async fn read_outputs(&self, known: &Outputs) -> Result<Outputs, EstateError> {
         let keys = known.keys().map(|name| Ok((self.keys.output(name)?, name)));
         let keys = keys.collect::<Result<HashMap<Key, &Arc<str>>, EstateError>>()?;
@@ -43,7 +44,8 @@ impl Estate {
         Ok(outputs)
     }
 
-    /// Writes an output if it still has version `known`. The inner `Err` holds what another writer has stored since.
+    /// Writes an output if it still has version `known`. The inner `Err` holds what another writer
+    /// has stored since.
     pub(crate) async fn write_output(
         &self,
         name: &Arc<str>,
@@ -61,7 +63,8 @@ impl Estate {
         })
     }
 
-    /// Deletes an output if it still has version `known`. The inner `Err` holds what another writer has stored since.
+    /// Deletes an output if it still has version `known`. The inner `Err` holds what another writer
+    /// has stored since.
     pub(crate) async fn delete_output(
         &self,
         name: &str,

@@ -1,4 +1,5 @@
-//! The key that authenticates plans. It is stored with the estate's records, so every job with access to the store has it.
+//! The key that authenticates plans. It is stored with the estate's records, so every job with
+//! access to the store has it.
 
 use super::{Estate, EstateError, Swapped, swap};
 use engine_model::record_format::body::{
@@ -17,7 +18,8 @@ impl Estate {
         self.store.get(&key).await?.map(|record| parse(&key, &record)).transpose()
     }
 
-    /// The estate's plan key, which is created if there is none. Jobs that create it at the same time get the same key.
+    /// The estate's plan key, which is created if there is none. Jobs that create it at the same
+    /// time get the same key.
     ///
     /// # Errors
     /// If the store fails or the record is damaged.

@@ -1,5 +1,5 @@
-//! Replaces the records with the content of a state file. The estate is sealed during the writes, and verified before it is
-//! unsealed. Records that already match are not rewritten.
+//! Replaces the records with the content of a state file. The estate is sealed during the writes,
+//! and verified before it is unsealed. Records that already match are not rewritten.
 
 use super::reading::OnDamage;
 use super::{
@@ -99,13 +99,14 @@ struct Write {
 }
 
 impl Estate {
-    /// Makes the records equal to `state`, keeping doubts and the results that were stored separately after write conflicts. `from` is
-    /// the file's name. If the push is interrupted, the estate stays sealed and repeating the call resumes it. Returns the number of
-    /// records written.
+    /// Makes the records equal to `state`, keeping doubts and the results that were stored
+    /// separately after write conflicts. `from` is the file's name. If the push is interrupted, the
+    /// estate stays sealed and repeating the call resumes it. Returns the number of records
+    /// written.
     ///
     /// # Errors
-    /// If the lineage or serial forbids the push, a transaction is under way, a record would be too large for the store, or
-    /// the store fails.
+    /// If the lineage or serial forbids the push, a transaction is under way, a record would be too
+    /// large for the store, or the store fails.
     pub async fn push(
         &self,
         state: &State,
@@ -321,7 +322,8 @@ impl Recorded {
     }
 }
 
-/// The same objects with the recorded facts that a state file cannot hold: `prevent_destroy` and concealed paths.
+/// The same objects with the recorded facts that a state file cannot hold: `prevent_destroy` and
+/// concealed paths.
 fn protected(wanted: &InstanceState, before: Option<&Arc<InstanceState>>) -> InstanceState {
     let mut wanted = wanted.clone();
     let Some(before) = before else { return wanted };
@@ -370,7 +372,8 @@ fn same_json(a: &str, b: &str) -> bool {
     a == b || value(a).ok().is_some_and(|a| value(b).is_ok_and(|b| a == b))
 }
 
-/// Applies Terraform's rules: the lineage must match, and the serial must be higher unless the content is the same.
+/// Applies Terraform's rules: the lineage must match, and the serial must be higher unless the
+/// content is the same.
 fn check_rules(state: &State, header: &EstateHeader, recorded: &State) -> Result<(), PushError> {
     if recorded.is_empty() {
         return Ok(());
@@ -390,8 +393,8 @@ fn check_rules(state: &State, header: &EstateHeader, recorded: &State) -> Result
     }
 }
 
-/// A pulled state also lists the attributes that a schema makes sensitive, which records omit. Removes those, so that they
-/// do not count as a difference.
+/// A pulled state also lists the attributes that a schema makes sensitive, which records omit.
+/// Removes those, so that they do not count as a difference.
 fn without_added_marks(pushed: &InstanceState, recorded: &Arc<InstanceState>) -> InstanceState {
     let mut pushed = protected(pushed, Some(recorded));
     let objects = pushed.current.iter_mut().chain(pushed.deposed.values_mut());

@@ -24,13 +24,16 @@ use values::address::ResourceInstance;
 pub struct EstateReading {
     /// The header, or `None` if it has not been created yet.
     pub header: Option<EstateHeader>,
-    /// Instances and outputs. Records without an object, tombstones and the sources of moves count as absent.
+    /// Instances and outputs. Records without an object, tombstones and the sources of moves count
+    /// as absent.
     pub state: Arc<State>,
-    /// The metadata of every instance's record, including tombstones and other records without an object.
+    /// The metadata of every instance's record, including tombstones and other records without an
+    /// object.
     pub records: BTreeMap<ResourceInstance, RecordFacts>,
     /// Results that could not be written to their instance's record.
     pub strays: Vec<StrayFacts>,
-    /// How many records were read individually because the snapshot lacked them. Zero if no snapshot is used.
+    /// How many records were read individually because the snapshot lacked them. Zero if no
+    /// snapshot is used.
     pub fetched: usize,
 }
 
@@ -78,12 +81,14 @@ impl RecordFacts {
         DoubtDetails::candidates(self.doubt.as_ref(), &self.unknown)
     }
 
-    /// The revision at which its last object was deleted, forgotten or moved away. `None` if it has an object, or never had one.
+    /// The revision at which its last object was deleted, forgotten or moved away. `None` if it has
+    /// an object, or never had one.
     pub fn last_revision(&self) -> Option<String> {
         LAST_REVISION.read(&self.unknown).filter(|_| self.revision.0.is_empty())
     }
 
-    /// Whether this is the source of a move whose target is written, so that it only remains to be cleared.
+    /// Whether this is the source of a move whose target is written, so that it only remains to be
+    /// cleared.
     pub(crate) fn is_void(&self) -> bool {
         self.kind == RecordKind::Live && self.revision.0.is_empty()
     }
@@ -132,8 +137,8 @@ impl EstateReading {
         renames.collect()
     }
 
-    /// Instances that may have an unrecorded object: those with a doubt, an unfinished claim to create, or a result that was stored
-    /// separately after a write conflict.
+    /// Instances that may have an unrecorded object: those with a doubt, an unfinished claim to
+    /// create, or a result that was stored separately after a write conflict.
     pub fn unsettled(&self) -> impl Iterator<Item = &ResourceInstance> {
         let creates = |claim: &Claim| {
             claim.action == ClaimedAction::Create && claim.state != ClaimState::Done
@@ -144,7 +149,8 @@ impl EstateReading {
         open.map(|(address, _)| address).chain(self.strays.iter().map(|stray| &stray.address))
     }
 
-    /// The version and revision of an instance's record, or an absent version and an empty revision if there is none.
+    /// The version and revision of an instance's record, or an absent version and an empty revision
+    /// if there is none.
     pub fn version_and_revision(&self, address: &ResourceInstance) -> (Version, Revision) {
         self.records.get(address).map_or_else(
             || (Version::absent(), Revision::default()),
@@ -157,8 +163,8 @@ impl Estate {
     /// Reads the header, then all other records in bulk.
     ///
     /// # Errors
-    /// If the store fails or any record cannot be read. A plan from an incomplete state would create existing objects
-    /// again.
+    /// If the store fails or any record cannot be read. A plan from an incomplete state would
+    /// create existing objects again.
     pub async fn read(&self) -> Result<EstateReading, EstateError> {
         let header = self.read_header().await?;
         let bodies = self.bodies(Part::Records).await?;
@@ -181,7 +187,8 @@ impl Estate {
             ..State::default()
         };
         reading.header = header;
-        // Keys arrive almost in address order, so building the maps from vectors is faster than inserting each entry.
+        // Keys arrive almost in address order, so building the maps from vectors is faster than
+        // inserting each entry.
         let mut records = Vec::with_capacity(bodies.len());
         let mut instances = Vec::with_capacity(bodies.len());
         let mut add = |key: &Key, kind: KeyKind, record: Record| -> Result<(), EstateError> {
@@ -280,8 +287,8 @@ impl Estate {
     }
 }
 
-/// Hides the sources of interrupted moves. A move writes its target first. If it crashes then, the source must not appear
-/// as a second object, even after the target has been deleted.
+/// Hides the sources of interrupted moves. A move writes its target first. If it crashes then, the
+/// source must not appear as a second object, even after the target has been deleted.
 fn void_moved_sources(records: &mut BTreeMap<ResourceInstance, RecordFacts>, state: &mut State) {
     let moved: Vec<MovedFrom> =
         records.values().filter_map(|facts| facts.moved_from.clone()).collect();

@@ -28,7 +28,8 @@ impl From<StoreError> for RemovalError {
 }
 
 impl Estate {
-    /// Removes every record, without deleting remote objects. Repeating the call resumes an interrupted removal.
+    /// Removes every record, without deleting remote objects. Repeating the call resumes an
+    /// interrupted removal.
     ///
     /// # Errors
     /// If a transaction is under way, the estate is sealed for another reason, or the store fails.

@@ -48,8 +48,9 @@ struct Kind {
 }
 
 impl Estate {
-    /// All known runs, oldest first. Runs without a finished attempt come last. Costs up to four requests, plus one for each
-    /// transaction and journal that neither a listing nor a snapshot supplies.
+    /// All known runs, oldest first. Runs without a finished attempt come last. Costs up to four
+    /// requests, plus one for each transaction and journal that neither a listing nor a snapshot
+    /// supplies.
     ///
     /// # Errors
     /// If the store fails or a record cannot be read.

@@ -1,8 +1,9 @@
-//! Snapshots: all bodies below a prefix in one object, so that they are read in two requests if none has changed.
+//! Snapshots: all bodies below a prefix in one object, so that they are read in two requests if
+//! none has changed.
 //!
-//! A snapshot is only a cache: a body is used only if the store lists its key with the same version. It is safe to
-//! delete, and an unreadable one is ignored. It is stored with the records, because artifacts expire, and only those who may
-//! write records may write it.
+//! A snapshot is only a cache: a body is used only if the store lists its key with the same
+//! version. It is safe to delete, and an unreadable one is ignored. It is stored with the records,
+//! because artifacts expire, and only those who may write records may write it.
 
 use super::Estate;
 use engine_model::record_format::body::{Phase, TransactionBody, decode};
@@ -53,7 +54,8 @@ impl Part {
         Key::new(format!("{}{suffix}", keys.snapshot()?.as_str()))
     }
 
-    /// A transaction that has begun to execute and has not committed may hold the seed of a secret, which no copy may outlast.
+    /// A transaction that has begun to execute and has not committed may hold the seed of a secret,
+    /// which no copy may outlast.
     fn may_copy(self, key: &Key, record: &Record) -> bool {
         self != Part::Transactions
             || decode::<TransactionBody>(key, &record.body).is_ok_and(|body| match body.phase {
@@ -107,7 +109,8 @@ impl Estate {
             futures::join!(self.store.list(&prefix), self.kept(part));
         let listed = listed?;
         if part == Part::History {
-            // A copy says how its entry differs from the earlier ones, so those must be unchanged too.
+            // A copy says how its entry differs from the earlier ones, so those must be unchanged
+            // too.
             let unchanged = kept.iter().zip(&listed).take_while(|((key, record), entry)| {
                 *key == entry.key && record.version == entry.version
             });
@@ -178,7 +181,8 @@ impl Estate {
         }
     }
 
-    /// Deletes all snapshots, and the artifact in which earlier releases kept one. They hold copies of records.
+    /// Deletes all snapshots, and the artifact in which earlier releases kept one. They hold copies
+    /// of records.
     pub(super) async fn delete_snapshot(&self) -> Result<(), StoreError> {
         let key = self.keys.snapshot()?;
         if let Some(artifacts) = &self.artifacts {

@@ -5,17 +5,20 @@ use super::snapshot::Part;
 use super::{Estate, EstateError, EstateReading};
 use futures::future::join_all;
 
-/// A run writes the snapshots of past runs if the number of its history entry is a multiple of this. It is a prime, so that runs
-/// still get such numbers if every second or third entry is another writer's, such as an earlier release.
+/// A run writes the snapshots of past runs if the number of its history entry is a multiple of
+/// this. It is a prime, so that runs still get such numbers if every second or third entry is
+/// another writer's, such as an earlier release.
 const INTERVAL: u64 = 7;
-/// A run that writes more records than this also writes the history's snapshot, because each of them may cost readers a request.
+/// A run that writes more records than this also writes the history's snapshot, because each of
+/// them may cost readers a request.
 const FEW_RECORDS: usize = 4;
 
 impl Estate {
     /// Rewrites the snapshots that are due at the end of a run, and makes no request if none is.
     ///
-    /// That of the records is due if more than a tenth is outdated: those that were fetched for `reading`, and the `written` ones
-    /// since. No snapshot may outlast the expired values that the `history` has removed.
+    /// That of the records is due if more than a tenth is outdated: those that were fetched for
+    /// `reading`, and the `written` ones since. No snapshot may outlast the expired values that the
+    /// `history` has removed.
     pub(crate) async fn renew_snapshots(
         &self,
         reading: &EstateReading,
@@ -52,7 +55,8 @@ impl Estate {
         }
     }
 
-    /// Writes a snapshot, if the store needs one. A cache is not worth failing a run for, so errors are only logged.
+    /// Writes a snapshot, if the store needs one. A cache is not worth failing a run for, so errors
+    /// are only logged.
     pub(super) async fn write_snapshot(&self, part: Part) {
         if self.keeps_snapshots()
             && let Err(error) = Box::pin(self.try_write_snapshot(part)).await

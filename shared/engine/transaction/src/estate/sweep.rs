@@ -11,9 +11,10 @@ const MOST: usize = 1000;
 const MAX_TRANSACTIONS: usize = 8;
 
 impl Estate {
-    /// Removes records that no unexpired plan can refer to: tombstones and other records without an object that are older than `expiry`
-    /// seconds and were not written since `reading`, and ended transactions of expired plans. Failures are left for the next cleanup.
-    /// Returns how many were removed.
+    /// Removes records that no unexpired plan can refer to: tombstones and other records without an
+    /// object that are older than `expiry` seconds and were not written since `reading`, and ended
+    /// transactions of expired plans. Failures are left for the next cleanup. Returns how many were
+    /// removed.
     pub(crate) async fn sweep(
         &self,
         reading: &EstateReading,
@@ -22,8 +23,8 @@ impl Estate {
         expiry: i64,
     ) -> usize {
         let before = self.clock.seconds().saturating_sub(expiry);
-        // Keep the tombstone of a move's target while the source still exists. Without it, the source would count as live
-        // again.
+        // Keep the tombstone of a move's target while the source still exists. Without it, the
+        // source would count as live again.
         let keeps_void = |facts: &RecordFacts| {
             let source = facts.moved_from.as_ref().and_then(|from| from.address.parse().ok());
             let source = source.and_then(|source: ResourceInstance| reading.records.get(&source));
@@ -53,8 +54,8 @@ impl Estate {
         swept + self.sweep_transactions(header).await
     }
 
-    /// Removes ended transactions of expired plans. Examines only a few, from a random start, so that all are reached
-    /// eventually.
+    /// Removes ended transactions of expired plans. Examines only a few, from a random start, so
+    /// that all are reached eventually.
     async fn sweep_transactions(&self, header: &EstateHeader) -> usize {
         let Ok(entries) = self.store.list(&self.keys.transactions()).await else { return 0 };
         let mut start = [0; 8];

@@ -1,4 +1,5 @@
-//! Migrates a Terraform state into records. The estate is sealed during the writes, and verified before it is unsealed.
+//! Migrates a Terraform state into records. The estate is sealed during the writes, and verified
+//! before it is unsealed.
 
 use super::snapshot::Part;
 use super::{Estate, EstateError, EstateHeader, Swapped, swap, swap_instance};
@@ -60,12 +61,13 @@ impl From<BodyError> for TakeOverError {
 }
 
 impl Estate {
-    /// Writes a state, with its lineage and serial, to an estate that has no records. If this is interrupted, the estate
-    /// stays sealed and repeating the call starts over. Returns the number of records, or `None` if this state was already
-    /// migrated.
+    /// Writes a state, with its lineage and serial, to an estate that has no records. If this is
+    /// interrupted, the estate stays sealed and repeating the call starts over. Returns the number
+    /// of records, or `None` if this state was already migrated.
     ///
     /// # Errors
-    /// If the estate has records or a transaction under way, a record would be too large for the store, or the store fails.
+    /// If the estate has records or a transaction under way, a record would be too large for the
+    /// store, or the store fails.
     pub async fn take_over(
         &self,
         state: &State,
@@ -107,7 +109,8 @@ impl Estate {
         Ok(Some(bodies.len()))
     }
 
-    /// The header to migrate into, which an interrupted attempt may have sealed. `None` if the state was already migrated.
+    /// The header to migrate into, which an interrupted attempt may have sealed. `None` if the
+    /// state was already migrated.
     async fn header_to_fill(&self, state: &State) -> Result<Option<EstateHeader>, TakeOverError> {
         let occupied = || TakeOverError::Occupied {
             estate: self.name.to_string(),

@@ -35,8 +35,9 @@ impl EstateHeader {
 }
 
 impl Estate {
-    /// Changes the unaccepted drift by compare-and-swap, and returns the new header. `change` also gets the header that it starts
-    /// from. Makes no request if the header `known` would stay as it is.
+    /// Changes the unaccepted drift by compare-and-swap, and returns the new header. `change` also
+    /// gets the header that it starts from. Makes no request if the header `known` would stay as it
+    /// is.
     ///
     /// # Errors
     /// If the estate's record cannot be written.

@@ -35,10 +35,11 @@ pub struct Call {
     pub action: ClaimedAction,
     /// The provider configuration that gets the call, if it may differ from the recorded object's.
     pub provider: Option<ProviderConfigAddress>,
-    /// For a create-before-destroy replacement: the key under which the same write deposes the current object.
+    /// For a create-before-destroy replacement: the key under which the same write deposes the
+    /// current object.
     pub put_aside: Option<DeposedKey>,
-    /// The paths that are sensitive after the call. The same write records them, because a refresh may see the new
-    /// values before the result is recorded.
+    /// The paths that are sensitive after the call. The same write records them, because a refresh
+    /// may see the new values before the result is recorded.
     pub sensitive_paths: Vec<Path>,
     /// A request token by which the provider can find the object of a create.
     pub token: Option<String>,
@@ -51,7 +52,8 @@ pub struct Call {
 }
 
 impl Call {
-    /// A call with external effects, and without a token or key by which its outcome could be found later.
+    /// A call with external effects, and without a token or key by which its outcome could be found
+    /// later.
     pub fn new(object: ClaimedObject, action: ClaimedAction) -> Call {
         Call {
             object,
@@ -66,8 +68,9 @@ impl Call {
         }
     }
 
-    /// Whether the call must be recorded before it is made. A call that affects only the record need not be: if its
-    /// result is lost, it has left no trace, and the next invocation repeats it.
+    /// Whether the call must be recorded before it is made. A call that affects only the record
+    /// need not be: if its result is lost, it has left no trace, and the next invocation repeats
+    /// it.
     pub fn needs_announcement(&self) -> bool {
         self.reaches_outside || self.put_aside.is_some() || self.provisioners.is_some()
     }
@@ -77,7 +80,8 @@ impl Call {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum CallRefused {
-    /// This invocation may start no more calls. That is not a failure, and another invocation may resume.
+    /// This invocation may start no more calls. That is not a failure, and another invocation may
+    /// resume.
     #[error(transparent)]
     NothingMore(#[from] NothingMore),
     /// The start of the call could not be recorded, so this instance and its dependents fail.
@@ -106,8 +110,8 @@ pub enum NothingMore {
 /// The progress of an instance's change, as recorded with a result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// The plan has more work on the instance: the second call of a replacement, an update after a move or import, or
-    /// another of its objects.
+    /// The plan has more work on the instance: the second call of a replacement, an update after a
+    /// move or import, or another of its objects.
     Between,
     /// The change is complete.
     Done,
@@ -117,8 +121,8 @@ pub enum Step {
     Unfinished,
     /// The object was created, and its provisioners are left to the next invocation.
     BeforeProvisioners,
-    /// The object was created, and its provisioners are starting. Another write follows when they end. Without that
-    /// write, their progress is unknown.
+    /// The object was created, and its provisioners are starting. Another write follows when they
+    /// end. Without that write, their progress is unknown.
     Provisioning,
 }
 
@@ -138,25 +142,27 @@ pub enum OutputsWritten {
     Unchanged,
     /// At least one output was written.
     Written,
-    /// Another run has written an output since it was read. All outputs must be derived again from the latest records.
+    /// Another run has written an output since it was read. All outputs must be derived again from
+    /// the latest records.
     OthersWereFirst,
 }
 
 /// Writes an apply's progress and results to the records of one estate.
 ///
-/// Implementations write by compare-and-swap, and are called from many tasks at once for different instances. Provider
-/// calls for one instance run one at a time, because a record can describe only one call in flight.
+/// Implementations write by compare-and-swap, and are called from many tasks at once for different
+/// instances. Provider calls for one instance run one at a time, because a record can describe only
+/// one call in flight.
 #[async_trait]
 pub trait Recorder: Send + Sync {
-    /// The progress of the action with this [id](engine_model::plan::actions::ActionInvocation::id). `None` if it has not
-    /// started.
+    /// The progress of the action with this
+    /// [id](engine_model::plan::actions::ActionInvocation::id). `None` if it has not started.
     async fn invocation(&self, id: &str) -> Option<InvocationStanding> {
         let _ = id;
         None
     }
 
-    /// Durably records that an action is about to be invoked. [`Recorder::end_invocation`] must follow, whatever the
-    /// outcome. `shown` is the action's name in messages.
+    /// Durably records that an action is about to be invoked. [`Recorder::end_invocation`] must
+    /// follow, whatever the outcome. `shown` is the action's name in messages.
     async fn begin_invocation(&self, id: &str, shown: &str) -> Result<(), CallRefused> {
         let _ = (id, shown);
         Ok(())
@@ -173,21 +179,22 @@ pub trait Recorder: Send + Sync {
     }
 
     /// Durably records that a provider is about to change an object, if the call [needs
-    /// that](Call::needs_announcement). [`Recorder::write`] or [`Recorder::doubt`] must follow, whatever the outcome.
-    /// Provisioners that an earlier invocation left to do are recorded in the same way.
+    /// that](Call::needs_announcement). [`Recorder::write`] or [`Recorder::doubt`] must follow,
+    /// whatever the outcome. Provisioners that an earlier invocation left to do are recorded in the
+    /// same way.
     async fn begin(&self, address: &ResourceInstance, call: &Call) -> Result<(), CallRefused> {
         let _ = (address, call);
         Ok(())
     }
 
-    /// Checks whether provider calls may still start, as [`Recorder::begin`] does, but without a write. Call it before
-    /// work that is only useful if a call follows.
+    /// Checks whether provider calls may still start, as [`Recorder::begin`] does, but without a
+    /// write. Call it before work that is only useful if a call follows.
     fn may_begin(&self) -> Result<(), NothingMore> {
         Ok(())
     }
 
-    /// Moves an object's record from `from` to `address`. The object is recorded exactly once, even if the process dies
-    /// halfway.
+    /// Moves an object's record from `from` to `address`. The object is recorded exactly once, even
+    /// if the process dies halfway.
     async fn write_moved(
         &self,
         from: &ResourceInstance,
@@ -196,9 +203,9 @@ pub trait Recorder: Send + Sync {
         step: Step,
     ) -> Result<(), RecordError>;
 
-    /// Durably records the objects of an instance. If there is no current or deposed object, the instance is removed.
-    /// `state.version` and `state.revision` are ignored, because the recorder knows which version it last read or
-    /// wrote.
+    /// Durably records the objects of an instance. If there is no current or deposed object, the
+    /// instance is removed. `state.version` and `state.revision` are ignored, because the recorder
+    /// knows which version it last read or wrote.
     async fn write(
         &self,
         address: &ResourceInstance,
@@ -206,8 +213,8 @@ pub trait Recorder: Send + Sync {
         step: Step,
     ) -> Result<(), RecordError>;
 
-    /// Records that the outcome of a create is unknown, so its object may exist. No more work is done on the instance,
-    /// and its other objects stay as recorded.
+    /// Records that the outcome of a create is unknown, so its object may exist. No more work is
+    /// done on the instance, and its other objects stay as recorded.
     async fn doubt(&self, address: &ResourceInstance, claim: &Claim) -> Result<(), RecordError> {
         let _ = (address, claim);
         Ok(())
@@ -236,17 +243,17 @@ pub trait Recorder: Send + Sync {
         None
     }
 
-    /// Records the refreshed values or configured settings of an instance that the plan does not change, and keeps its
-    /// revision. The write expects `state.version`, which the plan read, or else the last known version. A conflict is
-    /// ignored, because the other writer has newer data.
+    /// Records the refreshed values or configured settings of an instance that the plan does not
+    /// change, and keeps its revision. The write expects `state.version`, which the plan read, or
+    /// else the last known version. A conflict is ignored, because the other writer has newer data.
     async fn refresh(
         &self,
         address: &ResourceInstance,
         state: &InstanceState,
     ) -> Result<(), RecordError>;
 
-    /// Reads the outputs, and then all instances. A run that writes an instance after this also writes the outputs
-    /// later, so the last run to write an output has seen all records.
+    /// Reads the outputs, and then all instances. A run that writes an instance after this also
+    /// writes the outputs later, so the last run to write an output has seen all records.
     async fn records_now(&self) -> Result<RecordsNow, RecordError>;
 
     /// The estate's output definitions by name, as [`Recorder::records_now`] last read them.
@@ -260,16 +267,17 @@ pub trait Recorder: Send + Sync {
         BTreeMap::new()
     }
 
-    /// Sets the root outputs, and removes those that only `planned` has. An output that equals its value in `planned`
-    /// is not written, because another run may have changed it since. Each write expects the version that was read
-    /// before the instances that the output is derived from.
+    /// Sets the root outputs, and removes those that only `planned` has. An output that equals its
+    /// value in `planned` is not written, because another run may have changed it since. Each write
+    /// expects the version that was read before the instances that the output is derived from.
     async fn write_outputs(
         &self,
         planned: &BTreeMap<Arc<str>, OutputState>,
         outputs: &BTreeMap<Arc<str>, Value>,
     ) -> Result<OutputsWritten, RecordError>;
 
-    /// Records the results of all conditions. A conflict is ignored, because the other run's results are newer.
+    /// Records the results of all conditions. A conflict is ignored, because the other run's
+    /// results are newer.
     async fn write_checks(&self, checks: &CheckResults) -> Result<(), RecordError> {
         let _ = checks;
         Ok(())

@@ -24,7 +24,8 @@ use values::address::ResourceInstance;
 enum Outcome {
     Claimed,
     Refused(Box<Verdict>),
-    /// Another transaction holds the record, but is still claiming and will give up its claims in favour of this one.
+    /// Another transaction holds the record, but is still claiming and will give up its claims in
+    /// favour of this one.
     Wait(Box<Verdict>),
     /// The record is claimed by another transaction, which has died.
     Dead(PlanId),
@@ -35,8 +36,8 @@ enum Outcome {
 }
 
 impl Transaction {
-    /// Like [`Transaction::claim`], for a plan's write set. Its claims also say which attributes each update changes, and under which
-    /// other names each new object is known.
+    /// Like [`Transaction::claim`], for a plan's write set. Its claims also say which attributes
+    /// each update changes, and under which other names each new object is known.
     ///
     /// # Errors
     /// As [`Transaction::claim`].
@@ -62,11 +63,12 @@ impl Transaction {
         self.claim(members, settler).await
     }
 
-    /// Claims the write set, with one write for each instance. Returns a verdict for each instance that cannot be claimed, so an empty
-    /// result means success.
+    /// Claims the write set, with one write for each instance. Returns a verdict for each instance
+    /// that cannot be claimed, so an empty result means success.
     ///
     /// # Errors
-    /// If the store fails, a record would be too large for it, or a dead transaction's calls cannot be settled.
+    /// If the store fails, a record would be too large for it, or a dead transaction's calls cannot
+    /// be settled.
     pub async fn claim(
         &mut self,
         members: BTreeMap<ResourceInstance, Member>,
@@ -202,8 +204,8 @@ impl Transaction {
             {
                 return Ok(Outcome::Claimed);
             }
-            // Write the claim even if an earlier attempt left one: other transactions may have counted the old claim as ended, and the
-            // earlier attempt may still remove it.
+            // Write the claim even if an earlier attempt left one: other transactions may have
+            // counted the old claim as ended, and the earlier attempt may still remove it.
             body.claim = Some(claim(member, ours));
             self.notes.write(address, member, &mut body);
             body.write_id = WriteId::new(&*estate.random);
@@ -232,8 +234,9 @@ impl Transaction {
         })
     }
 
-    /// Whether `other` will release its claims when it meets ours. Of two transactions that are still claiming, the one
-    /// with the smaller plan id waits and the other gives up, so one of them always proceeds.
+    /// Whether `other` will release its claims when it meets ours. Of two transactions that are
+    /// still claiming, the one with the smaller plan id waits and the other gives up, so one of
+    /// them always proceeds.
     pub(super) fn will_yield(&self, other: &TransactionBody) -> bool {
         other.phase == engine_model::record_format::body::Phase::Claiming && self.plan < other.plan
     }
@@ -252,9 +255,10 @@ impl Transaction {
         true
     }
 
-    /// Removes the claims of a transaction that has changed nothing. Call it only after writing the new phase, since that
-    /// write fails for an invocation that was suspended and taken over. Claims of a later attempt stay. A failure is
-    /// harmless: a claim ends with its transaction, even if it remains in the record.
+    /// Removes the claims of a transaction that has changed nothing. Call it only after writing the
+    /// new phase, since that write fails for an invocation that was suspended and taken over.
+    /// Claims of a later attempt stay. A failure is harmless: a claim ends with its transaction,
+    /// even if it remains in the record.
     pub(super) async fn strip(&self, attempt: u32) {
         let plan = &self.plan;
         let members: Vec<ResourceInstance> = self.members.keys().cloned().collect();

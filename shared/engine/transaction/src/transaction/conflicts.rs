@@ -1,4 +1,5 @@
-//! The records stage: verdicts on records that other runs have changed or claimed since the plan was made.
+//! The records stage: verdicts on records that other runs have changed or claimed since the plan
+//! was made.
 
 use crate::estate::{EstateReading, RecordFacts};
 use crate::transaction::cycles::closing_dependency;
@@ -332,7 +333,8 @@ fn new_dependents(
     verdicts.collect()
 }
 
-/// Rejects instances in the write set that have gained `prevent_destroy`. Gaining it does not change a record's revision.
+/// Rejects instances in the write set that have gained `prevent_destroy`. Gaining it does not
+/// change a record's revision.
 fn newly_protected(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> {
     let protected = |instance: &InstanceState| {
         instance.current.as_ref().is_some_and(|object| object.prevent_destroy)
@@ -378,7 +380,8 @@ fn lost_dependencies(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> 
         .collect()
 }
 
-/// Rejects the plan's new instances whose objects another run has recorded since: under another address, or only to remove them again.
+/// Rejects the plan's new instances whose objects another run has recorded since: under another
+/// address, or only to remove them again.
 fn recorded_meanwhile(
     plan: &SavedPlan,
     assumptions: Option<&Assumptions>,
@@ -405,8 +408,8 @@ fn recorded_meanwhile(
     namesakes(plan, assumptions, reading).into_iter().filter_map(verdict).collect()
 }
 
-/// Rejects a destroy plan that would leave an object: one that was recorded since the plan was made, or that may exist without a
-/// record. Instances that `earlier` verdicts reject are left out.
+/// Rejects a destroy plan that would leave an object: one that was recorded since the plan was
+/// made, or that may exist without a record. Instances that `earlier` verdicts reject are left out.
 fn survivors(plan: &SavedPlan, reading: &EstateReading, earlier: &[Verdict]) -> Vec<Verdict> {
     let Some(scope) = DestroyScope::of(plan) else { return Vec::new() };
     let rejects = earlier.iter().filter(|verdict| verdict.is_reject());

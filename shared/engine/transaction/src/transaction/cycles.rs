@@ -1,7 +1,8 @@
-//! Finds dependencies that other runs have recorded since a plan was made, and that form a cycle with the plan's own.
+//! Finds dependencies that other runs have recorded since a plan was made, and that form a cycle
+//! with the plan's own.
 //!
-//! Two plans may each add a reference to an object that the other only updates. No configuration can have both references, and records that
-//! had both could not be ordered for deletion.
+//! Two plans may each add a reference to an object that the other only updates. No configuration
+//! can have both references, and records that had both could not be ordered for deletion.
 
 use super::others::{Others, TransactionStatus};
 use crate::estate::EstateReading;

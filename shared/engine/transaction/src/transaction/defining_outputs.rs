@@ -14,8 +14,9 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 impl Transaction {
-    /// Makes the plan's output definitions the estate's. Call it after all checks have passed. It returns rejections and changes nothing
-    /// if another run has redefined one of them since `reading`. It costs a write only if a definition changes.
+    /// Makes the plan's output definitions the estate's. Call it after all checks have passed. It
+    /// returns rejections and changes nothing if another run has redefined one of them since
+    /// `reading`. It costs a write only if a definition changes.
     ///
     /// # Errors
     /// If the store fails.
@@ -48,7 +49,8 @@ impl Transaction {
                     .await?;
             }
         }
-        // The serial must stay that of this transaction's beginning, by which it notices other runs.
+        // The serial must stay that of this transaction's beginning, by which it notices other
+        // runs.
         if header.serial == self.header.serial {
             self.header = header;
         }
@@ -94,7 +96,8 @@ impl Transaction {
 }
 
 impl Executing {
-    /// Makes waiting plans treat all outputs as redefined, before their values are written without a configuration.
+    /// Makes waiting plans treat all outputs as redefined, before their values are written without
+    /// a configuration.
     pub(crate) async fn forget_output_definitions(&self) -> Result<(), TransactionError> {
         let estate = &self.transaction.estate;
         let forget = |header: &mut EstateHeader| header.set_output_definitions(&BTreeMap::new());

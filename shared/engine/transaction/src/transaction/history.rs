@@ -5,8 +5,9 @@ use crate::estate::history::{Checkpoint, Head, Losses};
 use engine_model::environment::identifiers::PlanId;
 
 impl Executing {
-    /// Records the state at the commit, which also takes the `finished` transactions off the estate's list. A failure does not
-    /// fail the commit: the next run adds the changes to the history before it replaces any.
+    /// Records the state at the commit, which also takes the `finished` transactions off the
+    /// estate's list. A failure does not fail the commit: the next run adds the changes to the
+    /// history before it replaces any.
     pub(super) async fn record_history(&mut self, finished: &[PlanId]) -> Option<Head> {
         let transaction = &self.transaction;
         let estate = &transaction.estate;

@@ -17,7 +17,8 @@ pub struct StoredImpureValues {
 }
 
 impl StoredImpureValues {
-    /// Writes the inputs if there are new ones. Call it after an evaluation and before anything uses the result.
+    /// Writes the inputs if there are new ones. Call it after an evaluation and before anything
+    /// uses the result.
     pub async fn store(&self) -> Result<(), TransactionError> {
         let Some(lease) = &self.lease else { return Ok(()) };
         let mut stored = self.stored.lock().await;
@@ -42,7 +43,8 @@ impl Executing {
     }
 }
 
-/// Removes the inputs from an ended transaction: a UUID that went into a write-only argument could be derived from the seed.
+/// Removes the inputs from an ended transaction: a UUID that went into a write-only argument could
+/// be derived from the seed.
 pub(super) fn forget(body: &mut TransactionBody) {
     IMPURE_INPUTS.write(&mut body.unknown, None);
 }

@@ -62,7 +62,8 @@ impl Transaction {
 }
 
 impl Estate {
-    /// The interrupted actions of dead transactions. Costs a request for each transaction under way.
+    /// The interrupted actions of dead transactions. Costs a request for each transaction under
+    /// way.
     ///
     /// # Errors
     /// If the store fails.

@@ -16,17 +16,19 @@ use std::time::Duration;
 use tokio::sync::Mutex;
 use tokio::task::AbortHandle;
 
-/// How many times a taken lock is tried. Another process may hold it only briefly, to check whether the transaction is
-/// alive.
+/// How many times a taken lock is tried. Another process may hold it only briefly, to check whether
+/// the transaction is alive.
 const LOCK_RETRIES: u32 = 10;
 /// The pause between two attempts to take the lock.
 const LOCK_RETRY_DELAY: Duration = Duration::from_millis(50);
 
-/// A lease lasts until its invocation's deadline if that is at most this many seconds away, as in Lambda. A longer one is renewed
-/// by heartbeat, so that a crash does not block the transaction for hours.
+/// A lease lasts until its invocation's deadline if that is at most this many seconds away, as in
+/// Lambda. A longer one is renewed by heartbeat, so that a crash does not block the transaction for
+/// hours.
 const LONGEST_FIXED: i64 = 15 * 60;
 
-/// The right to work on a transaction. Dropping it stops the heartbeat and releases the process's lock, as a crash would.
+/// The right to work on a transaction. Dropping it stops the heartbeat and releases the process's
+/// lock, as a crash would.
 pub(crate) struct Lease {
     shared: Arc<Shared>,
     heartbeat: Option<AbortHandle>,
@@ -38,8 +40,8 @@ struct Shared {
     config: TransactionConfig,
     /// When this invocation must have ended.
     deadline: Option<Deadline>,
-    /// The operating system's lock on the transaction, if the store offers one. While this process lives, no other can take the
-    /// transaction, whatever the clocks say.
+    /// The operating system's lock on the transaction, if the store offers one. While this process
+    /// lives, no other can take the transaction, whatever the clocks say.
     hold: Option<HoldGuard>,
     current: Mutex<(TransactionBody, Version)>,
     ends: StdMutex<Ends>,
@@ -55,7 +57,8 @@ struct Ends {
 }
 
 impl Lease {
-    /// Takes the lease of a plan's transaction with one write, which creates the transaction or raises its attempt number.
+    /// Takes the lease of a plan's transaction with one write, which creates the transaction or
+    /// raises its attempt number.
     pub(crate) async fn take(
         estate: &Estate,
         request: &TransactionRequest,
@@ -98,10 +101,12 @@ impl Lease {
                 Swapped::Lost(None) => expected = Version::absent(),
                 Swapped::Lost(Some(record)) => {
                     let found = decode::<TransactionBody>(&key, &record.body)?;
-                    // The previous process is gone, but a request that it sent may still be in flight.
+                    // The previous process is gone, but a request that it sent may still be in
+                    // flight.
                     let ended = match hold.is_some() && !found.released {
                         true => began.0,
-                        // The time may come from another machine's clock. Allow for skew, and round up.
+                        // The time may come from another machine's clock. Allow for skew, and round
+                        // up.
                         false if found.released => {
                             found.lease_until.min(began.0) + request.terms.skew + 1
                         }
@@ -135,8 +140,8 @@ impl Lease {
         Ok(Lease { shared, heartbeat })
     }
 
-    /// Whether a provider call may begin. Checks both clocks, since either can be wrong just after the machine was
-    /// suspended.
+    /// Whether a provider call may begin. Checks both clocks, since either can be wrong just after
+    /// the machine was suspended.
     pub(crate) fn may_begin(&self) -> Result<(), NothingMore> {
         let shared = &*self.shared;
         if shared.lost.load(Ordering::Acquire) {
@@ -212,8 +217,8 @@ impl Lease {
         }
     }
 
-    /// Whether the stored record still has this invocation's attempt and phase. One request. A failed read counts as a lost
-    /// lease.
+    /// Whether the stored record still has this invocation's attempt and phase. One request. A
+    /// failed read counts as a lost lease.
     pub(crate) async fn is_still_ours(&self) -> bool {
         let shared = &*self.shared;
         let (attempt, phase) = {
@@ -267,8 +272,8 @@ impl Shared {
         }
     }
 
-    /// Renews the lease until it is lost. A failed write is retried at the next beat, and the lease expires if none
-    /// succeeds.
+    /// Renews the lease until it is lost. A failed write is retried at the next beat, and the lease
+    /// expires if none succeeds.
     async fn beat(&self) {
         let pause = Duration::from_secs(self.config.lease.unsigned_abs()) / 3;
         loop {
@@ -288,11 +293,12 @@ impl Shared {
     }
 }
 
-/// The tolerance in seconds for the store's clock, which is known only to the second, as of its last response.
+/// The tolerance in seconds for the store's clock, which is known only to the second, as of its
+/// last response.
 const CLOCK_TOLERANCE: i64 = 2;
 
-/// Fails if this clock is too far from the store's. One machine writes a lease's end and others compare it with their own
-/// time, so all clocks must agree.
+/// Fails if this clock is too far from the store's. One machine writes a lease's end and others
+/// compare it with their own time, so all clocks must agree.
 async fn check_clocks(
     estate: &Estate,
     key: &Key,
@@ -320,7 +326,8 @@ async fn hold(
         match estate.store.try_hold(key).await? {
             Hold::Held(guard) => return Ok(Some(guard)),
             Hold::NotOffered => return Ok(None),
-            // A process that only checks whether the transaction is alive releases the lock at once.
+            // A process that only checks whether the transaction is alive releases the lock at
+            // once.
             Hold::Taken => estate.clock.sleep(LOCK_RETRY_DELAY).await,
         }
     }
@@ -349,7 +356,8 @@ fn used(found: &TransactionBody) -> TransactionError {
     }
 }
 
-/// The record for the next attempt of an existing transaction. Fails if it has ended or another invocation holds its lease.
+/// The record for the next attempt of an existing transaction. Fails if it has ended or another
+/// invocation holds its lease.
 fn next_attempt(
     estate: &Estate,
     request: &TransactionRequest,
@@ -416,14 +424,16 @@ async fn lock_state(estate: &Estate, plan: &PlanId) -> Result<LockState, StoreEr
         match estate.store.try_hold(&key).await? {
             Hold::Held(_) => return Ok(LockState::Free),
             Hold::NotOffered => return Ok(LockState::Unknown),
-            // The holder is the transaction's owner, or another process that is also checking and will release it at once.
+            // The holder is the transaction's owner, or another process that is also checking and
+            // will release it at once.
             Hold::Taken => estate.clock.sleep(pause).await,
         }
     }
     Ok(LockState::Held)
 }
 
-/// Whether a process on this machine holds the transaction's lock. `false` if the store offers no locks.
+/// Whether a process on this machine holds the transaction's lock. `false` if the store offers no
+/// locks.
 pub(crate) async fn is_held(estate: &Estate, plan: &PlanId) -> Result<bool, StoreError> {
     Ok(lock_state(estate, plan).await? == LockState::Held)
 }
@@ -437,9 +447,9 @@ pub(crate) async fn is_dead(
     Ok(death(estate, body, config).await?.is_some())
 }
 
-/// When the transaction's last process ended, in seconds since the epoch, or `None` if it may still be alive. A paused
-/// transaction counts as alive for the same margin as an expired lease, unless its plan was never saved and so cannot be
-/// resumed.
+/// When the transaction's last process ended, in seconds since the epoch, or `None` if it may still
+/// be alive. A paused transaction counts as alive for the same margin as an expired lease, unless
+/// its plan was never saved and so cannot be resumed.
 pub(super) async fn death(
     estate: &Estate,
     body: &TransactionBody,

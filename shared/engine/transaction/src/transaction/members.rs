@@ -44,7 +44,8 @@ pub fn members(plan: &SavedPlan) -> BTreeMap<ResourceInstance, Member> {
             let action = if plan.plan.imports.contains_key(address) {
                 ClaimedAction::Import
             } else {
-                // Unless a planned change overrides this below, the instance is only the source or target of a move.
+                // Unless a planned change overrides this below, the instance is only the source or
+                // target of a move.
                 ClaimedAction::Move
             };
             (address.clone(), Member::new(member.revision.clone(), action))
@@ -55,7 +56,8 @@ pub fn members(plan: &SavedPlan) -> BTreeMap<ResourceInstance, Member> {
             member.moves_to = Some(now.clone());
         }
     }
-    // Deposed objects come first, so that a change to the current object overrides them in the claim.
+    // Deposed objects come first, so that a change to the current object overrides them in the
+    // claim.
     let changes = plan.plan.changes.resources.iter();
     let (deposed, current): (Vec<_>, Vec<_>) = changes.partition(|c| c.deposed.is_some());
     let mut dependencies = Dependencies::of(&plan.plan);

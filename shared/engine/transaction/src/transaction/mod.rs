@@ -1,9 +1,10 @@
 //! A transaction applies one plan, in one or more attempts.
 //!
-//! [`Transaction::begin`] takes the lease of `t/<plan id>`, so that a plan is used once, and joins the estate's list of
-//! transactions. [`Transaction::claim`] marks the write set's records, [`Transaction::verify`] checks the read set,
-//! [`Transaction::execute`] records the decision to apply, and [`Executing::commit`] ends the transaction. If it is dropped
-//! at any point, the records show its progress, and [`Transaction::begin`] for the same plan resumes from there.
+//! [`Transaction::begin`] takes the lease of `t/<plan id>`, so that a plan is used once, and joins
+//! the estate's list of transactions. [`Transaction::claim`] marks the write set's records,
+//! [`Transaction::verify`] checks the read set, [`Transaction::execute`] records the decision to
+//! apply, and [`Executing::commit`] ends the transaction. If it is dropped at any point, the
+//! records show its progress, and [`Transaction::begin`] for the same plan resumes from there.
 
 mod claim_notes;
 mod claiming;
@@ -74,8 +75,9 @@ pub struct TransactionRequest {
     pub plan_digest: String,
     /// When the plan expires, in seconds since the epoch.
     pub expires: i64,
-    /// The modules whose instances refer to each other. The estate's header lists them before the first claim is written, so that other
-    /// transactions can interpret the dependencies in that claim.
+    /// The modules whose instances refer to each other. The estate's header lists them before the
+    /// first claim is written, so that other transactions can interpret the dependencies in that
+    /// claim.
     pub self_referring_modules: SelfReferringModules,
     pub run: RunId,
     /// Who started the run.
@@ -92,7 +94,8 @@ pub struct TransactionRequest {
 pub enum Begun {
     /// Nothing was changed yet: claim, verify, decide.
     Undecided(Box<Transaction>),
-    /// An earlier invocation decided to apply. The remaining changes are made without checking again.
+    /// An earlier invocation decided to apply. The remaining changes are made without checking
+    /// again.
     Decided(Box<Resumed>),
 }
 
@@ -125,8 +128,8 @@ pub struct Executing {
     transaction: Transaction,
     recorder: Arc<EstateRecorder>,
     reading: EstateReading,
-    /// When unanswered calls can no longer take effect, on the clock that includes suspension. It is set on first use, after
-    /// the providers have ended.
+    /// When unanswered calls can no longer take effect, on the clock that includes suspension. It
+    /// is set on first use, after the providers have ended.
     quiet: OnceLock<Duration>,
     result: Option<StoredResult>,
     /// The end of the history when this invocation decided. `None` if an earlier one did.
@@ -134,8 +137,8 @@ pub struct Executing {
 }
 
 impl Transaction {
-    /// Takes the lease and joins the estate's list: two writes. This raises the serial, since records may be written from
-    /// now on.
+    /// Takes the lease and joins the estate's list: two writes. This raises the serial, since
+    /// records may be written from now on.
     ///
     /// # Errors
     /// If the plan was already used, is being applied, or the store fails.
@@ -218,8 +221,8 @@ impl Transaction {
         }
     }
 
-    /// Records the decision to apply. All checks have passed, and none is repeated. `reading` holds the records that the checks used,
-    /// which were read after claiming.
+    /// Records the decision to apply. All checks have passed, and none is repeated. `reading` holds
+    /// the records that the checks used, which were read after claiming.
     ///
     /// # Errors
     /// If another invocation took over, or the store fails.
@@ -277,7 +280,8 @@ impl Transaction {
         self.leave().await
     }
 
-    /// Removes this transaction from the estate's list of transactions under way, and raises the serial.
+    /// Removes this transaction from the estate's list of transactions under way, and raises the
+    /// serial.
     async fn leave(&mut self) -> Result<(), TransactionError> {
         self.leave_with(&[], None).await
     }
@@ -321,9 +325,10 @@ impl Resumed {
         self.transaction.turns.try_take_estate().await?;
         let reading = self.transaction.estate.read().await?;
         let executing = self.transaction.executing(reading, spill).await;
-        // If this process was suspended after taking the lease, another run may have taken the transaction over and removed claims.
-        // This process would then record its moves and imports over that run's results. A takeover marks the transaction as ended
-        // before it removes a claim, so in that case this write fails.
+        // If this process was suspended after taking the lease, another run may have taken the
+        // transaction over and removed claims. This process would then record its moves and imports
+        // over that run's results. A takeover marks the transaction as ended before it removes a
+        // claim, so in that case this write fails.
         if executing.progress().members.len() < executing.transaction.members.len() {
             executing.transaction.lease.change(|_| {}).await?;
         }
@@ -362,14 +367,14 @@ impl Executing {
         self.recorder.progress()
     }
 
-    /// For each earlier attempt, the time until which its requests may still reach a provider, in seconds since the epoch.
-    /// Its calls in flight must not be settled before then.
+    /// For each earlier attempt, the time until which its requests may still reach a provider, in
+    /// seconds since the epoch. Its calls in flight must not be settled before then.
     pub async fn settle_not_before(&self) -> BTreeMap<u32, i64> {
         self.transaction.lease.body().await.quiet_from
     }
 
-    /// Gives up the calls in flight, whose providers have ended, so that this invocation can settle them as a later one would.
-    /// Returns [`Executing::settle_not_before`] with this attempt added.
+    /// Gives up the calls in flight, whose providers have ended, so that this invocation can settle
+    /// them as a later one would. Returns [`Executing::settle_not_before`] with this attempt added.
     pub async fn abandon_calls(&self) -> BTreeMap<u32, i64> {
         self.recorder.abandon_calls();
         let transaction = &self.transaction;
@@ -381,7 +386,8 @@ impl Executing {
         quiet_from
     }
 
-    /// Sets the durations that are added to the estate's history when this invocation pauses or commits.
+    /// Sets the durations that are added to the estate's history when this invocation pauses or
+    /// commits.
     pub fn record_durations(&mut self, observed: RecordedDurations) {
         self.transaction.observed = observed;
     }
@@ -396,8 +402,8 @@ impl Executing {
         self.transaction.lease.renewals()
     }
 
-    /// Leaves the remaining work to the next invocation and releases the lease: two writes, and one more for new durations.
-    /// Returns the number of consecutive invocations without progress.
+    /// Leaves the remaining work to the next invocation and releases the lease: two writes, and one
+    /// more for new durations. Returns the number of consecutive invocations without progress.
     ///
     /// # Errors
     /// If another invocation took over, or the store fails.
@@ -405,7 +411,8 @@ impl Executing {
         self.pause_for(Duration::ZERO).await
     }
 
-    /// Like [`Executing::pause`], but other transactions wait this much longer before they take over.
+    /// Like [`Executing::pause`], but other transactions wait this much longer before they take
+    /// over.
     ///
     /// # Errors
     /// As [`Executing::pause`].
@@ -434,14 +441,14 @@ impl Executing {
         self.transaction.lease.body().await.progressless_attempts
     }
 
-    /// Settles the calls of dead transactions on records that no plan has touched since. Makes requests only if other
-    /// transactions are on the estate's list.
+    /// Settles the calls of dead transactions on records that no plan has touched since. Makes
+    /// requests only if other transactions are on the estate's list.
     pub async fn settle_others(&self, settler: &dyn Settler) {
         self.transaction.settle_others(settler).await;
     }
 
-    /// The unanswered updates and deletes, which may still take effect. The commit waits until they no longer can, but the
-    /// caller may wait first. Call this after the providers have ended.
+    /// The unanswered updates and deletes, which may still take effect. The commit waits until they
+    /// no longer can, but the caller may wait first. Call this after the providers have ended.
     pub fn unanswered(&self) -> Option<InFlightCalls> {
         let addresses = self.recorder.unanswered_changes();
         if addresses.is_empty() {
@@ -454,7 +461,8 @@ impl Executing {
         Some(InFlightCalls::new(addresses, clock.now(), left))
     }
 
-    /// The unanswered creates that another apply could look up. A commit would turn them into doubts.
+    /// The unanswered creates that another apply could look up. A commit would turn them into
+    /// doubts.
     pub fn creates_to_look_up(&self) -> Vec<ResourceInstance> {
         self.recorder.creates_to_look_up()
     }
@@ -464,9 +472,9 @@ impl Executing {
         self.transaction.cut_off_invocations()
     }
 
-    /// Ends the transaction, and cleans up expired records. It first waits out any calls that [`Executing::unanswered`]
-    /// names. Costs four writes, plus one for each unanswered call and each move that an earlier transaction left half
-    /// done.
+    /// Ends the transaction, and cleans up expired records. It first waits out any calls that
+    /// [`Executing::unanswered`] names. Costs four writes, plus one for each unanswered call and
+    /// each move that an earlier transaction left half done.
     ///
     /// # Errors
     /// If another invocation took over, or the store fails.
@@ -480,7 +488,8 @@ impl Executing {
         let outputs = self.write_journal().await?;
         let finished = self.transaction.finished_others().await;
         let history = Box::pin(self.record_history(&finished)).await;
-        // Write `Done` before leaving the list, so that a reader in between sees that the claims have ended.
+        // Write `Done` before leaving the list, so that a reader in between sees that the claims
+        // have ended.
         let end = |body: &mut TransactionBody| {
             body.phase = Phase::Done;
             // The run may have to report the result again, however long the apply took.
@@ -493,8 +502,9 @@ impl Executing {
         let expiry = self.transaction.config.plan_expiry;
         let header = &self.transaction.header;
         let written = self.recorder.written();
-        // Clean up tombstones only if the history was written. Otherwise a deleted instance would have neither a tombstone nor a
-        // history entry, and its record would seem to have been lost.
+        // Clean up tombstones only if the history was written. Otherwise a deleted instance would
+        // have neither a tombstone nor a history entry, and its record would seem to have been
+        // lost.
         if history.is_some() {
             estate.sweep(&self.reading, header, &written, expiry).await;
         }

@@ -1,6 +1,8 @@
-//! Finds the records that may hold, or have held, an object that a plan is about to record for the first time.
+//! Finds the records that may hold, or have held, an object that a plan is about to record for the
+//! first time.
 //!
-//! The address alone does not show them: another commit may have renamed the resource, or removed it again.
+//! The address alone does not show them: another commit may have renamed the resource, or removed
+//! it again.
 
 use crate::estate::{EstateReading, RecordFacts};
 use engine_model::hashing::HashMap;

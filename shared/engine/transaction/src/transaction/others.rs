@@ -32,8 +32,9 @@ pub struct Others {
 }
 
 impl Others {
-    /// Reads each transaction that has a claim in `reading`: one request each, and one for the estate's list. A transaction
-    /// joins the list before it claims anything, so one that is no longer listed has ended.
+    /// Reads each transaction that has a claim in `reading`: one request each, and one for the
+    /// estate's list. A transaction joins the list before it claims anything, so one that is no
+    /// longer listed has ended.
     ///
     /// # Errors
     /// If the store fails.
@@ -65,8 +66,9 @@ impl Others {
         Ok(Others { found: found.into_iter().flatten().collect(), held_still })
     }
 
-    /// Reads the records to check a plan against. If a claim turns out to have ended, its record may have been written
-    /// since it was read. Everything is then read again, until no claim has ended in between.
+    /// Reads the records to check a plan against. If a claim turns out to have ended, its record
+    /// may have been written since it was read. Everything is then read again, until no claim has
+    /// ended in between.
     ///
     /// # Errors
     /// If the store fails.
@@ -82,8 +84,8 @@ impl Others {
             let mut again = false;
             for (_, claim) in foreign_claims(plan, &reading) {
                 let ended = others.fate_of(claim) == TransactionStatus::Ended;
-                // The claim's transaction is not listed as under way, and the list has not changed, so it ended before the records were
-                // read.
+                // The claim's transaction is not listed as under way, and the list has not changed,
+                // so it ended before the records were read.
                 let ended_before_read =
                     others.held_still && !others.found.contains_key(&claim.transaction);
                 again |= ended && !ended_before_read && known.insert(claim.transaction.clone());
@@ -122,8 +124,9 @@ impl Others {
 fn fate(claim: &Claim, body: &TransactionBody, dead: bool) -> TransactionStatus {
     match body.phase {
         Phase::Done | Phase::Rejected | Phase::Waiting => TransactionStatus::Ended,
-        // Another run has ended this transaction as dead, which ends its finished claims. An unfinished claim ends only when its record
-        // is rewritten: a change without a provider call does not check the lease, so only a new record version can stop it.
+        // Another run has ended this transaction as dead, which ends its finished claims. An
+        // unfinished claim ends only when its record is rewritten: a change without a provider call
+        // does not check the lease, so only a new record version can stop it.
         Phase::Fenced => match claim.state {
             ClaimState::Done => TransactionStatus::Ended,
             _ => TransactionStatus::Dead(Box::new(body.clone())),
@@ -136,7 +139,8 @@ fn fate(claim: &Claim, body: &TransactionBody, dead: bool) -> TransactionStatus 
 }
 
 impl Estate {
-    /// Reads a plan's transaction. Returns `None` if the plan was never used, or has expired and its record was removed.
+    /// Reads a plan's transaction. Returns `None` if the plan was never used, or has expired and
+    /// its record was removed.
     ///
     /// # Errors
     /// If the store fails or the record cannot be read.

@@ -1,7 +1,8 @@
 //! Decides which plan's definition of each root output holds.
 //!
-//! Outputs are not claimed, because several transactions may change resources behind one. Only a change of an output's definition
-//! excludes others. The estate's record has the definitions, and a transaction replaces them by compare-and-swap before it decides.
+//! Outputs are not claimed, because several transactions may change resources behind one. Only a
+//! change of an output's definition excludes others. The estate's record has the definitions, and a
+//! transaction replaces them by compare-and-swap before it decides.
 
 use super::uses::deleted_by_prefix;
 use crate::estate::EstateHeader;
@@ -26,7 +27,8 @@ pub(super) struct Redefinitions<'a> {
 }
 
 enum Decision {
-    /// The estate's definition stays, because it is the plan's own or a newer one that the plan does not contest.
+    /// The estate's definition stays, because it is the plan's own or a newer one that the plan
+    /// does not contest.
     Keep,
     Replace,
     /// Another run has changed the definition too.
@@ -39,7 +41,8 @@ impl<'a> Redefinitions<'a> {
         assumptions: Option<&Assumptions>,
         now: &'a State,
     ) -> Redefinitions<'a> {
-        // A plan of an earlier release knows no definitions. Only the values of the outputs that it changes can be compared.
+        // A plan of an earlier release knows no definitions. Only the values of the outputs that it
+        // changes can be compared.
         let without_digests = || {
             let changes = plan.plan.changes.outputs.iter();
             let changes = changes.filter(|(_, change)| change.action != Action::NoOp);

@@ -25,8 +25,8 @@ pub struct MemberProgress {
 /// The status of a claim.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ClaimStatus {
-    /// Not begun, or between two calls. [`MemberProgress::state`] has the result of any earlier call. In a create-before-destroy
-    /// replacement, [`Claim::put_aside`] names the old object.
+    /// Not begun, or between two calls. [`MemberProgress::state`] has the result of any earlier
+    /// call. In a create-before-destroy replacement, [`Claim::put_aside`] names the old object.
     ToDo(Claim),
     /// A provider was called, and its response is not recorded.
     InFlight(Claim),
@@ -51,7 +51,8 @@ impl ClaimStatus {
 }
 
 impl MemberProgress {
-    /// Whether work on the instance has begun, so that its record may differ from what the plan saw.
+    /// Whether work on the instance has begun, so that its record may differ from what the plan
+    /// saw.
     pub fn is_begun(&self) -> bool {
         match &self.standing {
             ClaimStatus::ToDo(claim) => claim.begun,
@@ -63,7 +64,8 @@ impl MemberProgress {
 }
 
 impl Progress {
-    /// Whether work has begun on no instance, so that there is no earlier work to examine before applying.
+    /// Whether work has begun on no instance, so that there is no earlier work to examine before
+    /// applying.
     pub fn is_fresh(&self) -> bool {
         !self.members.values().any(MemberProgress::is_begun)
     }

@@ -20,7 +20,8 @@ pub(super) enum Difference {
     Attribute(Path),
 }
 
-/// Compares an instance that the plan only reads with its record. `None` if all that the plan read is the same.
+/// Compares an instance that the plan only reads with its record. `None` if all that the plan read
+/// is the same.
 pub(super) fn difference(
     plan: &SavedPlan,
     address: &ResourceInstance,
@@ -38,7 +39,8 @@ pub(super) fn difference(
     if paths.is_empty() {
         return None;
     }
-    // The changes were planned from the refreshed object, which may differ from the record of that time.
+    // The changes were planned from the refreshed object, which may differ from the record of that
+    // time.
     let read = plan.plan.refreshed.get(address).and_then(|read| read.current.as_ref());
     let Some((read, now)) = read.zip(decoded(plan, address, now)) else {
         return Some(Difference::Object);
@@ -106,7 +108,8 @@ fn decoded(plan: &SavedPlan, address: &ResourceInstance, object: &StoredObject) 
     Some(object.marked(&value, &schema.block))
 }
 
-/// A value that has become secret counts as changed, because the plan would copy it without that mark.
+/// A value that has become secret counts as changed, because the plan would copy it without that
+/// mark.
 fn is_same(read: Option<Value>, now: Option<Value>) -> bool {
     let Some((read, now)) = read.as_ref().zip(now.as_ref()) else { return read == now };
     read.unmark_deep() == now.unmark_deep() && read.deep_marks().contains(now.deep_marks())

@@ -1,8 +1,8 @@
 //! Lets one takeover update a found object before it records it.
 //!
-//! The takeover first replaces the dead transaction's claim with a doubt, by compare-and-swap. Only one takeover can win
-//! that write, and the doubt keeps every plan away from the instance. If the takeover dies, the doubt stays and names the
-//! object.
+//! The takeover first replaces the dead transaction's claim with a doubt, by compare-and-swap. Only
+//! one takeover can win that write, and the doubt keeps every plan away from the instance. If the
+//! takeover dies, the doubt stays and names the object.
 
 use super::settling::Reservation;
 use super::turns::Turns;
@@ -28,7 +28,8 @@ pub(super) struct RecordReservation<'a> {
     written: OnceLock<Result<Option<Version>, TransactionError>>,
 }
 
-/// The result of trying to reserve a record, so that only this takeover updates the object that it found.
+/// The result of trying to reserve a record, so that only this takeover updates the object that it
+/// found.
 pub(super) enum Reserved {
     /// The record has this version, and holds the doubt.
     Won(Version),
@@ -93,7 +94,8 @@ impl Reservation for RecordReservation<'_> {
         if lease.may_begin().is_err() {
             return false;
         }
-        // The write may take as long as the margin, and so may the request. Round up to a whole second.
+        // The write may take as long as the margin, and so may the request. Round up to a whole
+        // second.
         let latest_start = estate.clock.seconds() + config.margin + config.skew + 1;
         let until = (latest_start + config.margin).saturating_add_unsigned(needs.as_secs());
         let written = self.write(candidate, until).await;

@@ -10,8 +10,8 @@ use engine_model::record_format::body::{Phase, TransactionBody};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use values::address::ResourceInstance;
 
-/// The minimum time that the record is kept after the commit, in seconds. A step that died is repeated well within that
-/// time.
+/// The minimum time that the record is kept after the commit, in seconds. A step that died is
+/// repeated well within that time.
 pub(super) const KEPT_FOR: i64 = 60 * 60;
 
 /// How many failed instances the record names.

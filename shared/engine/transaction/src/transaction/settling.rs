@@ -24,13 +24,15 @@ pub struct InFlight {
 pub enum Settled {
     /// The instance's objects are known: they were read, adopted, or proven not to exist.
     Known(Box<InstanceState>),
-    /// There is no way to find out. A create is then in doubt, and the object of any other call stays recorded.
+    /// There is no way to find out. A create is then in doubt, and the object of any other call
+    /// stays recorded.
     InDoubt,
     /// The provider cannot be asked now. The call is settled later.
     NotNow(String),
 }
 
-/// The outcome of a call. For a create in doubt, it includes the objects that the create may have made.
+/// The outcome of a call. For a create in doubt, it includes the objects that the create may have
+/// made.
 #[derive(Debug)]
 pub struct Settlement {
     pub settled: Settled,
@@ -52,8 +54,8 @@ impl From<Settled> for Settlement {
 /// Grants the right to update the object that an unanswered create left.
 #[async_trait]
 pub trait Reservation: Send + Sync {
-    /// Returns whether an update that takes at most `needs` may be sent now. Until its result is recorded, the create is in doubt
-    /// with this candidate.
+    /// Returns whether an update that takes at most `needs` may be sent now. Until its result is
+    /// recorded, the create is in doubt with this candidate.
     async fn reserve(&self, candidate: Candidate, needs: Duration) -> bool;
 
     /// All records as the takeover read them, which is more recently than its own plan did.
@@ -66,8 +68,9 @@ pub trait Reservation: Send + Sync {
 /// Asks providers for the outcome of calls in flight.
 #[async_trait]
 pub trait Settler: Send + Sync {
-    /// Waits until the call can no longer take effect. After an update or delete, reads the object. After a create, adopts
-    /// the object if the provider can prove which one it is, and otherwise returns [`Settled::InDoubt`].
+    /// Waits until the call can no longer take effect. After an update or delete, reads the object.
+    /// After a create, adopts the object if the provider can prove which one it is, and otherwise
+    /// returns [`Settled::InDoubt`].
     async fn settle(&self, in_flight: &InFlight) -> Settled;
 
     /// Like [`Settler::settle`], but may update a found object to finish its create.

@@ -1,7 +1,8 @@
 //! Takes over a dead transaction: settles its calls in flight and releases its claims.
 //!
-//! Every step is a compare-and-swap that another invocation may already have made, so the next takeover continues one that
-//! died. The dead transaction leaves the estate's list only when it has no unfinished claims.
+//! Every step is a compare-and-swap that another invocation may already have made, so the next
+//! takeover continues one that died. The dead transaction leaves the estate's list only when it has
+//! no unfinished claims.
 
 use super::reservation::{RecordReservation, Reserved};
 use super::settling::{InFlight, Settled, Settlement, Settler};
@@ -24,7 +25,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use values::address::ResourceInstance;
 
-/// How many times a takeover goes through a dead transaction's records, since other runs may write them concurrently.
+/// How many times a takeover goes through a dead transaction's records, since other runs may write
+/// them concurrently.
 const ROUNDS: u32 = 8;
 
 /// The claims that a takeover had to leave, because the outcome of a call is not known yet.
@@ -58,7 +60,8 @@ enum Release {
 }
 
 impl Transaction {
-    /// Marks a dead transaction as ended, so that it cannot resume, and releases its claims. Does nothing if it turns out to be alive.
+    /// Marks a dead transaction as ended, so that it cannot resume, and releases its claims. Does
+    /// nothing if it turns out to be alive.
     ///
     /// # Errors
     /// If the store fails.
@@ -79,8 +82,8 @@ impl Transaction {
                 };
                 make_fenced(&mut body, death, estate, &self.config);
                 let bytes = encode(&key, &body)?;
-                // A conflict means that the transaction's owner or another takeover wrote its record. The caller finds out which when
-                // it checks the claims again.
+                // A conflict means that the transaction's owner or another takeover wrote its
+                // record. The caller finds out which when it checks the claims again.
                 if let Swapped::Lost(_) = swap(&*estate.store, &key, bytes, &record.version).await?
                 {
                     return Ok(Unsettled::default());
@@ -92,8 +95,9 @@ impl Transaction {
         self.release_claims(&key, &body, settler).await
     }
 
-    /// Marks a paused transaction of `run` as ended, because the run will not resume it. Any later apply then settles its calls
-    /// in flight, even if it changes other instances. Does nothing to a transaction that is not paused.
+    /// Marks a paused transaction of `run` as ended, because the run will not resume it. Any later
+    /// apply then settles its calls in flight, even if it changes other instances. Does nothing to
+    /// a transaction that is not paused.
     ///
     /// # Errors
     /// If the store fails.
@@ -172,10 +176,11 @@ impl Transaction {
         Err(EstateError::Contended { key: key.clone(), attempts: ROUNDS }.into())
     }
 
-    /// Takes over a transaction that a user declares dead before its lease has ended. If it is still running, it begins no further
-    /// call, and its late results are stored in separate records (strays). No provider is asked. A create in flight is recorded as in
-    /// doubt. Any other call in flight makes dependent plans stale, once it can no longer take effect. Returns the instances whose
-    /// creates are in doubt.
+    /// Takes over a transaction that a user declares dead before its lease has ended. If it is
+    /// still running, it begins no further call, and its late results are stored in separate
+    /// records (strays). No provider is asked. A create in flight is recorded as in doubt. Any
+    /// other call in flight makes dependent plans stale, once it can no longer take effect. Returns
+    /// the instances whose creates are in doubt.
     ///
     /// # Errors
     /// If the transaction has ended, its process is alive on this machine, or the store fails.
@@ -206,7 +211,8 @@ impl Transaction {
                         Swapped::Lost(_) => continue,
                     }
                 }
-                // The transaction ended, but its process died before removing it from the estate's list of transactions under way.
+                // The transaction ended, but its process died before removing it from the estate's
+                // list of transactions under way.
                 Phase::Done | Phase::Rejected if self.header.under_way.contains(plan) => {
                     self.unlist(estate.read().await?, plan).await?;
                     return Ok(Vec::new());
@@ -235,7 +241,8 @@ impl Transaction {
         Ok(doubted.map(|(address, _)| address.clone()).collect())
     }
 
-    /// Waits until the updates and deletes that a fenced transaction had in flight can no longer take effect.
+    /// Waits until the updates and deletes that a fenced transaction had in flight can no longer
+    /// take effect.
     async fn outlast_calls(&self, fenced: &TransactionBody) -> Result<(), TransactionError> {
         let reading = self.estate.read().await?;
         let clock = &self.estate.clock;
@@ -261,8 +268,9 @@ impl Transaction {
         Ok(())
     }
 
-    /// Takes over the transactions that cannot be resumed, because they were fenced or their plan has expired or was never
-    /// saved. This reaches records that no later plan has touched. Failures are left for the next transaction.
+    /// Takes over the transactions that cannot be resumed, because they were fenced or their plan
+    /// has expired or was never saved. This reaches records that no later plan has touched.
+    /// Failures are left for the next transaction.
     pub(super) async fn settle_others(&self, settler: &dyn Settler) {
         let estate = &self.estate;
         for plan in self.header.under_way.iter().filter(|plan| **plan != self.plan) {
@@ -281,8 +289,9 @@ impl Transaction {
         }
     }
 
-    /// The transactions on the estate's list that have ended, or have died without unfinished claims. This marks the dead ones as
-    /// ended. Postponed ones stay listed until their plan expires. Failures are left for the next transaction.
+    /// The transactions on the estate's list that have ended, or have died without unfinished
+    /// claims. This marks the dead ones as ended. Postponed ones stay listed until their plan
+    /// expires. Failures are left for the next transaction.
     pub(super) async fn finished_others(&self) -> Vec<PlanId> {
         let estate = &self.estate;
         let mut finished = Vec::new();
@@ -314,8 +323,8 @@ impl Transaction {
         finished
     }
 
-    /// Marks a dead transaction without unfinished claims as ended, unless it was resumed since `seen` was read. Returns whether it has
-    /// ended.
+    /// Marks a dead transaction without unfinished claims as ended, unless it was resumed since
+    /// `seen` was read. Returns whether it has ended.
     async fn fence_if_idle(&self, seen: TransactionBody) -> Result<bool, TransactionError> {
         let estate = &self.estate;
         let key = estate.keys.transaction(&seen.plan)?;
@@ -439,8 +448,8 @@ impl Transaction {
             _ if claim.action == ClaimedAction::Create => {
                 body.set_doubt(claim, estate.clock.seconds(), settlement.candidates);
             }
-            // The object is recorded, and every plan refreshes it. A new revision makes plans stale that used its recorded
-            // values.
+            // The object is recorded, and every plan refreshes it. A new revision makes plans stale
+            // that used its recorded values.
             _ if body.kind == RecordKind::Live => {
                 body.revision = hexadecimal(&*estate.random);
                 body.depend_as_claimed(claim);
@@ -457,7 +466,8 @@ impl Transaction {
         expected: &Version,
     ) -> Result<Release, TransactionError> {
         body.write_id = WriteId::new(&*self.estate.random);
-        // On a conflict, the other writer has settled the claim too, or has claimed the record since.
+        // On a conflict, the other writer has settled the claim too, or has claimed the record
+        // since.
         let written =
             swap_instance(&*self.estate.store, key, encode(key, &body)?, expected).await?;
         Ok(match written {
@@ -467,7 +477,8 @@ impl Transaction {
     }
 }
 
-/// Marks a transaction as ended, so that it cannot resume. `death` is when its process ended, in seconds since the epoch.
+/// Marks a transaction as ended, so that it cannot resume. `death` is when its process ended, in
+/// seconds since the epoch.
 fn make_fenced(
     body: &mut TransactionBody,
     death: i64,
@@ -479,12 +490,14 @@ fn make_fenced(
     body.write_id = WriteId::new(&*estate.random);
 }
 
-/// Whether an update or a delete is in flight. Unlike a create, it leaves no doubt behind that would keep others away.
+/// Whether an update or a delete is in flight. Unlike a create, it leaves no doubt behind that
+/// would keep others away.
 fn may_change_an_object(claim: &Claim) -> bool {
     claim.state == ClaimState::Applying && claim.action != ClaimedAction::Create
 }
 
-/// The records with unfinished claims of `dead`. A finished claim needs no write, since it ends with its transaction.
+/// The records with unfinished claims of `dead`. A finished claim needs no write, since it ends
+/// with its transaction.
 fn open_claims(reading: &EstateReading, dead: &PlanId) -> Vec<ResourceInstance> {
     let open = |facts: &RecordFacts| {
         let claim = facts.claim.as_ref();
@@ -498,8 +511,9 @@ fn move_target(reading: &EstateReading, source: &ResourceInstance) -> Option<Res
     reading.records.get(source)?.claim.as_ref()?.moves_to.as_deref()?.parse().ok()
 }
 
-/// Groups records in the order in which their claims may end. The source of a move comes after its target, so that no other
-/// transaction can claim the source while the target may still receive its object.
+/// Groups records in the order in which their claims may end. The source of a move comes after its
+/// target, so that no other transaction can claim the source while the target may still receive its
+/// object.
 fn waves(reading: &EstateReading, open: Vec<ResourceInstance>) -> Vec<Vec<ResourceInstance>> {
     let target = |address: &ResourceInstance| move_target(reading, address);
     let (moved, mut waves) = {

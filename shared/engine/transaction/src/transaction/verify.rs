@@ -1,6 +1,7 @@
 //! Verifies that the read set is unchanged, and that no other transaction is about to change it.
 //!
-//! Claims come first: of two transactions that each read what the other changes, at least one sees the other.
+//! Claims come first: of two transactions that each read what the other changes, at least one sees
+//! the other.
 
 use super::others::{Others, TransactionStatus};
 use super::{Settler, Transaction, TransactionError};
@@ -12,8 +13,10 @@ use engine_model::verdict::Verdict;
 use std::collections::BTreeSet;
 
 impl Transaction {
-    /// Compares the plan's read and write sets with the records, once the write set is claimed. Returns the records that were read, and
-    /// the verdicts that [`crate::transaction::conflicts::check_records`] would give without this transaction's claims.
+    /// Compares the plan's read and write sets with the records, once the write set is claimed.
+    /// Returns the records that were read, and the verdicts that
+    /// [`crate::transaction::conflicts::check_records`] would give without this transaction's
+    /// claims.
     ///
     /// # Errors
     /// If the store fails, or a dead transaction's calls cannot be settled.

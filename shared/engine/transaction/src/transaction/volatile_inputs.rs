@@ -1,12 +1,14 @@
-//! Keeps the inputs that validation has allowed to differ from the plan, since later invocations do not validate again.
+//! Keeps the inputs that validation has allowed to differ from the plan, since later invocations do
+//! not validate again.
 
 use super::{Executing, Transaction, TransactionError};
 use engine_model::record_format::body::fields::{CHANGED_FILES, Field, VOLATILE_INPUTS};
 use engine_model::waiver::Waiver;
 
 impl Transaction {
-    /// Stores [`Replanning::volatile_provider_inputs`](engine_plan::validation::Replanning::volatile_provider_inputs), before the
-    /// decision. It costs a write only if there are any.
+    /// Stores
+    /// [`Replanning::volatile_provider_inputs`](engine_plan::validation::Replanning::volatile_provider_inputs),
+    /// before the decision. It costs a write only if there are any.
     ///
     /// # Errors
     /// If another invocation took over, or the store fails.
@@ -40,13 +42,15 @@ impl Transaction {
 }
 
 impl Executing {
-    /// The provider inputs that keep their planned values, as the invocation that decided to apply stored them.
+    /// The provider inputs that keep their planned values, as the invocation that decided to apply
+    /// stored them.
     pub async fn volatile_inputs(&self) -> Vec<Waiver> {
         let stored = self.transaction.stored_list(&VOLATILE_INPUTS).await;
         stored.iter().filter_map(|input| input.parse().ok()).collect()
     }
 
-    /// The files that differ from the plan but alter no change, as stored by the invocation that decided to apply.
+    /// The files that differ from the plan but alter no change, as stored by the invocation that
+    /// decided to apply.
     pub async fn changed_files(&self) -> Vec<String> {
         self.transaction.stored_list(&CHANGED_FILES).await
     }

@@ -11,7 +11,8 @@ use crate::functions::failure::{Failure, FailureKind};
 use crate::scope::{ProviderFunction, ProviderFunctionName, ProviderParameter};
 use crate::syntax::ast::{Expression, FunctionCall};
 
-/// Parses `provider::name::function`. If there are more parts, the last one is taken as the function's name.
+/// Parses `provider::name::function`. If there are more parts, the last one is taken as the
+/// function's name.
 pub(super) fn provider_function(name: &str) -> Option<ProviderFunctionName<'_>> {
     let (provider, rest) = name.strip_prefix("provider::")?.split_once("::")?;
     let function = rest.rsplit("::").next().unwrap_or(rest);
@@ -81,8 +82,8 @@ impl Evaluator<'_> {
     }
 }
 
-/// Checks the arguments for nulls and moves their marks into `marks`. Returns `None` if an unknown argument makes the
-/// result unknown.
+/// Checks the arguments for nulls and moves their marks into `marks`. Returns `None` if an unknown
+/// argument makes the result unknown.
 fn take_arguments(
     offered: &ProviderFunction,
     mut values: Vec<Value>,

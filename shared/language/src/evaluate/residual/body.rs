@@ -1,4 +1,5 @@
-//! Reduces block bodies to residuals: their known values, and a digest of how the unknown parts will be computed.
+//! Reduces block bodies to residuals: their known values, and a digest of how the unknown parts
+//! will be computed.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,8 +14,9 @@ use crate::syntax::ast::{Block, Body, with_stack};
 const LABELS: &str = "(labels)";
 
 impl Reducer<'_> {
-    /// Reduces the wanted arguments and block types of a body to an object. The blocks of one type form a tuple. A body in
-    /// the JSON syntax should be [interpreted](crate::decode::interpreted) first.
+    /// Reduces the wanted arguments and block types of a body to an object. The blocks of one type
+    /// form a tuple. A body in the JSON syntax should be [interpreted](crate::decode::interpreted)
+    /// first.
     pub fn body(&mut self, body: &Body, is_wanted: &dyn Fn(&str) -> bool) -> Residual {
         Residual::object(self.content(body, is_wanted, Locals::Outermost))
     }
@@ -63,7 +65,8 @@ impl Reducer<'_> {
         Residual::object(members)
     }
 
-    /// The blocks that a `dynamic` block generates, or one unknown value if their number is unknown.
+    /// The blocks that a `dynamic` block generates, or one unknown value if their number is
+    /// unknown.
     fn generated(&mut self, block: &Block, locals: Locals<'_>) -> Option<Vec<Residual>> {
         let argument = |name: &str| block.body.attribute(name).map(|it| &it.expression);
         let content = block.body.blocks.iter().find(|block| &*block.type_name == "content")?;

@@ -1,5 +1,6 @@
-//! Reduces function calls to residuals (see the parent module). A function that only rearranges elements passes on the
-//! residual of each, so that an unknown element does not depend on its neighbours.
+//! Reduces function calls to residuals (see the parent module). A function that only rearranges
+//! elements passes on the residual of each, so that an unknown element does not depend on its
+//! neighbours.
 
 use std::collections::BTreeMap;
 
@@ -10,8 +11,8 @@ use crate::evaluate::template_functions::parse;
 use crate::evaluate::{Binding, Evaluator, Frame, Locals};
 use crate::syntax::ast::{FunctionCall, with_stack};
 
-/// How many levels of nested template calls are followed. For deeper ones, only the template's text goes into the
-/// digest.
+/// How many levels of nested template calls are followed. For deeper ones, only the template's text
+/// goes into the digest.
 const MAX_TEMPLATE_DEPTH: usize = 8;
 
 impl Reducer<'_> {

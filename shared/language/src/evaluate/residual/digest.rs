@@ -1,4 +1,5 @@
-//! Digests of values and residuals. They are stored in saved plans, so the encoding must not change.
+//! Digests of values and residuals. They are stored in saved plans, so the encoding must not
+//! change.
 
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -42,8 +43,8 @@ pub struct Digester {
     secrets: Secrets,
     /// Directories that differ between machines, each with the placeholder for it.
     directories: Vec<(String, &'static str)>,
-    /// Cached digests, keyed by the memory address of a collection's elements. Holding the value keeps that address
-    /// from being reused.
+    /// Cached digests, keyed by the memory address of a collection's elements. Holding the value
+    /// keeps that address from being reused.
     collections: RefCell<HashMap<usize, (Value, Digest)>>,
 }
 
@@ -110,8 +111,8 @@ impl Digester {
         digest
     }
 
-    /// Replaces the working and home directories in a text with placeholders, so that its digest is the same on every
-    /// machine.
+    /// Replaces the working and home directories in a text with placeholders, so that its digest is
+    /// the same on every machine.
     fn portable(&self, text: &str) -> String {
         let directories = self.directories.iter();
         directories.fold(text.to_owned(), |text, (path, placeholder)| {
@@ -119,7 +120,8 @@ impl Digester {
             let first = pieces.next().unwrap_or_default().to_owned();
             pieces.fold(first, |before, after| {
                 let is_name = |c: char| c.is_alphanumeric() || "._-".contains(c);
-                // Match only whole paths: `/work` must not be replaced in `/dev/work` or `/workspace`.
+                // Match only whole paths: `/work` must not be replaced in `/dev/work` or
+                // `/workspace`.
                 let is_part = before.ends_with(is_name) || after.starts_with(is_name);
                 before + if is_part { path.as_str() } else { placeholder } + after
             })

@@ -1,5 +1,5 @@
-//! Reduces `for` expressions and splats to residuals (see the parent module). The body of a loop over an unknown
-//! collection is reduced once, with a placeholder for the element.
+//! Reduces `for` expressions and splats to residuals (see the parent module). The body of a loop
+//! over an unknown collection is reduced once, with a placeholder for the element.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,15 +19,16 @@ struct Head<'e> {
     condition: Option<&'e Expression>,
 }
 
-/// The results of a loop's body, and the unknown values that decide which of them the loop will produce.
+/// The results of a loop's body, and the unknown values that decide which of them the loop will
+/// produce.
 struct Iterations<const N: usize> {
     results: Vec<[Residual; N]>,
     undecided: Vec<Residual>,
 }
 
 impl Reducer<'_> {
-    /// The keys and elements of a collection. An unknown collection gives one placeholder pair that represents all its
-    /// elements.
+    /// The keys and elements of a collection. An unknown collection gives one placeholder pair that
+    /// represents all its elements.
     pub(super) fn elements(&self, collection: &Residual) -> Vec<[Residual; 2]> {
         let Some(all) = elements(&collection.value) else {
             let operand = std::slice::from_ref(collection);

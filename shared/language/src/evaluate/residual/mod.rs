@@ -1,7 +1,9 @@
-//! Reduces an expression to the values that are known now, and a digest of how each unknown part will be computed.
+//! Reduces an expression to the values that are known now, and a digest of how each unknown part
+//! will be computed.
 //!
-//! Two expressions with the same digest have the same final value, given the same values of the unknown attributes that they
-//! refer to. Inputs that cannot reach the result, such as the other branch of a known conditional, are not in the digest.
+//! Two expressions with the same digest have the same final value, given the same values of the
+//! unknown attributes that they refer to. Inputs that cannot reach the result, such as the other
+//! branch of a known conditional, are not in the digest.
 
 mod body;
 mod calls;
@@ -32,9 +34,11 @@ pub struct Residual {
 #[derive(Clone, Debug)]
 pub struct Pending {
     digest: Digest,
-    /// The computation of each unknown element or attribute, if they are computed separately. Known ones are left out.
+    /// The computation of each unknown element or attribute, if they are computed separately. Known
+    /// ones are left out.
     members: Option<Arc<BTreeMap<Arc<str>, Pending>>>,
-    /// The digest of the type conversions that will be applied to each of those members once it is known.
+    /// The digest of the type conversions that will be applied to each of those members once it is
+    /// known.
     conversions: Option<Digest>,
 }
 
@@ -42,8 +46,8 @@ impl Pending {
     /// Nothing is unknown.
     pub const NOTHING: Pending = Pending { digest: Digest::ZERO, members: None, conversions: None };
 
-    /// An unknown result of the operation `name` on these operands, or a named value that is known only during the
-    /// apply.
+    /// An unknown result of the operation `name` on these operands, or a named value that is known
+    /// only during the apply.
     pub fn of(name: &str, operands: impl IntoIterator<Item = Digest>) -> Pending {
         Pending { digest: Digest::of(name, operands), members: None, conversions: None }
     }
@@ -68,7 +72,8 @@ impl Pending {
         self.digest
     }
 
-    /// This computation followed by a conversion that may change a value once it is known, such as to a type with defaults.
+    /// This computation followed by a conversion that may change a value once it is known, such as
+    /// to a type with defaults.
     #[must_use]
     pub fn then(self, conversion: Digest) -> Pending {
         if self.digest == Digest::ZERO {
@@ -139,8 +144,8 @@ impl Residual {
         Some(names.into_iter().map(|name| (name.clone(), self.member(&name))).collect())
     }
 
-    /// The residual of `value`, which is this one converted to another type. A conversion may reorder members or make known
-    /// ones unknown.
+    /// The residual of `value`, which is this one converted to another type. A conversion may
+    /// reorder members or make known ones unknown.
     pub fn converted(&self, value: Value, digester: &Digester) -> Residual {
         if value.is_wholly_known() || digester.hides(&value) {
             return Residual::known(value);
@@ -167,7 +172,8 @@ impl Residual {
     }
 }
 
-/// Whether two values are unknown in the same places. It takes constant time if they share their elements.
+/// Whether two values are unknown in the same places. It takes constant time if they share their
+/// elements.
 fn has_same_unknowns(a: &Value, b: &Value, digester: &Digester) -> bool {
     let same = |a, b| with_stack(|| has_same_unknowns(a, b, digester));
     match (a.kind(), b.kind()) {

@@ -1,4 +1,5 @@
-//! The walk from an expression down to the known values and the references that its unknown parts are computed from.
+//! The walk from an expression down to the known values and the references that its unknown parts
+//! are computed from.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
@@ -17,19 +18,22 @@ use crate::syntax::ast::{
 
 /// A scope that also knows how the unknown parts of its values will be computed.
 pub trait ResidualScope: Scope {
-    /// How the unknown parts of [`Scope::value`] will be computed. Members that the reference's steps do not select may be
-    /// left out.
+    /// How the unknown parts of [`Scope::value`] will be computed. Members that the reference's
+    /// steps do not select may be left out.
     fn pending(&self, reference: &Reference) -> Pending;
 
-    /// Called for a function that will read a file whose path is unknown, so that no digest can cover its content.
+    /// Called for a function that will read a file whose path is unknown, so that no digest can
+    /// cover its content.
     fn reads_unknown_file(&self);
 }
 
-/// Caches the residuals of one module instance's expressions that do not differ between the instances of their block.
+/// Caches the residuals of one module instance's expressions that do not differ between the
+/// instances of their block.
 #[derive(Default)]
 pub struct ResidualCache(RefCell<HashMap<usize, (Expression, Residual)>>);
 
-/// Reduces expressions in one scope. It reports no errors: an expression that fails counts as unknown.
+/// Reduces expressions in one scope. It reports no errors: an expression that fails counts as
+/// unknown.
 pub struct Reducer<'a> {
     pub(super) scope: &'a dyn ResidualScope,
     pub(super) digester: &'a Digester,
@@ -52,7 +56,8 @@ impl<'a> Reducer<'a> {
         Reducer { scope, digester, cache, bound: Vec::new(), template_depth: 0 }
     }
 
-    /// Reduces an expression to its known value and a digest of how its unknown parts will be computed.
+    /// Reduces an expression to its known value and a digest of how its unknown parts will be
+    /// computed.
     pub fn expression(&mut self, expression: &Expression) -> Residual {
         self.reduce(expression, Locals::Outermost)
     }
@@ -94,7 +99,8 @@ impl<'a> Reducer<'a> {
         is_shared
     }
 
-    /// The residual of an expression whose `value` is not wholly known, before any conversion to that value's type.
+    /// The residual of an expression whose `value` is not wholly known, before any conversion to
+    /// that value's type.
     fn operands(&mut self, expression: &Expression, value: &Value, locals: Locals<'_>) -> Residual {
         match &expression.kind {
             ExpressionKind::Literal(_) | ExpressionKind::Invalid => self.operation("invalid", &[]),

@@ -1,4 +1,5 @@
-//! The parser of `jsondecode`. Types are inferred from the JSON, and numbers do not pass through floating point.
+//! The parser of `jsondecode`. Types are inferred from the JSON, and numbers do not pass through
+//! floating point.
 
 use crate::functions::failure::Failure;
 use crate::functions::limits::check_digits;
@@ -124,7 +125,8 @@ impl Reader<'_> {
             }
             let value = self.value(depth + 1)?;
             let key = key.as_str().unwrap_or_default();
-            // As in Terraform, the last of two properties with one name wins only if their types are equal.
+            // As in Terraform, the last of two properties with one name wins only if their types
+            // are equal.
             if items.get(key).is_some_and(|first| first.ty() != value.ty()) {
                 return Err(Failure::other(format!("duplicate {key:?} property in JSON object")));
             }

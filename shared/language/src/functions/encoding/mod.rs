@@ -59,7 +59,8 @@ pub(super) static FUNCTIONS: &[Function] = &[
     .maybe_null()
     .typed_by(|a| match a.first() {
         Some(s) if !s.is_known() => json::type_of_prefix(s),
-        // Return a dynamic type for a known string. Inferring the type here would mean parsing the string twice.
+        // Return a dynamic type for a known string. Inferring the type here would mean parsing the
+        // string twice.
         _ => Ok(Type::Dynamic),
     }),
     Function::new(

@@ -14,7 +14,8 @@ pub(super) struct Encoding {
 enum Kind {
     /// The WHATWG encoding of the same name is identical, so the library's implementation is used.
     Web(&'static web::Encoding),
-    /// One byte for each code point below the limit. WHATWG maps these names to larger character sets.
+    /// One byte for each code point below the limit. WHATWG maps these names to larger character
+    /// sets.
     Bytes(u32),
     /// Latin-1 with six letters replaced by Turkish ones.
     Turkish,

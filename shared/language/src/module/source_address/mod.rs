@@ -1,6 +1,7 @@
 //! Parses the `source` argument of a module call.
 //!
-//! Parsing uses neither the network nor the file system. The manifest of installed modules stores the normalized form.
+//! Parsing uses neither the network nor the file system. The manifest of installed modules stores
+//! the normalized form.
 
 mod registry;
 mod remote;
@@ -83,9 +84,11 @@ impl fmt::Display for ModuleSource {
     }
 }
 
-/// Whether an address may hold a password or a token. It need not be valid, so this does not parse it.
+/// Whether an address may hold a password or a token. It need not be valid, so this does not parse
+/// it.
 pub(super) fn may_hold_credentials(text: &str) -> bool {
-    // `git@host:path` and `module@1.0` have no password, and `ssh://git@host` has only the usual user.
+    // `git@host:path` and `module@1.0` have no password, and `ssh://git@host` has only the usual
+    // user.
     let has_user = text.rsplit_once('@').is_some_and(|(before, _)| {
         before.contains(':') && !["git::git", "ssh://git", "git::ssh://git"].contains(&before)
     });
@@ -104,7 +107,8 @@ fn local(text: &str) -> String {
     if clean.starts_with("../") { clean } else { format!("./{clean}") }
 }
 
-/// Resolves `.`, `..` and repeated slashes lexically, like Go's `path.Clean`. An empty result becomes `.`.
+/// Resolves `.`, `..` and repeated slashes lexically, like Go's `path.Clean`. An empty result
+/// becomes `.`.
 fn clean(path: &str) -> String {
     let rooted = path.starts_with('/');
     let mut parts: Vec<&str> = Vec::new();
@@ -126,7 +130,8 @@ fn clean(path: &str) -> String {
     }
 }
 
-/// Splits an address into the package, including its query, and the subdirectory after `//`, which may be empty.
+/// Splits an address into the package, including its query, and the subdirectory after `//`, which
+/// may be empty.
 fn split_subdirectory(text: &str) -> (String, String) {
     let (address, query) = match text.find('?') {
         Some(at) => text.split_at(at),

@@ -77,7 +77,8 @@ impl RegistryModule {
         })
     }
 
-    /// Moves the module to a dialect's registry, unless the text that it was parsed from names a host.
+    /// Moves the module to a dialect's registry, unless the text that it was parsed from names a
+    /// host.
     pub(in crate::module) fn in_dialect(
         self,
         text: &str,

@@ -9,7 +9,8 @@ use super::{SourceError, clean, split_subdirectory, subdirectory};
 /// A module in a remote package, such as a Git repository or an archive.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct RemoteModule {
-    /// The package's normalized address: a URL, optionally prefixed with a fetch method such as `git::`.
+    /// The package's normalized address: a URL, optionally prefixed with a fetch method such as
+    /// `git::`.
     pub package: Arc<str>,
     /// The path inside the package, which may be a glob pattern. Empty for its root.
     pub subdirectory: Arc<str>,
@@ -136,7 +137,8 @@ fn github(address: &str, query: &str) -> Result<Detected, SourceError> {
     })
 }
 
-/// Bitbucket has hosted only Git repositories for years, so there is no need to ask its API for the type.
+/// Bitbucket has hosted only Git repositories for years, so there is no need to ask its API for the
+/// type.
 fn bitbucket(address: &str, query: &str) -> String {
     format!("git::https://{}{}{query}", escape_path(address), git_ending(address))
 }

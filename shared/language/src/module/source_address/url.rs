@@ -1,4 +1,5 @@
-//! Just enough URL handling to distinguish a URL from a shorthand, and to escape expanded shorthands.
+//! Just enough URL handling to distinguish a URL from a shorthand, and to escape expanded
+//! shorthands.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use values::quote::{has_valid_escapes, query_decoded, query_encoded};

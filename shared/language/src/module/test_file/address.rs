@@ -44,8 +44,8 @@ pub fn parse_replaced(traversal: &Traversal) -> Result<ResourceInstance, Box<Dia
     }
 }
 
-/// Parses an element of `expect_failures`, and returns it with its span. A resource address without a key means all
-/// instances.
+/// Parses an element of `expect_failures`, and returns it with its span. A resource address without
+/// a key means all instances.
 ///
 /// # Errors
 /// If it does not name an object that can have custom conditions.

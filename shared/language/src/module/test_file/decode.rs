@@ -166,7 +166,8 @@ impl Decoder<'_> {
         self.error("Duplicate \"variable\" block names", detail, at);
     }
 
-    /// `parallel` only permits runs to overlap. They always execute in order, which satisfies both values.
+    /// `parallel` only permits runs to overlap. They always execute in order, which satisfies both
+    /// values.
     fn check_parallel(&mut self, content: &mut Content) {
         if let Some(attribute) = content.take("parallel") {
             self.literal_bool(&attribute.expression);

@@ -19,8 +19,8 @@ use crate::syntax::ast::Body;
 /// The default directory for test files. Those in the root module's directory are always read too.
 pub const DEFAULT_DIRECTORY: &str = "tests";
 
-/// Reads the test files in the root module's directory and in `directory`, which is relative to it, sorted by name.
-/// Warns if `directory` does not exist, unless it is the default.
+/// Reads the test files in the root module's directory and in `directory`, which is relative to it,
+/// sorted by name. Warns if `directory` does not exist, unless it is the default.
 pub fn load(
     files: &dyn FileSystem,
     directory: &str,
@@ -112,7 +112,8 @@ fn parse(
     Some((file, body))
 }
 
-/// Adds the mock data files of a `source` directory to a mock provider. The block's own content takes precedence.
+/// Adds the mock data files of a `source` directory to a mock provider. The block's own content
+/// takes precedence.
 fn add_mock_data(
     files: &dyn FileSystem,
     decoder: &mut Decoder<'_>,

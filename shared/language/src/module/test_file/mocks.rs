@@ -270,7 +270,8 @@ impl Decoder<'_> {
         overrides.push(found);
     }
 
-    /// The object of a `defaults`, `values` or `outputs` argument. It is empty if the argument is absent.
+    /// The object of a `defaults`, `values` or `outputs` argument. It is empty if the argument is
+    /// absent.
     fn object(
         &mut self,
         attribute: Option<Attribute>,
@@ -306,7 +307,8 @@ impl Decoder<'_> {
         Some(Values { value, span: attribute.span, ..empty })
     }
 
-    /// Decodes `override_during`: true for `plan`, false for `apply`, and `None` if it is absent or invalid.
+    /// Decodes `override_during`: true for `plan`, false for `apply`, and `None` if it is absent or
+    /// invalid.
     fn override_during(&mut self, attribute: Option<Attribute>) -> Option<bool> {
         let attribute = attribute?;
         match attribute.expression.as_keyword() {

@@ -1,7 +1,7 @@
 //! Parses `*.tftest.hcl` and `*.tftest.json` files.
 //!
-//! [`load`] finds and reads them. [`UnderTest`] builds the configuration for one run: the file's providers replace the
-//! module's own, and overridden modules are reduced to their outputs.
+//! [`load`] finds and reads them. [`UnderTest`] builds the configuration for one run: the file's
+//! providers replace the module's own, and overridden modules are reduced to their outputs.
 
 mod address;
 mod decode;
@@ -55,8 +55,8 @@ pub struct Run {
     pub options: PlanOptions,
     /// The run's `variables` block.
     pub variables: IndexMap<Arc<str>, Expression>,
-    /// The `providers` argument, which passes providers of the test file to the module. If it is empty, the module gets
-    /// all that it needs.
+    /// The `providers` argument, which passes providers of the test file to the module. If it is
+    /// empty, the module gets all that it needs.
     pub providers: Vec<PassedProvider>,
     /// The `assert` blocks.
     pub asserts: Vec<CheckRule>,
@@ -94,8 +94,8 @@ impl TestFile {
         of_mocks.chain(self.overrides.iter_mut().chain(of_runs).map(|found| &mut found.values))
     }
 
-    /// The path under which the module manifest lists the modules of this file's runs: `test.tests.main` for
-    /// `tests/main.tftest.hcl`.
+    /// The path under which the module manifest lists the modules of this file's runs:
+    /// `test.tests.main` for `tests/main.tftest.hcl`.
     pub fn manifest_path(&self) -> ModulePath {
         let stem = self
             .name
@@ -131,7 +131,8 @@ pub struct Mock {
 pub struct Values {
     /// An object. Values are generated for computed attributes that it lacks.
     pub value: Value,
-    /// The expression for `value`, if it calls functions. It is evaluated when the file's runs start.
+    /// The expression for `value`, if it calls functions. It is evaluated when the file's runs
+    /// start.
     pub expression: Option<Expression>,
     /// Whether the values are already known while planning (`override_during = plan`).
     pub known_in_plan: bool,

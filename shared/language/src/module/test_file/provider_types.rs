@@ -1,5 +1,5 @@
-//! Checks that a provider name in a test file always means the same provider. The first run that uses the name decides
-//! which.
+//! Checks that a provider name in a test file always means the same provider. The first run that
+//! uses the name decides which.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -12,8 +12,8 @@ use crate::module::{LocalProviderConfig, Module};
 use crate::source::Span;
 
 impl TestFile {
-    /// Reports runs of the root module that would get one provider's configuration for another provider. `module_of`
-    /// returns the module that a run tests.
+    /// Reports runs of the root module that would get one provider's configuration for another
+    /// provider. `module_of` returns the module that a run tests.
     pub fn check_provider_types<'m>(&self, module_of: impl Fn(&Run) -> &'m Module) -> Diagnostics {
         let mut diagnostics = Diagnostics::new();
         let mut meanings: HashMap<&Arc<str>, ProviderAddress> = HashMap::new();
@@ -36,8 +36,8 @@ impl TestFile {
         diagnostics
     }
 
-    /// The providers that a run passes to its module, each as its name in the test file, its name in the module, and a
-    /// span for errors.
+    /// The providers that a run passes to its module, each as its name in the test file, its name
+    /// in the module, and a span for errors.
     fn providers_passed_to<'f>(
         &'f self,
         run: &'f Run,

@@ -70,9 +70,9 @@ impl<'a> UnderTest<'a> {
         self.providers.iter().map(|(local, provider)| (local, *provider))
     }
 
-    /// Builds the run's configuration. Provider arguments are replaced by their values, and overridden modules are
-    /// reduced to their outputs. `evaluate` evaluates an expression of the test file, and returns `None` after an
-    /// error.
+    /// Builds the run's configuration. Provider arguments are replaced by their values, and
+    /// overridden modules are reduced to their outputs. `evaluate` evaluates an expression of the
+    /// test file, and returns `None` after an error.
     pub fn configuration<'o>(
         &self,
         overrides: impl Iterator<Item = &'o Override>,
@@ -136,8 +136,8 @@ fn without(children: &Children, overridden: &[(ModulePath, &Override)]) -> Child
     children.iter().map(|(name, node)| (name.clone(), replaced(node))).collect()
 }
 
-/// A stub of a module that accepts the same variables and returns the override's outputs. Outputs that the override
-/// does not set are null.
+/// A stub of a module that accepts the same variables and returns the override's outputs. Outputs
+/// that the override does not set are null.
 fn outputs_only_stub(module: &Module, found: &Override) -> Module {
     let null = values::Value::dynamic_null();
     let output = |(name, output): (&Arc<str>, &Output)| {
@@ -167,8 +167,8 @@ fn outputs_only_stub(module: &Module, found: &Override) -> Module {
     }
 }
 
-/// Replaces the expressions of a body by their values. A JSON body is left unchanged, because its arguments may really
-/// be blocks.
+/// Replaces the expressions of a body by their values. A JSON body is left unchanged, because its
+/// arguments may really be blocks.
 fn evaluated(body: &Body, evaluate: &mut dyn FnMut(&Expression) -> Option<values::Value>) -> Body {
     if body.syntax == Syntax::Json {
         return body.clone();

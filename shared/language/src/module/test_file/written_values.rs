@@ -9,8 +9,8 @@ use crate::syntax::ast::{
     Expression, ExpressionKind, Literal, ObjectItem, ObjectKey, Template, TemplatePart, with_stack,
 };
 
-/// A literal expression for a value, located at `span`. Lists and sets become tuples, and maps become objects. Returns
-/// `None` if the value is not wholly known.
+/// A literal expression for a value, located at `span`. Lists and sets become tuples, and maps
+/// become objects. Returns `None` if the value is not wholly known.
 pub(in crate::module) fn written(value: &Value, span: Span) -> Option<Expression> {
     let kind = with_stack(|| kind(value, span))?;
     Some(Expression { kind, span })

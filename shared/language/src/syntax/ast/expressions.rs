@@ -78,7 +78,8 @@ impl Expression {
         }
     }
 
-    /// The text of a string literal in either syntax. A JSON string is returned even if it contains template sequences.
+    /// The text of a string literal in either syntax. A JSON string is returned even if it contains
+    /// template sequences.
     pub fn as_text(&self) -> Option<&Arc<str>> {
         match &self.kind {
             ExpressionKind::JsonString(string) => Some(&string.text),
@@ -94,7 +95,8 @@ impl Expression {
         }
     }
 
-    /// The word, if the expression is a single one: a name such as `string` or `all`, or `true`, `false` or `null`.
+    /// The word, if the expression is a single one: a name such as `string` or `all`, or `true`,
+    /// `false` or `null`.
     pub fn as_keyword(&self) -> Option<&str> {
         match &self.kind {
             ExpressionKind::ScopeTraversal(traversal) if traversal.steps.is_empty() => {
@@ -108,7 +110,8 @@ impl Expression {
         }
     }
 
-    /// The part of the expression that errors about its operation point to. HCL calls this the start range.
+    /// The part of the expression that errors about its operation point to. HCL calls this the
+    /// start range.
     pub fn start_span(&self) -> Span {
         with_stack(|| match &self.kind {
             ExpressionKind::Index(index) => index.open_span,

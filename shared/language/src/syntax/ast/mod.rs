@@ -1,11 +1,12 @@
 //! The abstract syntax tree.
 //!
-//! Diagnostics show these spans, so they match those of Terraform's parser: a template includes its quotes, and a
-//! binary operation runs from its left to its right operand. Expressions are cheap to clone, because children are
-//! shared.
+//! Diagnostics show these spans, so they match those of Terraform's parser: a template includes its
+//! quotes, and a binary operation runs from its left to its right operand. Expressions are cheap to
+//! clone, because children are shared.
 //!
-//! Trees may be deep. The parser allows [`MAX_NESTING`] levels, and chains of operators or indexes nest to the left
-//! without limit. Code that walks a tree recursively must therefore grow the stack with [`with_stack`].
+//! Trees may be deep. The parser allows [`MAX_NESTING`] levels, and chains of operators or indexes
+//! nest to the left without limit. Code that walks a tree recursively must therefore grow the stack
+//! with [`with_stack`].
 
 mod expressions;
 mod statements;

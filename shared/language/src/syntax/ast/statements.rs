@@ -11,7 +11,8 @@ use std::sync::Arc;
 /// [`interpreted`](crate::decode::interpreted) with a schema.
 #[derive(Debug)]
 pub struct Body {
-    /// The attributes in source order. The native parser keeps only the first of two with the same name.
+    /// The attributes in source order. The native parser keeps only the first of two with the same
+    /// name.
     pub attributes: Vec<Attribute>,
     /// The nested blocks in source order.
     pub blocks: Vec<Block>,
@@ -41,8 +42,8 @@ impl Body {
         Body { attributes, blocks, syntax, span, end_span, composition }
     }
 
-    /// Downgrades the error for an unexpected argument or block to a warning if the body is merged. Terraform ignores
-    /// them there, so working configurations contain them.
+    /// Downgrades the error for an unexpected argument or block to a warning if the body is merged.
+    /// Terraform ignores them there, so working configurations contain them.
     pub(crate) fn extraneous(&self, mut error: Diagnostic) -> Diagnostic {
         match self.composition {
             Composition::Written => error,
@@ -124,7 +125,8 @@ impl Block {
         }
     }
 
-    /// The span of the type and labels. In JSON they may be far apart, so it is the opening brace or bracket instead.
+    /// The span of the type and labels. In JSON they may be far apart, so it is the opening brace
+    /// or bracket instead.
     pub fn header_span(&self) -> Span {
         if self.body.syntax == Syntax::Json {
             return self.open_brace_span;

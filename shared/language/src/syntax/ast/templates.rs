@@ -4,7 +4,8 @@ use super::Expression;
 use crate::source::Span;
 use std::sync::Arc;
 
-/// Literal text, interpolations and directives. For a `<<-` heredoc, the common indentation has already been removed.
+/// Literal text, interpolations and directives. For a `<<-` heredoc, the common indentation has
+/// already been removed.
 #[derive(Clone, Debug)]
 pub struct Template {
     /// At least one part: the empty string is one empty literal. Adjacent literals are merged.

@@ -33,8 +33,8 @@ pub(crate) fn members(value: &Expression) -> impl Iterator<Item = Member<'_>> {
     })
 }
 
-/// The members of an object, or of all objects in an array. If their names are block labels, `label` says which, for
-/// error messages.
+/// The members of an object, or of all objects in an array. If their names are block labels,
+/// `label` says which, for error messages.
 fn deep_members<'v>(
     value: &'v Expression,
     label: Option<&str>,
@@ -85,7 +85,8 @@ fn attribute(member: Member<'_>) -> Option<Attribute> {
     })
 }
 
-/// Converts all members of an object to arguments. A duplicate name is an error, and the first is kept.
+/// Converts all members of an object to arguments. A duplicate name is an error, and the first is
+/// kept.
 pub(super) fn arguments_of(
     value: &Expression,
     sources: &Sources,
@@ -134,8 +135,8 @@ fn last_byte(span: Span) -> Span {
     Span { start: span.end.saturating_sub(1).max(span.start), ..span }
 }
 
-/// Converts a member to blocks whose type is the member's name. The value has one level of objects for each of
-/// `labels`, then an object or an array of objects.
+/// Converts a member to blocks whose type is the member's name. The value has one level of objects
+/// for each of `labels`, then an object or an array of objects.
 pub(crate) fn unpack(
     member: &Attribute,
     labels: &[&str],
@@ -205,7 +206,8 @@ impl Unpacking<'_> {
     }
 }
 
-/// The error for a member that is neither an argument nor a block type. `candidates` are the valid names.
+/// The error for a member that is neither an argument nor a block type. `candidates` are the valid
+/// names.
 pub(crate) fn extraneous_property<'c>(
     member: &Attribute,
     candidates: impl IntoIterator<Item = &'c str>,

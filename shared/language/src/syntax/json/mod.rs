@@ -1,8 +1,8 @@
 //! Parses the JSON syntax into the same trees as the native syntax.
 //!
-//! JSON does not distinguish arguments from nested blocks. All members of a body are therefore attributes whose
-//! [`Syntax`] is JSON, until a schema decides and [`unpack`] converts some to blocks. The meaning of a string also
-//! depends on its context: see [`JsonString`].
+//! JSON does not distinguish arguments from nested blocks. All members of a body are therefore
+//! attributes whose [`Syntax`] is JSON, until a schema decides and [`unpack`] converts some to
+//! blocks. The meaning of a string also depends on its context: see [`JsonString`].
 
 mod blocks;
 mod parser;
@@ -78,7 +78,8 @@ fn not_a_body(value: &Expression) -> Diagnostic {
     .at(value.start_span())
 }
 
-/// The depth limit of a file's outline. Anything deeper is shown under the path of its enclosing value.
+/// The depth limit of a file's outline. Anything deeper is shown under the path of its enclosing
+/// value.
 const OUTLINE_DEPTH: usize = 16;
 
 /// The objects and arrays of a file, outer ones first, by the path that leads to them.

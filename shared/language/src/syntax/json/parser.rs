@@ -323,8 +323,8 @@ fn is_number(text: &str) -> bool {
         && exponent.is_none_or(digits)
 }
 
-/// Decodes a string token, replacing invalid UTF-8 and unpaired surrogates. An error is the offset just after the first
-/// invalid byte.
+/// Decodes a string token, replacing invalid UTF-8 and unpaired surrogates. An error is the offset
+/// just after the first invalid byte.
 fn decode_string(token: &[u8]) -> Result<String, usize> {
     let mut bytes = Vec::with_capacity(token.len());
     let mut at = 1;

@@ -8,8 +8,9 @@ use super::super::parser::{parse_expression, parse_template, parse_traversal};
 use crate::diagnostics::Diagnostics;
 use crate::source::{Sources, Span};
 
-/// A string of the JSON syntax. It is a template if a value is expected, and literal text if a constant is expected. If
-/// a reference, keyword or type is expected, it contains one in the native syntax.
+/// A string of the JSON syntax. It is a template if a value is expected, and literal text if a
+/// constant is expected. If a reference, keyword or type is expected, it contains one in the native
+/// syntax.
 #[derive(Clone, Debug)]
 pub struct JsonString {
     /// The text, escapes resolved.

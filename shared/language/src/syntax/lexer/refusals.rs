@@ -31,7 +31,8 @@ impl Lexer<'_> {
         self.diagnostics.push(Diagnostic::error(summary, detail).at(span));
     }
 
-    /// Handles a byte outside strings and comments that starts no ASCII token: a non-ASCII identifier, or an error.
+    /// Handles a byte outside strings and comments that starts no ASCII token: a non-ASCII
+    /// identifier, or an error.
     pub(super) fn foreign(&mut self, first: u8, start: usize) -> Token {
         let end = start + 1;
         let bitwise = "Bitwise operators are not supported.";

@@ -318,7 +318,8 @@ impl Parser<'_> {
         }
     }
 
-    /// With `shared`, the text is interned. The first label is usually a type that many blocks have.
+    /// With `shared`, the text is interned. The first label is usually a type that many blocks
+    /// have.
     fn quoted_label(&mut self, shared: bool) -> Label {
         let open = self.peek();
         let (text, last) = self.quoted_string();
@@ -326,7 +327,8 @@ impl Parser<'_> {
         Label { text, span: self.span_between(open, last), quoted: true }
     }
 
-    /// Parses a quoted string in which template sequences are not allowed. Also returns its last token.
+    /// Parses a quoted string in which template sequences are not allowed. Also returns its last
+    /// token.
     pub(super) fn quoted_string(&mut self) -> (Arc<str>, Token) {
         let open = self.read();
         let summary = "Invalid string literal";

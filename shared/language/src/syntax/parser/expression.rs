@@ -73,8 +73,8 @@ impl Parser<'_> {
         Expression { kind: ExpressionKind::Conditional(Arc::new(conditional)), span }
     }
 
-    /// Parses operands joined by operators whose precedence is at least `loosest`. Operators of equal precedence
-    /// associate to the left.
+    /// Parses operands joined by operators whose precedence is at least `loosest`. Operators of
+    /// equal precedence associate to the left.
     fn binary(&mut self, loosest: u8) -> Expression {
         let (mut left, failed) = self.attempt(Self::operand);
         if failed {
@@ -524,7 +524,8 @@ impl Parser<'_> {
         }
     }
 
-    /// Parses `value in` or `key, value in`. An error is one of the given details, with the offending token.
+    /// Parses `value in` or `key, value in`. An error is one of the given details, with the
+    /// offending token.
     pub(super) fn for_variables(
         &mut self,
         no_name: &'static str,

@@ -49,7 +49,8 @@ impl Parser<'_> {
         }
     }
 
-    /// Parses `.0`, the legacy form of `[0]`. Two in a row are lexed as a decimal fraction, which is an error.
+    /// Parses `.0`, the legacy form of `[0]`. Two in a row are lexed as a decimal fraction, which
+    /// is an error.
     fn legacy_index(
         &mut self,
         dot: Token,
@@ -151,7 +152,8 @@ impl Parser<'_> {
         Expression { kind: ExpressionKind::Index(Arc::new(index)), span }
     }
 
-    /// Consumes a closing bracket. If something else comes first, it skips to the bracket and reports an error there.
+    /// Consumes a closing bracket. If something else comes first, it skips to the bracket and
+    /// reports an error there.
     fn close_bracket(&mut self, summary: &str, detail: &str) -> Token {
         let close = self.read();
         if close.kind == TokenKind::CloseBracket || self.recovering {
@@ -211,8 +213,8 @@ fn with_step(mut source: Expression, step: TraversalStep) -> Expression {
         _ => None,
     };
     if let Some(steps) = unshared {
-        // Double the capacity, starting at one. Most traversals are short, and `Vec`'s minimum capacity of four would
-        // waste most of their memory.
+        // Double the capacity, starting at one. Most traversals are short, and `Vec`'s minimum
+        // capacity of four would waste most of their memory.
         if steps.len() == steps.capacity() {
             steps.reserve_exact(steps.len().max(1));
         }

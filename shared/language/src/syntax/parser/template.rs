@@ -464,8 +464,8 @@ fn merge_literals(pieces: &mut Vec<Piece>) {
     });
 }
 
-/// Removes the common indentation of a `<<-` heredoc. Blank lines are ignored, and an interpolation at the start of a
-/// line counts as no indentation.
+/// Removes the common indentation of a `<<-` heredoc. Blank lines are ignored, and an interpolation
+/// at the start of a line counts as no indentation.
 fn flush(pieces: &mut [Piece]) {
     let mut smallest = usize::MAX;
     let mut indented: Vec<usize> = Vec::new();

@@ -21,7 +21,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 /// The length of a session in seconds: slightly longer than a Lambda invocation, because each
 /// invocation assumes the role again.
 const SESSION: i32 = 20 * 60;
-/// A session with fewer seconds left is renewed when it is next used. The AWS CLI asks for new credentials 15 minutes before they expire.
+/// A session with fewer seconds left is renewed when it is next used. The AWS CLI asks for new
+/// credentials 15 minutes before they expire.
 const RENEW_WITHIN: i64 = 16 * 60;
 
 /// A role cannot be assumed.
@@ -103,7 +104,8 @@ impl AssumedRole {
         renewed.last().unwrap_or(&self.first).clone()
     }
 
-    /// Returns a valid session, and renews it if it is about to expire. If STS fails, the old session is used while it lasts.
+    /// Returns a valid session, and renews it if it is about to expire. If STS fails, the old
+    /// session is used while it lasts.
     pub(crate) async fn session(&self) -> Result<Session, RoleError> {
         let latest = self.latest_session();
         let left = || latest.expires - self.request.clock.seconds();

@@ -6,9 +6,11 @@ use aws_config::profile::ProfileFileCredentialsProvider;
 use aws_config::provider_config::ProviderConfig;
 use aws_config::{BehaviorVersion, Region, SdkConfig};
 
-/// Finds the region and credentials as the AWS CLI does. `variable` reads the process's environment, most of which the SDK reads itself.
+/// Finds the region and credentials as the AWS CLI does. `variable` reads the process's
+/// environment, most of which the SDK reads itself.
 ///
-/// As in Terraform, a named `profile` takes precedence over keys in the environment, which may belong to another account.
+/// As in Terraform, a named `profile` takes precedence over keys in the environment, which may
+/// belong to another account.
 pub async fn load(
     variable: &(dyn Fn(&str) -> Option<String> + Sync),
     profile: Option<&str>,

@@ -1,8 +1,9 @@
 //! Serves AWS credentials on loopback: as a container does for the AWS SDKs, and as EC2's metadata
 //! server does for Google's libraries.
 //!
-//! Credentials in environment variables cannot be renewed, and STS limits a session that one role starts for another to an hour.
-//! A provider on the long runner can work for longer than that, so it fetches its credentials here whenever it needs new ones.
+//! Credentials in environment variables cannot be renewed, and STS limits a session that one role
+//! starts for another to an hour. A provider on the long runner can work for longer than that, so
+//! it fetches its credentials here whenever it needs new ones.
 
 use crate::StoreEnvironment;
 use crate::aws::assumed_role::AssumedRole;
@@ -26,7 +27,8 @@ const REQUEST_LIMIT: u64 = 16 << 10;
 const CONNECTION_TIMEOUT: Duration = Duration::from_secs(60);
 /// The pause after a failure to accept a connection, such as a lack of file descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
-/// The start of the metadata server's paths. Its clients cannot send a header, so the token follows.
+/// The start of the metadata server's paths. Its clients cannot send a header, so the token
+/// follows.
 const METADATA_PATH: &str = "/credentials/";
 /// The only role that the metadata server lists.
 const ROLE_NAME: &str = "estate";

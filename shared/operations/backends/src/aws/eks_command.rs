@@ -68,7 +68,8 @@ impl GetToken {
         }
     }
 
-    /// The `ExecCredential` as JSON, in the version that `KUBERNETES_EXEC_INFO` asks for. `now` is in seconds since the epoch.
+    /// The `ExecCredential` as JSON, in the version that `KUBERNETES_EXEC_INFO` asks for. `now` is
+    /// in seconds since the epoch.
     ///
     /// # Errors
     /// If there are no credentials or no region, or the role cannot be assumed.

@@ -1,4 +1,5 @@
-//! The AWS identity that an estate's variables select in a run. The SDK cannot find it, because it reads only the process's variables.
+//! The AWS identity that an estate's variables select in a run. The SDK cannot find it, because it
+//! reads only the process's variables.
 
 use crate::StoreEnvironment;
 use aws_config::SdkConfig;
@@ -22,7 +23,8 @@ const OTHER_SOURCES: [&str; 4] = [
 
 /// How an estate's identity differs from the process's. By default, it does not.
 ///
-/// Only a profile is followed. The other variables name files, programs and servers, and a commit's Terragrunt unit may set them.
+/// Only a profile is followed. The other variables name files, programs and servers, and a commit's
+/// Terragrunt unit may set them.
 #[derive(Default)]
 pub struct EstateIdentity {
     profile: Option<String>,
@@ -56,8 +58,8 @@ impl EstateIdentity {
         }
     }
 
-    /// Like [`StoreEnvironment::aws`]. If a variable cannot be followed, the credentials fail with its name, so that settings with keys
-    /// of their own still work.
+    /// Like [`StoreEnvironment::aws`]. If a variable cannot be followed, the credentials fail with
+    /// its name, so that settings with keys of their own still work.
     pub async fn aws(&self, process: &dyn StoreEnvironment, profile: Option<&str>) -> SdkConfig {
         let sdk = process.aws(profile.or(self.profile.as_deref())).await;
         let refused = self.of_profiles.or(self.other_source.filter(|_| profile.is_none()));

@@ -1,4 +1,5 @@
-//! AWS access other than record stores: the SDKs' configuration and connections, signed requests, assumed roles, EKS tokens and secrets.
+//! AWS access other than record stores: the SDKs' configuration and connections, signed requests,
+//! assumed roles, EKS tokens and secrets.
 
 pub mod assumed_role;
 pub mod configuration;

@@ -1,4 +1,5 @@
-//! Applies the retry policy to the requests of an SDK client whose own retries are disabled, and describes their failures.
+//! Applies the retry policy to the requests of an SDK client whose own retries are disabled, and
+//! describes their failures.
 
 use super::transport::Server;
 use aws_sdk_sts::error::{ProvideErrorMetadata, SdkError};
@@ -6,7 +7,8 @@ use retries::{ADVICE, Retries, Transient, causes};
 use std::error::Error;
 use std::fmt;
 
-/// A failed request. The message names its cause and server, but not the request, which contains its signature.
+/// A failed request. The message names its cause and server, but not the request, which contains
+/// its signature.
 #[derive(Debug)]
 pub struct SdkFailure {
     /// The status of the response, if one arrived.

@@ -1,7 +1,8 @@
-//! The connections of the AWS SDKs. They follow the same proxy settings as every other request, trust `AWS_CA_BUNDLE`, and name their
-//! server if they fail.
+//! The connections of the AWS SDKs. They follow the same proxy settings as every other request,
+//! trust `AWS_CA_BUNDLE`, and name their server if they fail.
 //!
-//! They do not go through `HttpsClient`, because that normalizes paths, and the key of an object may have the segments `.` and `..`.
+//! They do not go through `HttpsClient`, because that normalizes paths, and the key of an object
+//! may have the segments `.` and `..`.
 
 use aws_smithy_runtime_api::box_error::BoxError;
 use aws_smithy_runtime_api::client::connection::{CaptureSmithyConnection, ConnectionMetadata};
@@ -28,8 +29,8 @@ use std::time::Duration;
 use std::{fmt, io};
 
 const CA_BUNDLE: &str = "AWS_CA_BUNDLE";
-/// How long an idle connection may be reused. S3 soon closes it, which a frozen Lambda function does not notice. A pool of such
-/// connections could use up all attempts of a request.
+/// How long an idle connection may be reused. S3 soon closes it, which a frozen Lambda function
+/// does not notice. A pool of such connections could use up all attempts of a request.
 const IDLE_LIMIT: Duration = Duration::from_secs(5);
 
 /// An HTTP client for the AWS SDKs. Clones share their connections.
@@ -38,7 +39,8 @@ pub(crate) struct Transport(Arc<Shared>);
 
 struct Shared {
     proxies: Proxies,
-    /// The certificates to trust besides the system's, or why they cannot be read. That is reported only if a connection fails.
+    /// The certificates to trust besides the system's, or why they cannot be read. That is reported
+    /// only if a connection fails.
     bundle: Option<Result<RootCertStore, String>>,
     clients: Mutex<HashMap<Route, Client<Connector, SdkBody>>>,
 }
@@ -68,8 +70,9 @@ impl Transport {
         }))
     }
 
-    /// Like [`Transport::new`], or `None` if none of its variables is set. Callers with the same settings share the last transport,
-    /// because parsing a bundle takes longer than reading a state.
+    /// Like [`Transport::new`], or `None` if none of its variables is set. Callers with the same
+    /// settings share the last transport, because parsing a bundle takes longer than reading a
+    /// state.
     pub(crate) fn configured(variable: impl Fn(&str) -> Option<String>) -> Option<Transport> {
         static LAST: Mutex<Option<(Settings, Transport)>> = Mutex::new(None);
         let names = Proxies::VARIABLES.into_iter().chain([CA_BUNDLE]);

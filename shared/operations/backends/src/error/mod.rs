@@ -20,7 +20,8 @@ use engine_transaction::transaction::TransactionError;
 use language::diagnostics::Diagnostic;
 use records::contract::ContractError;
 
-/// An operation failed. Problems with a configuration or a provider are returned in the diagnostics of its outcome instead.
+/// An operation failed. Problems with a configuration or a provider are returned in the diagnostics
+/// of its outcome instead.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum RunError {
@@ -33,7 +34,8 @@ pub enum RunError {
     /// The store lacks a required setting.
     #[error(transparent)]
     Contract(#[from] ContractError),
-    /// A create in doubt, or a provider's result that was stored outside its record, cannot be adopted or dismissed.
+    /// A create in doubt, or a provider's result that was stored outside its record, cannot be
+    /// adopted or dismissed.
     #[error(transparent)]
     Adoption(#[from] AdoptionError),
     /// The requested edit is not valid for these records.
@@ -170,7 +172,8 @@ impl RunError {
 }
 
 /// Turns an error message into a sentence for a diagnostic's detail: capitalizes it and adds a full
-/// stop. A leading file name or address keeps its case. An indented last line is a command to copy or an item of a list, and stays as it is.
+/// stop. A leading file name or address keeps its case. An indented last line is a command to copy
+/// or an item of a list, and stays as it is.
 pub fn sentence(text: &str) -> String {
     let word = text.split_whitespace().next().unwrap_or_default();
     let word = word.trim_end_matches([',', ':', ';']);

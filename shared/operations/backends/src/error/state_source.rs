@@ -77,7 +77,8 @@ pub enum StateSourceError {
         /// The run's backend.
         configured: BackendLocation,
     },
-    /// The records cannot be copied to this backend, because its state is not the one that they were migrated from.
+    /// The records cannot be copied to this backend, because its state is not the one that they
+    /// were migrated from.
     #[error(
         "{place} holds another state than the one that these records replaced. Nothing was copied. To work on that state, run `{PLUMB} \
          init -reconfigure` with all of its -backend-config options"
@@ -133,7 +134,8 @@ pub enum StateSourceError {
         /// Whether a rename is ruled out.
         is_proven: bool,
     },
-    /// The estate has no records, but its store has some for its state under a name that is no longer declared.
+    /// The estate has no records, but its store has some for its state under a name that is no
+    /// longer declared.
     #[error(
         "this estate has no records, but those of the estate {former}, which is not in plumb.toml, seem to be its own. Planning without them could \
          create every resource twice, so nothing was changed.\n\nIf it was renamed, move the records with `{PLUMB} migrate-store -from={} \

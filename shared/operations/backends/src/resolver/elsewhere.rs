@@ -8,7 +8,8 @@ use engine_model::record_format::key::encode;
 use engine_transaction::estate::Estate;
 use project_settings::workspace::{estate_of, workspace_of};
 
-/// Records in a location that the settings no longer lead to. A plan that did not see them could create everything twice.
+/// Records in a location that the settings no longer lead to. A plan that did not see them could
+/// create everything twice.
 pub enum Elsewhere {
     /// `.plumb/` has records that may be this estate's.
     DefaultStore {
@@ -49,7 +50,8 @@ impl Resolver {
         }
     }
 
-    /// The estate's records in the `.plumb/` next to `plumb.toml`, where `plumb setup` puts them, if it now has another store.
+    /// The estate's records in the `.plumb/` next to `plumb.toml`, where `plumb setup` puts them,
+    /// if it now has another store.
     async fn in_repository(&self, resolution: &Resolution) -> Result<Option<Elsewhere>, RunError> {
         let Resolution { module, location } = resolution;
         let path = module.root.join(DEFAULT_STORE);
@@ -66,7 +68,8 @@ impl Resolver {
         }))
     }
 
-    /// The records next to Terraform's state, if the project sets another store and this identity may read them.
+    /// The records next to Terraform's state, if the project sets another store and this identity
+    /// may read them.
     async fn next_to_state(&self, resolution: &Resolution) -> Result<Option<Elsewhere>, RunError> {
         let module = &resolution.module;
         let Some(location) = module.next_to_state()?.filter(|_| module.names_store) else {
@@ -85,8 +88,8 @@ impl Resolver {
         let former = module.default_store();
         let mut estates = estates_in(&former);
         if location.is_next_to_state() {
-            // `.plumb/` was already searched under this estate's current name. Its records could still be there under a former name, so keep
-            // only the names that no estate uses now.
+            // `.plumb/` was already searched under this estate's current name. Its records could
+            // still be there under a former name, so keep only the names that no estate uses now.
             let names = module.project.estates.keys().map(String::as_str);
             let names: Vec<String> = names.chain([module.estate.as_str()]).map(encode).collect();
             estates.retain(|estate| !names.iter().any(|name| estate_of(estate) == name));

@@ -112,15 +112,16 @@ impl Entry {
                 .is_none_or(|it| it.0.is_empty() || module.backend.location().may_be(it))
     }
 
-    /// Whether it recorded this backend. Relative paths of the `local` backend start at `directory`.
+    /// Whether it recorded this backend. Relative paths of the `local` backend start at
+    /// `directory`.
     pub(super) fn stands_for(
         &self,
         backend: &BackendSettings,
         workspace: &str,
         directory: &Path,
     ) -> bool {
-        // Compare the states' normalized IDs, because a `terraform_remote_state` block may give a workspace's full key or name instead
-        // of setting `workspace`.
+        // Compare the states' normalized IDs, because a `terraform_remote_state` block may give a
+        // workspace's full key or name instead of setting `workspace`.
         if let Some(wanted) = backend.state_id(workspace) {
             let Some(recorded) = &self.summary.backend else { return false };
             if backend.is_on_other_host(recorded) {
@@ -145,7 +146,8 @@ impl Entry {
                 .directory
                 .as_ref()
                 .is_some_and(|it| normalize(&it.join(own)) == normalize(&directory.join(wanted))),
-            // A location that has only the backend's type, and no other setting, does not identify a state.
+            // A location that has only the backend's type, and no other setting, does not identify
+            // a state.
             _ => {
                 let wanted = backend.location();
                 backend.kind != BackendSettings::LOCAL

@@ -28,7 +28,8 @@ pub struct KnownEstates {
     pub random: Arc<dyn Random>,
 }
 
-/// Collects the project's estates whose outputs were requested, including estates that have no state yet. Clones share one set.
+/// Collects the project's estates whose outputs were requested, including estates that have no
+/// state yet. Clones share one set.
 #[derive(Clone, Debug, Default)]
 pub struct EstatesRead {
     names: Arc<Mutex<BTreeSet<EstateName>>>,

@@ -23,8 +23,8 @@ pub type OpenedEstate = (Estate, Option<ContractTerms>);
 pub struct Location {
     store: Store,
     name: EstateName,
-    /// The backend whose state the records must have been migrated from. A store next to a state needs none, because its location
-    /// identifies the backend.
+    /// The backend whose state the records must have been migrated from. A store next to a state
+    /// needs none, because its location identifies the backend.
     stands_for: Option<BackendLocation>,
     /// The owner of records that are created here.
     owner: Owner,
@@ -50,7 +50,8 @@ impl Location {
         Location { store, name, stands_for: None, owner: Owner::default() }
     }
 
-    /// An estate in a project's store, whose paths are relative to `root`. `default` is the directory if it sets none.
+    /// An estate in a project's store, whose paths are relative to `root`. `default` is the
+    /// directory if it sets none.
     pub fn in_project(
         project: Arc<Project>,
         root: PathBuf,
@@ -142,8 +143,8 @@ impl Location {
         }
     }
 
-    /// Identifies the store. A directory is relative to `base` if it is inside it. Working directories save this text, so its
-    /// form must not change.
+    /// Identifies the store. A directory is relative to `base` if it is inside it. Working
+    /// directories save this text, so its form must not change.
     pub fn describe(&self, base: &Path) -> String {
         let directory = || {
             let path = normalize(&self.directory().unwrap_or_default());

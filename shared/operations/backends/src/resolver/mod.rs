@@ -73,7 +73,8 @@ pub struct Resolution {
 }
 
 impl Resolution {
-    /// Whether the backend is shared, but the records are in this checkout's `.plumb/` because nothing chose another store.
+    /// Whether the backend is shared, but the records are in this checkout's `.plumb/` because
+    /// nothing chose another store.
     pub fn is_private(&self) -> bool {
         self.module.backend.kind != BackendSettings::LOCAL
             && !self.module.names_store
@@ -108,7 +109,8 @@ impl Resolver {
         Resolver { wrapper: Some(wrapper), ..self }
     }
 
-    /// Picks the configured location, except that an estate with records in `.plumb/` keeps them there.
+    /// Picks the configured location, except that an estate with records in `.plumb/` keeps them
+    /// there.
     ///
     /// # Errors
     /// If `.plumb/` cannot be read.
@@ -127,8 +129,8 @@ impl Resolver {
         configured: &Location,
     ) -> Result<bool, RunError> {
         if let Some(own) = self.origin(&module.in_project()?).await? {
-            // If the records moved to a store other than the configured one, keep using `.plumb/`. Opening the estate then fails with an
-            // error that names the store they moved to.
+            // If the records moved to a store other than the configured one, keep using `.plumb/`.
+            // Opening the estate then fails with an error that names the store they moved to.
             return Ok(!own.moved || self.origin(configured).await?.is_none());
         }
         // A new workspace joins the estate's other workspaces.
@@ -142,7 +144,8 @@ impl Resolver {
         })
     }
 
-    /// Reads the lineage of the estate at a location, and which Terraform state it replaced. `None` if the estate does not exist there.
+    /// Reads the lineage of the estate at a location, and which Terraform state it replaced. `None`
+    /// if the estate does not exist there.
     ///
     /// # Errors
     /// If the store cannot be read.

@@ -1,7 +1,8 @@
-//! Gives each state one estate. Two estates with one state would replace or duplicate each other's objects.
+//! Gives each state one estate. Two estates with one state would replace or duplicate each other's
+//! objects.
 //!
-//! Records name their owner. Another estate is refused for as long as that owner exists, and takes the records over once it is gone:
-//! that is a rename.
+//! Records name their owner. Another estate is refused for as long as that owner exists, and takes
+//! the records over once it is gone: that is a rename.
 
 use super::readers::DEFAULT_FILE;
 use super::root_module::{has_module, has_root_module, is_unit};
@@ -43,8 +44,9 @@ pub enum Ownership {
 }
 
 impl Resolution {
-    /// Whether no other estate leads to the records, because the store keeps them under the estate's name. A `plumb.toml` below the top
-    /// of the repository does not ensure that: it may have been copied along with its directory.
+    /// Whether no other estate leads to the records, because the store keeps them under the
+    /// estate's name. A `plumb.toml` below the top of the repository does not ensure that: it may
+    /// have been copied along with its directory.
     fn is_exclusive(&self) -> bool {
         let RootModule { root, repository, .. } = &self.module;
         repository.as_ref().is_none_or(|top| top == root)
@@ -157,7 +159,8 @@ impl RootModule {
         exists.then(|| format!("the estate in {relative:?}"))
     }
 
-    /// Whether a directory that is not listed can lead to any records. One that has become a module cannot.
+    /// Whether a directory that is not listed can lead to any records. One that has become a module
+    /// cannot.
     fn may_have_records(&self, directory: &Path) -> bool {
         let has_backend = || {
             let (root, diagnostics) = self.parse(directory);
@@ -178,8 +181,8 @@ impl RootModule {
             })
     }
 
-    /// Whether the backend names no state, and the default state file was migrated to another estate of this directory. That file is
-    /// then not this estate's state.
+    /// Whether the backend names no state, and the default state file was migrated to another
+    /// estate of this directory. That file is then not this estate's state.
     pub(super) fn has_lost_default_file(&self, files: &dyn FileSystem) -> bool {
         let is_shared =
             || self.table().is_some_and(|it| self.project.shares_directory(&it.directory));

@@ -245,7 +245,8 @@ impl Owners {
         for (entry, origin) in missing.iter().zip(origins) {
             let summary = match origin {
                 Header::Present(origin) => Summary::of(&origin),
-                // A folder without a header only lists workspaces. Its entry saves reading it again.
+                // A folder without a header only lists workspaces. Its entry saves reading it
+                // again.
                 Header::Absent if folders.is_some() => Summary::default(),
                 Header::Absent if self.is_closed(entry.name.as_str()) => Summary::default(),
                 Header::Absent | Header::Unreadable => continue,

@@ -1,4 +1,5 @@
-//! Finds the estate that a Terraform state was migrated to, for a reader that knows only the state's backend.
+//! Finds the estate that a Terraform state was migrated to, for a reader that knows only the
+//! state's backend.
 
 mod admission;
 
@@ -65,8 +66,8 @@ impl Owners {
         Ok(found)
     }
 
-    /// For the `local` backend: the records next to the file, the estate in the file's folder, or the project's estate that
-    /// recorded this path or that the file points to.
+    /// For the `local` backend: the records next to the file, the estate in the file's folder, or
+    /// the project's estate that recorded this path or that the file points to.
     pub(crate) async fn of_file(&self, wanted: &Wanted<'_>) -> Result<Option<Estate>, Failure> {
         let known = &self.known;
         let resolver = Resolver::new(
@@ -149,7 +150,8 @@ impl Owners {
         Ok(Some(found.estate))
     }
 
-    /// The estate in the folder of `path`, if the file has the default name or the estate's lineage.
+    /// The estate in the folder of `path`, if the file has the default name or the estate's
+    /// lineage.
     async fn in_folder(
         &self,
         resolver: &Resolver,
@@ -169,8 +171,8 @@ impl Owners {
         let name = match project.select(EstateSelection { directory: relative, name: None }) {
             Ok(estate) => WorkspaceName::new(wanted.workspace)?.estate(&estate.name, &project)?,
             Err(ProjectError::NoEstate { .. }) => return Ok(None),
-            // Several estates share the directory, one for each environment. Each has its own workspace or state file, which identifies
-            // it.
+            // Several estates share the directory, one for each environment. Each has its own
+            // workspace or state file, which identifies it.
             Err(error @ ProjectError::Ambiguous { .. }) if is_own => {
                 return match self.environment_in(&directory, wanted).await? {
                     None if wanted.file.is_none() => Err(error.into()),
@@ -204,8 +206,8 @@ impl Owners {
         Ok((!is_new).then_some(estate))
     }
 
-    /// Finds the estate that the requested Terraform state was migrated to, if several estates share `directory`. Matches by backend,
-    /// then by workspace.
+    /// Finds the estate that the requested Terraform state was migrated to, if several estates
+    /// share `directory`. Matches by backend, then by workspace.
     async fn environment_in(
         &self,
         directory: &Path,

@@ -79,8 +79,8 @@ pub struct Registration<'a> {
 }
 
 impl<'a> Registration<'a> {
-    /// Records the owner, leaves the pointer if the state is absent or empty, and updates the index.
-    /// An estate that was only initialized gets no repository and no pointer.
+    /// Records the owner, leaves the pointer if the state is absent or empty, and updates the
+    /// index. An estate that was only initialized gets no repository and no pointer.
     ///
     /// # Errors
     /// If the header cannot be written, another repository or other records came first, or
@@ -117,7 +117,8 @@ impl<'a> Registration<'a> {
                 header = estate.read_header().await?.unwrap_or(header);
             }
             if !lookup.resolution.location.is_next_to_state() {
-                // Readers complete the index themselves, and this identity may have only its estate.
+                // Readers complete the index themselves, and this identity may have only its
+                // estate.
                 let _ = lookup.caller.owners().record(estate.name(), &header.origin()).await;
             }
             Ok(missing)

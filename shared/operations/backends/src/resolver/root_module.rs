@@ -32,7 +32,8 @@ pub struct RootModule {
     pub backend: BackendSettings,
     /// The working directory.
     pub directory: PathBuf,
-    /// The directory in the repository: the unit under Terragrunt, and otherwise the working directory.
+    /// The directory in the repository: the unit under Terragrunt, and otherwise the working
+    /// directory.
     pub checkout: PathBuf,
     /// The top of the repository, if it is known.
     pub repository: Option<PathBuf>,
@@ -55,7 +56,8 @@ impl RootModule {
         Ok(self.workspace.estate(&self.estate, &self.project)?)
     }
 
-    /// The estate's table in `plumb.toml`. An unlisted directory has none, even if an estate there has its name, `default`.
+    /// The estate's table in `plumb.toml`. An unlisted directory has none, even if an estate there
+    /// has its name, `default`.
     pub fn table(&self) -> Option<&EstateTable> {
         let table = self.project.estates.get(self.estate.as_str())?;
         let directory = normalize(&self.root.join(&table.directory));
@@ -111,8 +113,8 @@ impl RootModule {
         Ok(location.standing_for(self.backend.location()).owned_by(self.owner()?))
     }
 
-    /// The location for the estate's records next to Terraform's state: the state's path or key plus
-    /// `.plumb`. `None` if the backend offers no such location.
+    /// The location for the estate's records next to Terraform's state: the state's path or key
+    /// plus `.plumb`. `None` if the backend offers no such location.
     ///
     /// # Errors
     /// As [`RootModule::name`].
@@ -127,8 +129,8 @@ impl RootModule {
         location.map(|location| Ok(location.owned_by(self.owner()?))).transpose()
     }
 
-    /// The store at `s3://BUCKET/KEY.plumb`, reached with the settings of this module's `s3` backend if it has one. `None` if `url`
-    /// has another form.
+    /// The store at `s3://BUCKET/KEY.plumb`, reached with the settings of this module's `s3`
+    /// backend if it has one. `None` if `url` has another form.
     ///
     /// # Errors
     /// As [`Location::next_to_object`].

@@ -161,7 +161,8 @@ impl<'a> Lookup<'a> {
         if !intent.searches() || facts.is_initialized && !has_state {
             return Ok(None);
         }
-        // A migration does not start from nothing, so records that only may be its own do not stop it.
+        // A migration does not start from nothing, so records that only may be its own do not stop
+        // it.
         let guesses = intent != Intent::Migrate && !facts.is_initialized;
         let mut elsewhere =
             self.resolver.in_default_store(self.resolution).await.filter(|_| guesses);
@@ -240,7 +241,8 @@ impl<'a> Lookup<'a> {
             return Ok(());
         };
         let differs = |(name, value)| recorded.0.get(name).is_some_and(|old| old != value);
-        // If the migration did not mark the state, the recorded settings may be incomplete: the state may have been migrated from a file.
+        // If the migration did not mark the state, the recorded settings may be incomplete: the
+        // state may have been migrated from a file.
         let has_moved = origin.handover.is_some()
             && module.backend.names_other_state(&recorded, module.workspace.as_str());
         if !(has_moved || configured.0.iter().any(differs)) || terraform.leads_to(origin).await {

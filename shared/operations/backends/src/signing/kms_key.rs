@@ -76,7 +76,8 @@ impl KmsKey {
 #[error(transparent)]
 struct Transient(Box<dyn StdError + Send + Sync>);
 
-/// Whether KMS failed, throttled the request or did not respond, so that the same request may succeed later.
+/// Whether KMS failed, throttled the request or did not respond, so that the same request may
+/// succeed later.
 pub fn is_transient(error: &SigningError) -> bool {
     error.source.as_ref().is_some_and(|source| source.is::<Transient>())
 }

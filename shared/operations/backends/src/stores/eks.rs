@@ -14,11 +14,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::Mutex;
 
-/// How long a token is used. It is valid for 15 minutes, but only as long as the credentials that signed it.
+/// How long a token is used. It is valid for 15 minutes, but only as long as the credentials that
+/// signed it.
 const TOKEN_REUSE: Duration = Duration::from_secs(60);
 
-/// Looks up the cluster's endpoint and creates a client. The client renews its token, because a step that runs on CodeBuild can outlast
-/// one token.
+/// Looks up the cluster's endpoint and creates a client. The client renews its token, because a
+/// step that runs on CodeBuild can outlast one token.
 pub(super) async fn connect(
     sdk: &SdkConfig,
     region: &str,
@@ -56,7 +57,8 @@ struct EksTokens {
 impl TokenSource for EksTokens {
     async fn token(&self) -> String {
         let mut latest = self.latest.lock().await;
-        // If signing fails, the old token is probably still valid, and the next request tries again.
+        // If signing fails, the old token is probably still valid, and the next request tries
+        // again.
         if latest.1.elapsed() > TOKEN_REUSE
             && let Ok(token) = token(&self.sdk, &self.region, &self.cluster).await
         {

@@ -107,7 +107,8 @@ pub struct StoreDirectories<'a> {
 }
 
 impl Stores {
-    /// Opens the stores next to a workspace's state in the bucket of an `s3` backend. Sends no request.
+    /// Opens the stores next to a workspace's state in the bucket of an `s3` backend. Sends no
+    /// request.
     ///
     /// # Errors
     /// If the state's key is too long, or `allow_insecure` names no setting of a bucket.
@@ -211,7 +212,8 @@ impl Stores {
     }
 }
 
-/// Connects to the bucket that `table` names. `part` is the folder below the table's prefix, such as `records`.
+/// Connects to the bucket that `table` names. `part` is the folder below the table's prefix, such
+/// as `records`.
 pub async fn connect(
     table: &S3Table,
     part: &str,
@@ -239,7 +241,8 @@ pub fn prefix_of(table: &S3Table, part: &str) -> String {
     }
 }
 
-/// The requirements that a Kubernetes store must meet. Their check also queries the cluster's cloud API if there are credentials for it.
+/// The requirements that a Kubernetes store must meet. Their check also queries the cluster's cloud
+/// API if there are credentials for it.
 async fn cluster_contract(
     table: &KubernetesTable,
     cluster: &Cluster,

@@ -35,7 +35,8 @@ impl Server {
     }
 }
 
-/// A type of Terraform backend. It holds no data: each call gets the settings, and connects with them.
+/// A type of Terraform backend. It holds no data: each call gets the settings, and connects with
+/// them.
 #[async_trait]
 pub(super) trait Backend: Sync {
     /// The settings without which the backend names no state.
@@ -63,12 +64,14 @@ pub(super) trait Backend: Sync {
         true
     }
 
-    /// Whether Terraform can reach its states with credentials or settings that Plumbline does not support.
+    /// Whether Terraform can reach its states with credentials or settings that Plumbline does not
+    /// support.
     fn has_unsupported_access(&self) -> bool {
         false
     }
 
-    /// Reads a workspace's state. It must fail if it can tell that the read was denied, or that the state's container is missing.
+    /// Reads a workspace's state. It must fail if it can tell that the read was denied, or that the
+    /// state's container is missing.
     async fn read(
         &self,
         reader: &BackendReader,
@@ -76,7 +79,8 @@ pub(super) trait Backend: Sync {
         workspace: &str,
     ) -> Result<BackendState, BackendError>;
 
-    /// Confirms that a state that [`Backend::read`] did not find does not exist, rather than being hidden or looked for in the wrong place.
+    /// Confirms that a state that [`Backend::read`] did not find does not exist, rather than being
+    /// hidden or looked for in the wrong place.
     async fn confirm_absence(
         &self,
         reader: &BackendReader,

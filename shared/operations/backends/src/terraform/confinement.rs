@@ -21,8 +21,9 @@ impl Access {
         settings.string(name).is_some_and(|value| self.confined_files(name, value).is_some())
     }
 
-    /// Keeps the deployment's credentials from a host that a commit chose. Fails if the setting `endpoint` comes from the commit, unless
-    /// the credential in use (the first of `credentials` that is set) also does.
+    /// Keeps the deployment's credentials from a host that a commit chose. Fails if the setting
+    /// `endpoint` comes from the commit, unless the credential in use (the first of `credentials`
+    /// that is set) also does.
     pub(super) fn guard_credentials(
         &self,
         settings: &BackendSettings,
@@ -39,8 +40,8 @@ impl Access {
         Err(settings.wrong(endpoint, problem))
     }
 
-    /// Like [`Access::guard_credentials`], but if the state will be written, an `endpoint` that comes from the commit is always refused,
-    /// whichever credentials are used.
+    /// Like [`Access::guard_credentials`], but if the state will be written, an `endpoint` that
+    /// comes from the commit is always refused, whichever credentials are used.
     pub(super) fn guard_endpoint(
         &self,
         settings: &BackendSettings,
@@ -56,8 +57,8 @@ impl Access {
 }
 
 impl BackendReader {
-    /// The reader for a `terraform_remote_state`. In a run, an `http` address gets the estate's `TF_HTTP_*` credentials only if it
-    /// is on a server that the deployment names.
+    /// The reader for a `terraform_remote_state`. In a run, an `http` address gets the estate's
+    /// `TF_HTTP_*` credentials only if it is on a server that the deployment names.
     pub(crate) fn for_remote_state(&self, settings: &BackendSettings) -> BackendReader {
         let environment = self.environment.as_ref();
         let address = settings.string("address").filter(|_| settings.kind == "http");

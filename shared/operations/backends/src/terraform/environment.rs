@@ -23,8 +23,9 @@ pub struct BackendEnvironment {
     pub confinement: Option<Confinement>,
 }
 
-/// The limits on backend settings in a hosted run. A setting counts as coming from the untrusted commit, unless the deployment has the
-/// same value in `backend_config` or in an environment variable.
+/// The limits on backend settings in a hosted run. A setting counts as coming from the untrusted
+/// commit, unless the deployment has the same value in `backend_config` or in an environment
+/// variable.
 #[derive(Clone)]
 pub struct Confinement {
     /// The files that a commit may name.

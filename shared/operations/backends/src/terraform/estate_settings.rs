@@ -7,8 +7,8 @@ use language::syntax::{parse_body, parse_json_body};
 use project_settings::{EstateTable, ProjectError};
 use std::path::Path;
 
-/// The settings that complete a backend block. `kind` is the block's type, or `None` if the root module has no block. Paths in
-/// `files` are relative to the estate's directory.
+/// The settings that complete a backend block. `kind` is the block's type, or `None` if the root
+/// module has no block. Paths in `files` are relative to the estate's directory.
 ///
 /// # Errors
 /// If a file is unreadable or invalid, or there are settings and no block.

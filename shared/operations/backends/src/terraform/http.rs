@@ -23,7 +23,8 @@ use url::Url;
 
 const USED: [&str; 8] =
     ["address", "username", "password", "headers", SKIP, AUTHORITY, CERTIFICATE, KEY];
-/// Settings for writing and locking, which reading does not use, and for retries, which have one policy.
+/// Settings for writing and locking, which reading does not use, and for retries, which have one
+/// policy.
 const IGNORED: [&str; 8] = [
     "update_method",
     "lock_address",
@@ -36,7 +37,8 @@ const IGNORED: [&str; 8] = [
 ];
 /// The maximum size of a state, in bytes.
 const MOST: u64 = 1 << 30;
-/// GitLab's message if the project is visible and lacks the state. A hidden project has "404 Project Not Found".
+/// GitLab's message if the project is visible and lacks the state. A hidden project has "404
+/// Project Not Found".
 const NO_GITLAB_STATE: &str = "404 Not found";
 
 pub(super) struct Http;
@@ -57,8 +59,9 @@ impl Backend for Http {
         read(&settings, workspace, &Client::new(reader, &settings)?).await
     }
 
-    /// Servers also return 404 for what they hide, as GitLab does for a project that the token may not see. So a 404 counts only if it is
-    /// not an error page, or is GitLab's response for a missing state.
+    /// Servers also return 404 for what they hide, as GitLab does for a project that the token may
+    /// not see. So a 404 counts only if it is not an error page, or is GitLab's response for a
+    /// missing state.
     async fn confirm_absence(
         &self,
         reader: &BackendReader,
@@ -278,8 +281,8 @@ impl StateBackend for HttpState {
     }
 
     async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, BackendError> {
-        // The protocol has no conditional write. Reading again just before the write makes it less likely to
-        // overwrite another writer's state if there is no lock.
+        // The protocol has no conditional write. Reading again just before the write makes it less
+        // likely to overwrite another writer's state if there is no lock.
         if self.read().await?.map(|it| it.content) != over.map(|it| it.content) {
             return Ok(false);
         }

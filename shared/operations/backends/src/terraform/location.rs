@@ -30,21 +30,23 @@ const NAMES: [&str; 14] = [
 /// Identifying settings that are URLs or connection strings. They may contain a secret anywhere, so
 /// only a digest is kept.
 const ADDRESSES: [&str; 2] = ["address", "conn_str"];
-/// The setting that names the host of HCP Terraform. It is not among [`NAMES`], because estates that have not
-/// recorded it would then be refused.
+/// The setting that names the host of HCP Terraform. It is not among [`NAMES`], because estates
+/// that have not recorded it would then be refused.
 const HOSTNAME: &str = "hostname";
 /// A parameter of an address is treated as a credential if its name contains one of these.
 const CREDENTIALS: [&str; 5] = ["password", "secret", "sig", "token", "user"];
 
 impl BackendSettings {
-    /// The value of `terraform.workspace`. If a `cloud` block names a workspace, that name replaces `default`.
+    /// The value of `terraform.workspace`. If a `cloud` block names a workspace, that name replaces
+    /// `default`.
     pub fn workspace_value(&self, selected: &str) -> String {
         let named = self.location().0.remove("workspaces.name").filter(|_| self.kind == "cloud");
         named.filter(|_| selected == DEFAULT_WORKSPACE).unwrap_or_else(|| selected.to_owned())
     }
 
-    /// Names a workspace's state in the same way for all settings that lead to it, such as a `cloud` block and a `remote` backend.
-    /// `None` if settings are missing, or the backend has no such name.
+    /// Names a workspace's state in the same way for all settings that lead to it, such as a
+    /// `cloud` block and a `remote` backend. `None` if settings are missing, or the backend has no
+    /// such name.
     pub fn state_id(&self, workspace: &str) -> Option<String> {
         backend_of(&self.kind)?.state_id(self, workspace)
     }
@@ -54,7 +56,8 @@ impl BackendSettings {
         backend_of(&self.kind).map_or(Server::Usual, |backend| backend.server(self, directory))
     }
 
-    /// A digest that is equal for settings that lead to one state in the same environment. `None` if settings are missing.
+    /// A digest that is equal for settings that lead to one state in the same environment. `None`
+    /// if settings are missing.
     pub fn state_digest(&self, workspace: &WorkspaceName, directory: &Path) -> Option<String> {
         let location = self.location();
         let name = if self.kind == BackendSettings::LOCAL {
@@ -86,7 +89,8 @@ impl BackendSettings {
         backend
     }
 
-    /// Whether the settings are known to name another state than the recorded ones, even if they only add or omit a setting.
+    /// Whether the settings are known to name another state than the recorded ones, even if they
+    /// only add or omit a setting.
     pub(crate) fn names_other_state(&self, recorded: &BackendLocation, workspace: &str) -> bool {
         let ids = self.state_id(workspace).zip(Self::of_location(recorded).state_id(workspace));
         self.is_on_other_host(recorded)
@@ -119,7 +123,8 @@ impl BackendSettings {
         backend_of(&self.kind).is_some_and(|backend| backend.has_workspaces())
     }
 
-    /// Adds the settings that an estate has recorded for the same type of backend, and that are missing here.
+    /// Adds the settings that an estate has recorded for the same type of backend, and that are
+    /// missing here.
     pub fn complete_from(&mut self, recorded: &BackendLocation) {
         let recorded = BackendSettings::of_location(recorded);
         for (name, value) in recorded.settings.into_iter().filter(|_| recorded.kind == self.kind) {
@@ -150,7 +155,8 @@ impl BackendSettings {
 }
 
 impl BackendReader {
-    /// The location for an estate to record. For HCP Terraform it adds the host, and the organization from the environment.
+    /// The location for an estate to record. For HCP Terraform it adds the host, and the
+    /// organization from the environment.
     pub fn full_location(&self, settings: &BackendSettings) -> BackendLocation {
         let mut location = settings.location();
         if settings.is_hcp() {

@@ -167,8 +167,8 @@ impl BackendError {
         if is_transient { BackendError::Unavailable(Box::new(self)) } else { self }
     }
 
-    /// Whether the wrong workspace may be the cause. HCP Terraform returns an error for a missing one, and so does S3 if only some keys
-    /// may be listed.
+    /// Whether the wrong workspace may be the cause. HCP Terraform returns an error for a missing
+    /// one, and so does S3 if only some keys may be listed.
     pub fn may_mean_no_workspace(&self) -> bool {
         matches!(
             self,
@@ -246,7 +246,8 @@ impl BackendReader {
         backend.confirm_absence(&reader, settings).await.map_err(|error| watch.classify(error))
     }
 
-    /// Whether only Terraform can read a workspace's state. A denied or failed request does not count, because it can be repeated.
+    /// Whether only Terraform can read a workspace's state. A denied or failed request does not
+    /// count, because it can be repeated.
     pub async fn cannot_reach(&self, settings: &BackendSettings, workspace: &str) -> bool {
         let Some(backend) = backend_of(&settings.kind) else { return true };
         backend.has_unsupported_access()
@@ -256,7 +257,8 @@ impl BackendReader {
             )
     }
 
-    /// The workspaces that have a state. Empty if the backend has no workspaces, lacks its settings, or is not supported.
+    /// The workspaces that have a state. Empty if the backend has no workspaces, lacks its
+    /// settings, or is not supported.
     ///
     /// # Errors
     /// If the backend cannot be listed.

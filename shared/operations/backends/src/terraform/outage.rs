@@ -1,4 +1,5 @@
-//! Tells an outage of a backend from its other failures, so that a message advises only trying again.
+//! Tells an outage of a backend from its other failures, so that a message advises only trying
+//! again.
 
 use super::{BackendError, BackendReader};
 use async_trait::async_trait;

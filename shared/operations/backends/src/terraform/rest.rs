@@ -1,4 +1,5 @@
-//! Requests to the HTTP APIs of backends and of their identity providers. An error is a message without secrets.
+//! Requests to the HTTP APIs of backends and of their identity providers. An error is a message
+//! without secrets.
 
 use super::environment::Access;
 use bytes::Bytes;

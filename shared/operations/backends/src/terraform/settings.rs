@@ -10,7 +10,8 @@ use serde_json::{Map, Value as Json};
 use values::Value;
 use values::json::{JsonError, to_json};
 
-/// The backend, setting and environment variable of each setting that Terraform takes from the environment if it is not configured.
+/// The backend, setting and environment variable of each setting that Terraform takes from the
+/// environment if it is not configured.
 pub(super) const VARIABLES: [(&str, &str, &str); 13] = [
     ("cloud", "hostname", "TF_CLOUD_HOSTNAME"),
     ("http", "address", "TF_HTTP_ADDRESS"),
@@ -151,7 +152,8 @@ impl BackendSettings {
         self
     }
 
-    /// Gives each setting that is not configured the value of the first of its variables that is set.
+    /// Gives each setting that is not configured the value of the first of its variables that is
+    /// set.
     pub(super) fn completed(
         &self,
         variables: &[(&str, &[&str])],

@@ -35,7 +35,8 @@ pub trait StateBackend: Send + Sync {
     async fn verify(&self, _content: &[u8]) -> Result<(), BackendError> {
         Ok(())
     }
-    /// Whether the state is a file in a checkout. Such a file is often deleted after its migration, or not part of a clone.
+    /// Whether the state is a file in a checkout. Such a file is often deleted after its migration,
+    /// or not part of a clone.
     fn is_local(&self) -> bool {
         false
     }

@@ -1,4 +1,5 @@
-//! Tests of the backends and of the settings that they are opened with, through the public interface.
+//! Tests of the backends and of the settings that they are opened with, through the public
+//! interface.
 
 #![expect(clippy::unwrap_used, reason = "tests may panic")]
 

@@ -78,8 +78,9 @@ pub struct ApplyRequest<'a> {
     pub waivers: &'a [Waiver],
     /// A fallback location for provider results that cannot be written to the store.
     pub spill: Option<Arc<dyn Spill>>,
-    /// If it is set, a provider call starts only if it can finish before the deadline. If one cannot, nothing is written, and
-    /// [`ApplyOutcome::long_calls`] names it. Otherwise calls start however long they may take, and fail if the deadline interrupts them.
+    /// If it is set, a provider call starts only if it can finish before the deadline. If one
+    /// cannot, nothing is written, and [`ApplyOutcome::long_calls`] names it. Otherwise calls start
+    /// however long they may take, and fail if the deadline interrupts them.
     pub timing: Option<CallTiming>,
 }
 
@@ -90,9 +91,10 @@ pub struct CallTiming {
     pub started: Timestamp,
     /// The durations that the user has set.
     pub settings: DurationSettings,
-    /// How long a longer invocation, such as a CodeBuild build, may take to start. Zero if none is available. If one is available, it
-    /// gets every plan that does not fit into this invocation as a whole. If it has to continue a transaction, no other plan may take
-    /// over that transaction during this time.
+    /// How long a longer invocation, such as a CodeBuild build, may take to start. Zero if none is
+    /// available. If one is available, it gets every plan that does not fit into this invocation as
+    /// a whole. If it has to continue a transaction, no other plan may take over that transaction
+    /// during this time.
     pub handover: Duration,
 }
 
@@ -115,7 +117,8 @@ pub struct ApplyOutcome {
     /// The error that prevented the transaction from ending after its work was done. Applying the
     /// same plan again ends it.
     pub unended: Option<RunError>,
-    /// The provider calls that are too long for an invocation of this length. Set only if another such invocation could make no progress.
+    /// The provider calls that are too long for an invocation of this length. Set only if another
+    /// such invocation could make no progress.
     pub long_calls: Vec<LongCall>,
     /// The instances whose creates this apply has left in doubt.
     pub in_doubt: Vec<ResourceInstance>,
@@ -478,7 +481,8 @@ struct Admitted {
     is_decided: bool,
 }
 
-/// Checks that the plan is authentic. `Err` holds the apply's outcome if it is not, or if this run has already committed the plan.
+/// Checks that the plan is authentic. `Err` holds the apply's outcome if it is not, or if this run
+/// has already committed the plan.
 async fn admit(
     context: &OperationContext,
     bytes: &[u8],

@@ -49,8 +49,8 @@ pub(crate) fn complete_plan(
     }
 }
 
-/// Adds the changes that other applies have copied into the records to the plan's drift, so that there is something to review and
-/// to apply.
+/// Adds the changes that other applies have copied into the records to the plan's drift, so that
+/// there is something to review and to apply.
 fn show(plan: &mut Plan, unaccepted: &BTreeMap<ResourceInstance, ObjectDrift>) {
     let own = OwnExplanations::of_plan(plan);
     let drift = std::mem::take(&mut plan.drift).into_iter();

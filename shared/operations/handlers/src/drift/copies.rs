@@ -1,7 +1,7 @@
 //! Hides the copies of sensitive values that a parent object or a manifest has.
 //!
-//! A role lists the text of each `aws_iam_role_policy` in `inline_policy`. The copy has no mark, and the service may have
-//! reformatted it, so it can be recognized only by where it is.
+//! A role lists the text of each `aws_iam_role_policy` in `inline_policy`. The copy has no mark,
+//! and the service may have reformatted it, so it can be recognized only by where it is.
 
 use super::entries::has_values;
 use super::parts::parts_of;
@@ -11,8 +11,9 @@ use engine_model::provider_facts::computed_fields;
 use std::collections::BTreeSet;
 use values::{Marks, Path, Value};
 
-/// Marks a parent's attribute as sensitive if it repeats the content of separate resources (as a role's `inline_policy` does), and any
-/// resource of their type has a sensitive value in this plan. Also marks secret manifests.
+/// Marks a parent's attribute as sensitive if it repeats the content of separate resources (as a
+/// role's `inline_policy` does), and any resource of their type has a sensitive value in this plan.
+/// Also marks secret manifests.
 pub fn mark_copies_of_secrets(plan: &mut Plan) {
     let changes = plan.changes.resources.iter().chain(&plan.drift);
     let secret = changes

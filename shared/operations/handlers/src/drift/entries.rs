@@ -23,11 +23,13 @@ const SOURCES: [&str; 9] = [
     "referenced_security_group_id",
 ];
 
-/// One item in an attribute of a remote object that a separate resource can manage, such as a rule, an attachment or a policy.
+/// One item in an attribute of a remote object that a separate resource can manage, such as a rule,
+/// an attachment or a policy.
 pub(super) struct Entry {
     /// The key by which the entry is matched with the separate resource that manages it.
     pub(super) key: String,
-    /// Identifies the object, the attribute and the entry's content, whatever the object's address is.
+    /// Identifies the object, the attribute and the entry's content, whatever the object's address
+    /// is.
     pub(super) digest: String,
     /// The collection element that contains the entry. `None` if the entry is the whole attribute.
     pub(super) element: Option<Value>,
@@ -40,13 +42,15 @@ pub(super) trait Entries {
     /// The entries of this attribute in an object, except those that a service has filled in.
     fn entries(&self, parent: &Value) -> Vec<Entry>;
 
-    /// The keys of the resources that could manage this entry. A record with any one of them accounts for the entry.
+    /// The keys of the resources that could manage this entry. A record with any one of them
+    /// accounts for the entry.
     fn explaining_keys(&self, entry: &Entry) -> Vec<String>;
 
     /// The [explaining keys](Self::explaining_keys) of each entry that an object has gained.
     fn keys_of_additions(&self, old: &Value, new: &Value) -> Vec<Vec<String>>;
 
-    /// The keys of the entries that one separate resource, such as a security group rule, manages in the object `parent`.
+    /// The keys of the entries that one separate resource, such as a security group rule, manages
+    /// in the object `parent`.
     fn keys_of(&self, child: &Child, record: &Value, parent: &str) -> Vec<String>;
 }
 

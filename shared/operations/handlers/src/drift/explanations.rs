@@ -13,13 +13,14 @@ use values::address::ResourceMode;
 /// The attributes by which other resources refer to an object.
 const IDENTIFIERS: [&str; 4] = ["id", "arn", "primary_network_interface_id", "domain_name"];
 
-/// An outside change of an object, with the portions of it that no recorded resource accounts for yet. It may contain sensitive values.
+/// An outside change of an object, with the portions of it that no recorded resource accounts for
+/// yet. It may contain sensitive values.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Question {
     ty: String,
     identifiers: Vec<String>,
-    /// For each unexplained part of the change, the keys that would explain it. A part is explained by a record that
-    /// refers to the changed object and has one of the part's keys.
+    /// For each unexplained part of the change, the keys that would explain it. A part is explained
+    /// by a record that refers to the changed object and has one of the part's keys.
     open: Vec<Vec<String>>,
 }
 
@@ -106,7 +107,8 @@ impl Explanations {
         self.recorded.extend(object.filter(|object| self.objects.contains(object)));
     }
 
-    /// Removes from `question` the portions of its change that these records, from another estate, account for.
+    /// Removes from `question` the portions of its change that these records, from another estate,
+    /// account for.
     ///
     /// Names are unique only within an account. If the other estate has its own object of the same
     /// name, its records refer to that object and explain nothing here.

@@ -71,8 +71,9 @@ impl EstateDriftLog {
         }
     }
 
-    /// Before the first change: lists the outside changes that the plan has found, and removes those that were undone, configured or
-    /// accepted. `reading` has the records that the plan was checked against.
+    /// Before the first change: lists the outside changes that the plan has found, and removes
+    /// those that were undone, configured or accepted. `reading` has the records that the plan was
+    /// checked against.
     ///
     /// # Errors
     /// If the estate's record cannot be written.
@@ -86,7 +87,8 @@ impl EstateDriftLog {
         let drifted = plan.drift.iter().map(|change| &change.address);
         let addresses: BTreeSet<_> = listed.keys().chain(drifted).chain(read).collect();
         let drift: BTreeMap<_, _> = plan.drift.iter().map(|it| (&it.address, &it.before)).collect();
-        // This includes the objects that the plan deletes, because a delete may fail or never start.
+        // This includes the objects that the plan deletes, because a delete may fail or never
+        // start.
         let changes = addresses.into_iter();
         let changes = changes.filter_map(|at| self.as_planned(at, drift.get(at).copied(), &state));
         let changes: Vec<_> = changes.collect();
@@ -96,7 +98,8 @@ impl EstateDriftLog {
         self.stored.lock().await.0 = header.clone();
         self.write(|drift, now| {
             let mut objects = by_instance(std::mem::take(drift), &state, &plan.moves);
-            // Another transaction may have listed values that it has not written to the records yet.
+            // Another transaction may have listed values that it has not written to the records
+            // yet.
             let is_alone = now.serial == header.serial && now.under_way.len() <= 1;
             objects.retain(|address, _| !is_alone || state.instances.contains_key(address));
             for change in &changes {
@@ -110,8 +113,8 @@ impl EstateDriftLog {
         .await
     }
 
-    /// The record of an instance, and the object that the plan has read. `None` if the record has changed since, because the
-    /// plan's read is then not written over it.
+    /// The record of an instance, and the object that the plan has read. `None` if the record has
+    /// changed since, because the plan's read is then not written over it.
     fn as_planned(
         &self,
         address: &ResourceInstance,
@@ -139,7 +142,8 @@ impl EstateDriftLog {
         })
     }
 
-    /// Removes the values that the plan accepts or finds configured, and with `is_alone` those that are gone.
+    /// Removes the values that the plan accepts or finds configured, and with `is_alone` those that
+    /// are gone.
     fn remove_resolved(&self, object: &mut ObjectDrift, change: &ObjectChange, is_alone: bool) {
         let (recorded, real) = snapshots(change);
         let watched = self.watched(&change.address);
@@ -163,8 +167,8 @@ impl EstateDriftLog {
         });
     }
 
-    /// The resources that account for entries of their parents. One that was itself changed outside does not: its entries must still
-    /// be reported after it is removed from the configuration.
+    /// The resources that account for entries of their parents. One that was itself changed outside
+    /// does not: its entries must still be reported after it is removed from the configuration.
     fn explanations(&self) -> &OwnExplanations {
         self.explanations.get_or_init(|| {
             let drifted = self.plan.drift.iter().filter(|change| {
@@ -228,7 +232,8 @@ impl EstateDriftLog {
     }
 
     async fn list(&self, found: &[Found<'_>], how: Add) -> Result<(), RecordError> {
-        // Even a write that changes nothing copies the whole list, which would be quadratic if many objects have drifted.
+        // Even a write that changes nothing copies the whole list, which would be quadratic if many
+        // objects have drifted.
         let stored = self.stored.lock().await;
         if is_listed(&stored.1, found) {
             return Ok(());
@@ -281,7 +286,8 @@ impl DriftLog for EstateDriftLog {
         self.list(&found, add_unaccepted).await
     }
 
-    /// All resource types that add a rule, a route or a policy are known, so one that no record describes is not the apply's work.
+    /// All resource types that add a rule, a route or a policy are known, so one that no record
+    /// describes is not the apply's work.
     async fn changed_during_calls(
         &self,
         changes: &[ObjectChange],

@@ -10,8 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use values::address::{ProviderConfigAddress, ResourceInstance, ResourceMode};
 use values::{Path, Value};
 
-/// The estate's own resources that can account for changes of its objects. Names are unique only within an account, so if
-/// objects under several provider configurations share a name, only resources with the same provider configuration count.
+/// The estate's own resources that can account for changes of its objects. Names are unique only
+/// within an account, so if objects under several provider configurations share a name, only
+/// resources with the same provider configuration count.
 #[derive(Default)]
 pub(super) struct OwnExplanations {
     all: Explanations,
@@ -21,8 +22,9 @@ pub(super) struct OwnExplanations {
 }
 
 impl OwnExplanations {
-    /// The plan's recorded, refreshed and imported objects. Refreshed values are included so that a security group rule that was
-    /// edited outside is reported only for its own resource, and not for its group as well.
+    /// The plan's recorded, refreshed and imported objects. Refreshed values are included so that a
+    /// security group rule that was edited outside is reported only for its own resource, and not
+    /// for its group as well.
     pub(super) fn of_plan(plan: &Plan) -> OwnExplanations {
         let mut own = OwnExplanations::of_records(plan, &[&plan.prior], &|_| true);
         let imported =

@@ -1,4 +1,5 @@
-//! Finds the values that were added to an object between two reads. Each value has a digest, by which it is recognised later.
+//! Finds the values that were added to an object between two reads. Each value has a digest, by
+//! which it is recognised later.
 
 use super::entries::{Entries, content, digest};
 use super::parts::{Part, parts_of};
@@ -107,8 +108,9 @@ impl<'a> Snapshot<'a> {
 
     /// The values of an attribute that `old` lacks.
     ///
-    /// Removals do not count, because deleting an attachment in another estate causes one and leaves no record that could explain
-    /// it. Nor does the first value of an attribute, which a newer provider or the service has filled in.
+    /// Removals do not count, because deleting an attachment in another estate causes one and
+    /// leaves no record that could explain it. Nor does the first value of an attribute, which a
+    /// newer provider or the service has filled in.
     pub(super) fn additions(&self, old: &Snapshot<'_>, attribute: &Arc<str>) -> Vec<Addition> {
         let paths = self.paths_changed_since(old, attribute).into_iter();
         let additions = paths.map(|path| {

@@ -1,4 +1,5 @@
-//! Finds the changes of unset attributes that are not accepted, and that the estate's own records do not explain.
+//! Finds the changes of unset attributes that are not accepted, and that the estate's own records
+//! do not explain.
 
 use super::configured::Configured;
 use super::copies::mark_secret_manifest;
@@ -21,7 +22,8 @@ use std::sync::Arc;
 use values::{Path, Value};
 use views::findings::UnconfiguredChange;
 
-/// An outside change that is reported as drift, unless a resource of another estate accounts for it.
+/// An outside change that is reported as drift, unless a resource of another estate accounts for
+/// it.
 pub struct Suspect {
     /// The change as it would be reported.
     pub change: UnconfiguredChange,
@@ -29,8 +31,8 @@ pub struct Suspect {
     pub question: Question,
 }
 
-/// Finds the outside changes of unset attributes that the estate's own resources do not account for. The plan must be a normal, refreshed
-/// one.
+/// Finds the outside changes of unset attributes that the estate's own resources do not account
+/// for. The plan must be a normal, refreshed one.
 ///
 /// # Errors
 /// If the estate's record cannot be read.
@@ -52,8 +54,8 @@ pub async fn suspects(
     for change in &plan.changes.resources {
         let address = &change.address;
         let resource = &change.address.resource;
-        // Skip objects that are replaced or deleted, which removes any outside change, and imports, which have no record to compare
-        // with.
+        // Skip objects that are replaced or deleted, which removes any outside change, and imports,
+        // which have no record to compare with.
         if !matches!(change.action, Action::NoOp | Action::Update)
             || plan.imports.contains_key(address)
             || !drift.contains_key(address) && !unaccepted.contains_key(address)
@@ -113,7 +115,8 @@ impl Instance<'_> {
         outside
     }
 
-    /// The outside changes of one attribute: one for each new rule or attachment, and otherwise at most one.
+    /// The outside changes of one attribute: one for each new rule or attachment, and otherwise at
+    /// most one.
     fn suspects(&self, attribute: &Arc<str>) -> Vec<Suspect> {
         let outside = self.outside(attribute);
         if outside.is_empty() {
@@ -166,7 +169,8 @@ impl Instance<'_> {
         }
     }
 
-    /// For each value that the attribute has gained since it was `old`, the keys of the resources that would explain it.
+    /// For each value that the attribute has gained since it was `old`, the keys of the resources
+    /// that would explain it.
     fn explaining_keys(&self, attribute: &str, old: &Value) -> Vec<Vec<String>> {
         let Some(part) = managed_parts_of(self.real.ty).find(|it| it.attribute == attribute) else {
             return vec![Vec::new()];

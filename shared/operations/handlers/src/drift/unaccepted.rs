@@ -1,7 +1,8 @@
 //! Reads and changes the list of unaccepted outside changes.
 //!
-//! An apply copies the objects that it has read into the records, as Terraform does. The values that were set outside are therefore
-//! listed in the estate's record, and drift checks treat them as if the records lacked them.
+//! An apply copies the objects that it has read into the records, as Terraform does. The values
+//! that were set outside are therefore listed in the estate's record, and drift checks treat them
+//! as if the records lacked them.
 
 use super::attributes::member;
 use super::copies::secret_result;
@@ -21,7 +22,8 @@ use values::{Path, PathStep, Value};
 /// The size of the largest earlier value that is kept for reports, in bytes of JSON.
 const LARGEST_VALUE: usize = 1024;
 
-/// The unaccepted changes, by the address that each object has in `state`. `moves` are the moves that led to that state.
+/// The unaccepted changes, by the address that each object has in `state`. `moves` are the moves
+/// that led to that state.
 pub(super) fn by_instance(
     drift: UnacceptedDrift,
     state: &State,
@@ -140,7 +142,8 @@ pub(super) fn add_accepted(object: &mut ObjectDrift, old: &Snapshot<'_>, additio
     }
 }
 
-/// The recorded value of an attribute without its unaccepted changes, as far as the earlier values are known.
+/// The recorded value of an attribute without its unaccepted changes, as far as the earlier values
+/// are known.
 pub(super) fn as_accepted(
     recorded: &Snapshot<'_>,
     attribute: &str,
@@ -198,7 +201,8 @@ mod tests {
     use std::sync::Arc;
     use test_environment::{Counter, SetClock};
 
-    /// Records of release 5fbe3a42. Port 443 of the group is managed. Port 22 was opened outside, and an apply has recorded it.
+    /// Records of release 5fbe3a42. Port 443 of the group is managed. Port 22 was opened outside,
+    /// and an apply has recorded it.
     const RELEASED: [(&str, &str); 2] = [
         ("default/estate", include_str!("../../fixtures/unaccepted-5fbe3a42/estate.json")),
         (

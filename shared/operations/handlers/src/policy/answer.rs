@@ -107,7 +107,8 @@ fn kind(value: &Value) -> &'static str {
 }
 
 /// Builds an objection. Control characters, which could move a terminal's cursor, become spaces,
-/// and long text is truncated. Secrets must be redacted before, because they cannot be recognized afterwards.
+/// and long text is truncated. Secrets must be redacted before, because they cannot be recognized
+/// afterwards.
 fn objection(text: &str, address: Option<String>) -> Objection {
     let clean = |text: &str| -> String {
         let text: String = text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();

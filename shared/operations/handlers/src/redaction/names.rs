@@ -1,5 +1,5 @@
-//! The names of remote objects. A name that is copied into a sensitive argument, such as the `value` of an SSM parameter, is
-//! still no secret.
+//! The names of remote objects. A name that is copied into a sensitive argument, such as the
+//! `value` of an SSM parameter, is still no secret.
 
 use super::words::secret_words;
 use std::collections::BTreeSet;
@@ -14,7 +14,8 @@ const GENERATORS: [&str; 5] = ["null", "random", "terraform", "time", "tls"];
 #[derive(Clone, Debug, Default)]
 pub(super) struct Names {
     all: BTreeSet<String>,
-    /// Names that were made from a secret. Providers repeat those without their mark, in `id` and in other objects.
+    /// Names that were made from a secret. Providers repeat those without their mark, in `id` and
+    /// in other objects.
     secret: BTreeSet<String>,
 }
 

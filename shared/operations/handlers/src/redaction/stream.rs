@@ -1,4 +1,5 @@
-//! Redacts a text that arrives in pieces. A program's line is passed on in parts if the program pauses or the line is very long.
+//! Redacts a text that arrives in pieces. A program's line is passed on in parts if the program
+//! pauses or the line is very long.
 
 use super::escapes::without_escapes;
 use super::names::is_public;
@@ -7,7 +8,8 @@ use super::{HIDDEN, Redactor};
 use std::collections::BTreeSet;
 use std::ops::Bound::{Included, Unbounded};
 
-/// The starts of a secret and of an escape sequence, which a program's next piece of output may continue.
+/// The starts of a secret and of an escape sequence, which a program's next piece of output may
+/// continue.
 #[derive(Debug, Default)]
 pub struct Unfinished {
     secret: String,
@@ -23,9 +25,10 @@ impl Redactor {
         self.conceal_piece(&mut unfinished.secret, &plain)
     }
 
-    /// Redacts the next piece of a text that arrives in pieces, including secrets that span several pieces. `begun` holds the end of the
-    /// earlier pieces if that is the start of a secret. If a piece ends with the start of a secret, that start is hidden only if it has
-    /// at least six characters.
+    /// Redacts the next piece of a text that arrives in pieces, including secrets that span several
+    /// pieces. `begun` holds the end of the earlier pieces if that is the start of a secret. If a
+    /// piece ends with the start of a secret, that start is hidden only if it has at least six
+    /// characters.
     pub fn conceal_piece(&self, begun: &mut String, piece: &str) -> String {
         let observed = self.observed.words();
         let mut sets = vec![&self.words, &self.marked, &observed.results, &observed.arguments];
@@ -69,8 +72,8 @@ impl Redactor {
     }
 }
 
-/// The whitespace that a secret in `words` has between its prefix `begun` and the start of `piece`, if any. It is
-/// missing from the text, because the end of each piece has been trimmed.
+/// The whitespace that a secret in `words` has between its prefix `begun` and the start of `piece`,
+/// if any. It is missing from the text, because the end of each piece has been trimmed.
 fn trimmed_spaces<'w>(words: &'w BTreeSet<String>, begun: &str, piece: &str) -> Option<&'w str> {
     let next = piece.chars().next().filter(|_| !begun.is_empty())?;
     let words = words.range::<str, _>((Included(begun), Unbounded));
@@ -80,7 +83,8 @@ fn trimmed_spaces<'w>(words: &'w BTreeSet<String>, begun: &str, piece: &str) -> 
     })
 }
 
-/// The length of the longest secret in `words` that `text` starts with, or 0. Searches the sorted set instead of trying every secret.
+/// The length of the longest secret in `words` that `text` starts with, or 0. Searches the sorted
+/// set instead of trying every secret.
 fn longest_at_start(
     words: &BTreeSet<String>,
     mut text: &str,

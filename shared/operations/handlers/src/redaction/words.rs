@@ -21,8 +21,8 @@ pub(super) fn secret_words(value: Value, sensitive: bool) -> Vec<String> {
             // or certificate.
             let lines = text.lines().map(str::trim).chain([text]);
             for word in lines.filter(|word| word.chars().count() >= SHORTEST) {
-                // Error messages may quote a value as JSON, so match its escaped forms too. Go also escapes `&`, `<` and `>`, and Python
-                // escapes all non-ASCII characters.
+                // Error messages may quote a value as JSON, so match its escaped forms too. Go also
+                // escapes `&`, `<` and `>`, and Python escapes all non-ASCII characters.
                 let by_go = values::json::encode(&Value::string(word)).unwrap_or_default();
                 let json = Json::from(word).to_string();
                 for quoted in [in_ascii(&json), json, by_go] {

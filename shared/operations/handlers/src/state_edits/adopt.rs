@@ -1,4 +1,5 @@
-//! `plumb adopt`: records a provider's result that a run could not write to its record, or an object whose create is in doubt.
+//! `plumb adopt`: records a provider's result that a run could not write to its record, or an
+//! object whose create is in doubt.
 
 use crate::context::OperationContext;
 use crate::source::Source;

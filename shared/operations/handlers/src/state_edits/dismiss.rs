@@ -1,4 +1,5 @@
-//! `plumb dismiss`: discards an instance's calls in doubt, and the results that runs could not write to its record (stray results).
+//! `plumb dismiss`: discards an instance's calls in doubt, and the results that runs could not
+//! write to its record (stray results).
 
 use backends::RunError;
 use engine_model::environment::identifiers::{Principal, RunId};
@@ -9,8 +10,8 @@ use values::address::ResourceInstance;
 /// many were discarded.
 ///
 /// # Errors
-/// If there is nothing to discard, the call in doubt may still take effect according to `config`, or
-/// a transaction is using the instance.
+/// If there is nothing to discard, the call in doubt may still take effect according to `config`,
+/// or a transaction is using the instance.
 pub async fn dismiss(
     estate: &Estate,
     address: &ResourceInstance,

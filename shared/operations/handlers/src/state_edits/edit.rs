@@ -155,7 +155,8 @@ impl Editor<'_> {
         };
         match Transaction::begin(self.estate, request).await? {
             Begun::Undecided(transaction) => Ok(*transaction),
-            // The plan ID is new, so if its transaction already has an outcome, another process has taken it over.
+            // The plan ID is new, so if its transaction already has an outcome, another process has
+            // taken it over.
             Begun::Decided(_) => Err(TransactionError::TakenOver { plan }.into()),
         }
     }

@@ -24,7 +24,8 @@ pub struct Restore {
 }
 
 impl Restore {
-    /// Compares the selected records with the state that the history has under `name`. Nothing is written.
+    /// Compares the selected records with the state that the history has under `name`. Nothing is
+    /// written.
     ///
     /// # Errors
     /// If the history cannot rebuild these records exactly, or the store fails.
@@ -65,7 +66,8 @@ impl Restore {
     /// # Errors
     /// If other runs have changed or claimed the records, or the store fails.
     pub async fn carry_out(&self, editor: &Editor<'_>) -> Result<Edited<Option<RunId>>, RunError> {
-        // A damaged record cannot be claimed. Once deleted it counts as vanished, so plans stay refused until it is restored.
+        // A damaged record cannot be claimed. Once deleted it counts as vanished, so plans stay
+        // refused until it is restored.
         for record in &self.damaged {
             editor.estate.delete_damaged(record).await?;
         }

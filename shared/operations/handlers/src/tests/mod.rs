@@ -1,4 +1,5 @@
-//! Tests that plan and apply through the handlers. They share the program of the unit tests, which saves linking a second one.
+//! Tests that plan and apply through the handlers. They share the program of the unit tests, which
+//! saves linking a second one.
 
 mod large_results;
 mod nested_drift;

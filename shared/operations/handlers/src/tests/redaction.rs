@@ -18,7 +18,8 @@ fn an_argument_is_hidden_whole_unless_it_contains_a_result() {
     );
 }
 
-/// A redactor that has seen an object with these attributes, and a parameter whose sensitive value is `published`.
+/// A redactor that has seen an object with these attributes, and a parameter whose sensitive value
+/// is `published`.
 fn publishing(ty: &str, attributes: &[(&str, Value)], published: &str) -> Redactor {
     let mut redactor = Redactor::default();
     let parameter = Value::object([("value", Value::string(published).sensitive())]);

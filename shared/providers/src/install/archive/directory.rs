@@ -16,7 +16,8 @@ pub(super) const DEFLATED: u16 = 8;
 /// A file or directory, as the central directory describes it.
 pub(in crate::install) struct Entry {
     pub(in crate::install) name: String,
-    /// The name in the encoding that the archive declares. It differs from `name` if the archive has undeclared UTF-8.
+    /// The name in the encoding that the archive declares. It differs from `name` if the archive
+    /// has undeclared UTF-8.
     pub(in crate::install) declared_name: String,
     /// The Unix file type and permissions, if the archive has them.
     pub(in crate::install) mode: Option<u32>,
@@ -28,8 +29,9 @@ pub(in crate::install) struct Entry {
     pub(super) start: u64,
 }
 
-/// Reads the entries from `tail`, the bytes of the archive from `tail_start` to its end, and sorts them by their place in the
-/// archive. Of entries with the same name only the last is kept, as in Terraform.
+/// Reads the entries from `tail`, the bytes of the archive from `tail_start` to its end, and sorts
+/// them by their place in the archive. Of entries with the same name only the last is kept, as in
+/// Terraform.
 pub(super) fn entries(
     end: &EndRecord,
     tail: &[u8],

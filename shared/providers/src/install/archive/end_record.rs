@@ -18,16 +18,16 @@ const MAX_DIRECTORY_SIZE: u64 = 64 << 20;
 pub(super) struct EndRecord {
     /// The offset of the record itself.
     position: u64,
-    /// The offset of the central directory. Like the offsets of entries, it may not count data that was prepended to
-    /// the archive.
+    /// The offset of the central directory. Like the offsets of entries, it may not count data that
+    /// was prepended to the archive.
     pub(super) start: u64,
     length: u64,
     pub(super) count: u64,
 }
 
 impl EndRecord {
-    /// Finds the last valid record in `tail`, the bytes of the archive from `tail_start` to its end. A comment may contain the
-    /// record's signature too.
+    /// Finds the last valid record in `tail`, the bytes of the archive from `tail_start` to its
+    /// end. A comment may contain the record's signature too.
     pub(super) fn find(
         tail: &[u8],
         tail_start: u64,
@@ -47,7 +47,8 @@ impl EndRecord {
         let mut comment = Fields(&tail[at + END_LENGTH - 2..]);
         let comment_length = comment.u16().ok()?;
         comment.bytes(comment_length.into()).ok()?;
-        // The classic and the zip64 end record have the same three consecutive fields, in different widths.
+        // The classic and the zip64 end record have the same three consecutive fields, in different
+        // widths.
         let (at, before_count, widths) = match zip64_record(tail, tail_start, at) {
             Some(at) => (at, 32, [8, 8, 8]),
             None => (at, 10, [2, 4, 4]),
@@ -59,7 +60,8 @@ impl EndRecord {
         (record.start <= position).then_some(record)
     }
 
-    /// The offsets at which the directory may begin, in ascending order: the recorded one, and the one after any prefix.
+    /// The offsets at which the directory may begin, in ascending order: the recorded one, and the
+    /// one after any prefix.
     pub(super) fn directory_offsets(&self) -> impl Iterator<Item = u64> {
         let recorded = Some(self.start).filter(|start| self.position - start <= MAX_DIRECTORY_SIZE);
         let moved = self.position.checked_sub(self.length).filter(|moved| *moved > self.start);
@@ -67,7 +69,8 @@ impl EndRecord {
     }
 }
 
-/// The place in `tail` of the zip64 end record that belongs to the end record at `end`, if there is one.
+/// The place in `tail` of the zip64 end record that belongs to the end record at `end`, if there is
+/// one.
 fn zip64_record(tail: &[u8], tail_start: u64, end: usize) -> Option<usize> {
     let locator_at = end.checked_sub(ZIP64_LOCATOR_LENGTH)?;
     let mut locator = Fields(tail[locator_at..end].strip_prefix(ZIP64_LOCATOR)?);

@@ -1,5 +1,5 @@
-//! Reads the content of one entry. As in Terraform, only the central directory describes it: the local header is skipped, and
-//! the content must have the directory's size and checksum.
+//! Reads the content of one entry. As in Terraform, only the central directory describes it: the
+//! local header is skipped, and the content must have the directory's size and checksum.
 
 use super::ArchiveReader;
 use super::directory::{DEFLATED, Entry};
@@ -15,7 +15,8 @@ const HEADER_LENGTH: usize = 30;
 const BUFFER: u64 = 256 << 10;
 
 impl Entry {
-    /// Writes the entry's content, and never more than its declared size. `archive` must not be past the entry's start.
+    /// Writes the entry's content, and never more than its declared size. `archive` must not be
+    /// past the entry's start.
     pub(in crate::install) fn extract(
         &self,
         archive: &mut ArchiveReader,

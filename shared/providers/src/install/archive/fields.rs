@@ -38,8 +38,8 @@ impl<'a> Fields<'a> {
     }
 }
 
-/// Converts 32-bit fields to 64 bits. A field that holds `u32::MAX` has its real value in the zip64 extra field, which
-/// lists such values in the same order.
+/// Converts 32-bit fields to 64 bits. A field that holds `u32::MAX` has its real value in the zip64
+/// extra field, which lists such values in the same order.
 pub(super) fn widen<const N: usize>(
     narrow: [u32; N],
     extra: &[u8],

@@ -1,7 +1,8 @@
 //! Reads the zip archive of a package in one pass.
 //!
-//! The central directory at the end of the archive is read first, because only it has the modes and sizes of the files. The rest
-//! is then read in order. Each byte is read once, so the checksums cover exactly what was unpacked.
+//! The central directory at the end of the archive is read first, because only it has the modes and
+//! sizes of the files. The rest is then read in order. Each byte is read once, so the checksums
+//! cover exactly what was unpacked.
 
 mod directory;
 mod end_record;
@@ -28,8 +29,8 @@ use tokio::sync::mpsc;
 
 /// The size of one read from the source, in bytes. At most three such parts are in memory.
 const PART: u64 = 8 << 20;
-/// How many bytes at the end of the archive are read first. They hold the end record even with the longest possible
-/// comment, and usually the central directory.
+/// How many bytes at the end of the archive are read first. They hold the end record even with the
+/// longest possible comment, and usually the central directory.
 const TAIL: u64 = 128 << 10;
 
 /// An archive whose central directory has been read and checked.
@@ -68,7 +69,8 @@ impl<'a> PackageArchive<'a> {
         self.unpacked_size
     }
 
-    /// Runs `consume` on a thread of its own while the archive is being read. Returns its result and the archive's `zh:` checksum.
+    /// Runs `consume` on a thread of its own while the archive is being read. Returns its result
+    /// and the archive's `zh:` checksum.
     pub(super) async fn read<T: Send + 'static>(
         self,
         consume: impl FnOnce(&[Entry], &mut ArchiveReader) -> Result<T, UnpackError> + Send + 'static,

@@ -19,7 +19,8 @@ pub trait ArchiveSource: Send + Sync {
     /// Reads a part of the archive.
     ///
     /// # Errors
-    /// An error is passed on unchanged as the source of [`InstallError::Files`](crate::install::InstallError::Files).
+    /// An error is passed on unchanged as the source of
+    /// [`InstallError::Files`](crate::install::InstallError::Files).
     async fn read(&self, range: Range<u64>) -> io::Result<Bytes>;
 }
 

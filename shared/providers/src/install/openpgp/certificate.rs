@@ -12,7 +12,8 @@ const BEGIN: &str = "-----BEGIN PGP PUBLIC KEY BLOCK-----";
 pub(super) struct Certificate {
     pub(super) primary: PublicKey,
     pub(super) subkeys: Vec<PublicSubkey>,
-    /// Unverified. Each one covers the keys that it is about, so its position in the key ring does not matter.
+    /// Unverified. Each one covers the keys that it is about, so its position in the key ring does
+    /// not matter.
     signatures: Vec<Signature>,
 }
 
@@ -28,7 +29,8 @@ impl Certificate {
         Dearmor::new(block.as_bytes()).read_to_end(&mut bytes).map_err(|_| invalid())?;
 
         let mut all = Vec::new();
-        // An unreadable packet, such as an encryption subkey of a newer kind, does not invalidate the rest.
+        // An unreadable packet, such as an encryption subkey of a newer kind, does not invalidate
+        // the rest.
         for packet in PacketParser::new(bytes.as_slice()).flatten() {
             match (packet, all.last_mut()) {
                 (Packet::PublicKey(primary), _) => {
@@ -53,8 +55,8 @@ impl Certificate {
         }
     }
 
-    /// Checks that `subkey` is strong enough, not revoked, and bound for signing. The binding needs a signature from each of
-    /// the two keys, or anyone could claim another author's subkey.
+    /// Checks that `subkey` is strong enough, not revoked, and bound for signing. The binding needs
+    /// a signature from each of the two keys, or anyone could claim another author's subkey.
     pub(super) fn check_subkey(&self, subkey: &PublicSubkey) -> Result<(), SignatureError> {
         policy::check_key(subkey)?;
         let by_primary = |it: &Signature| it.verify_subkey_binding(&self.primary, subkey).is_ok();

@@ -1,7 +1,8 @@
-//! Verifies the detached OpenPGP signatures with which registries sign the checksums of provider packages.
+//! Verifies the detached OpenPGP signatures with which registries sign the checksums of provider
+//! packages.
 //!
-//! rPGP parses packets and does the cryptography, but leaves trust decisions to its caller. `certificate` checks revocations and
-//! subkey bindings, and `policy` rejects weak keys and hashes.
+//! rPGP parses packets and does the cryptography, but leaves trust decisions to its caller.
+//! `certificate` checks revocations and subkey bindings, and `policy` rejects weak keys and hashes.
 
 mod certificate;
 mod error;
@@ -41,9 +42,9 @@ impl fmt::Debug for Signer {
     }
 }
 
-/// Verifies that one of `keys` (public keys in ASCII armor) signed `document`, and that the signature has not expired at `now`
-/// (seconds since the epoch). As in Terraform, an expired *key* is accepted: authors extend their keys without signing old
-/// releases again.
+/// Verifies that one of `keys` (public keys in ASCII armor) signed `document`, and that the
+/// signature has not expired at `now` (seconds since the epoch). As in Terraform, an expired *key*
+/// is accepted: authors extend their keys without signing old releases again.
 ///
 /// # Errors
 /// If no signature names one of the keys as its issuer, or the first one that does is invalid.

@@ -1,4 +1,5 @@
-//! The keys, hashes and signature features that are accepted. rPGP by itself also verifies MD5 and 512-bit RSA.
+//! The keys, hashes and signature features that are accepted. rPGP by itself also verifies MD5 and
+//! 512-bit RSA.
 
 use super::error::SignatureError;
 use pgp::crypto::hash::HashAlgorithm::{self, Sha1, Sha224, Sha256, Sha384, Sha512};
@@ -11,7 +12,8 @@ const MIN_MODULUS_BITS: usize = 2047;
 
 const SHA2: [HashAlgorithm; 4] = [Sha224, Sha256, Sha384, Sha512];
 
-/// Subpackets that may be marked critical: those that we evaluate, and those that cannot restrict a signature.
+/// Subpackets that may be marked critical: those that we evaluate, and those that cannot restrict a
+/// signature.
 const UNDERSTOOD: [SubpacketType; 18] = [
     SubpacketType::SignatureCreationTime,
     SubpacketType::SignatureExpirationTime,
@@ -55,7 +57,8 @@ pub(super) fn check_key(key: &impl KeyDetails) -> Result<(), SignatureError> {
     if bits < MIN_MODULUS_BITS { unsupported(format!("{name} key of {bits} bits")) } else { Ok(()) }
 }
 
-/// Checks any signature that grants trust. SHA-1 passes, because older keys bind their subkeys with it.
+/// Checks any signature that grants trust. SHA-1 passes, because older keys bind their subkeys with
+/// it.
 pub(super) fn check_signature(signature: &Signature) -> Result<(), SignatureError> {
     let version = signature.version();
     let Some(config) = signature.config().filter(|_| version == SignatureVersion::V4) else {

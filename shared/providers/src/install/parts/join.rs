@@ -19,7 +19,8 @@ const AT_ONCE: usize = 8;
 /// Checks and unpacks every part, into a directory that it creates.
 ///
 /// # Errors
-/// If a part differs from the list, or files cannot be written. Files already written are not removed.
+/// If a part differs from the list, or files cannot be written. Files already written are not
+/// removed.
 pub(in crate::install) async fn join(
     list: &PartList,
     source: &dyn ArchiveSource,

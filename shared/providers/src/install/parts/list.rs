@@ -70,7 +70,8 @@ impl PartList {
         lock.hashes.iter().any(|hash| self.checksums.contains(hash.as_str()))
     }
 
-    /// Whether the archive has the same entries. An `h1:` checksum stays the same if an archive is replaced to correct a file's mode.
+    /// Whether the archive has the same entries. An `h1:` checksum stays the same if an archive is
+    /// replaced to correct a file's mode.
     pub fn describes(&self, archive: &PackageArchive<'_>) -> bool {
         archive.entries.iter().map(ListedEntry::of).eq(self.entries.iter().cloned())
     }

@@ -10,7 +10,8 @@ use zstd::bulk::Compressor;
 /// The bytes in a part before compression.
 const PART: usize = 8 << 20;
 
-/// Hashes and splits an archive in one pass, so that the checksums cover exactly what the parts hold.
+/// Hashes and splits an archive in one pass, so that the checksums cover exactly what the parts
+/// hold.
 pub(in crate::install) async fn split(
     archive: PackageArchive<'_>,
     to: File,

@@ -9,7 +9,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use values::address::ProviderAddress;
 
-/// All versions of a provider that a mirror has, for any platform. Entries that do not look like packages are skipped.
+/// All versions of a provider that a mirror has, for any platform. Entries that do not look like
+/// packages are skipped.
 pub(in crate::install) fn versions(
     root: &Path,
     provider: &ProviderAddress,
@@ -31,7 +32,8 @@ pub(in crate::install) fn package(
         .min_by_key(|location| matches!(location, PackageLocation::Packed(_))))
 }
 
-/// All packages of a provider. A missing mirror is an error, so that the next source is not used silently.
+/// All packages of a provider. A missing mirror is an error, so that the next source is not used
+/// silently.
 fn packages(
     root: &Path,
     provider: &ProviderAddress,

@@ -30,7 +30,8 @@ struct VersionList {
 
 #[derive(Deserialize)]
 struct VersionEntry {
-    /// Accepts any JSON value, so that one malformed version does not make the whole list unreadable.
+    /// Accepts any JSON value, so that one malformed version does not make the whole list
+    /// unreadable.
     #[serde(default)]
     version: Value,
     #[serde(default)]
@@ -240,7 +241,8 @@ fn source_name(provider: &ProviderAddress) -> String {
     format!("provider registry for {provider}")
 }
 
-/// Whether the host is not a provider registry at all, which means that the provider's address is wrong.
+/// Whether the host is not a provider registry at all, which means that the provider's address is
+/// wrong.
 pub(in crate::install) fn is_no_registry(error: &SourceError) -> bool {
     matches!(
         error,

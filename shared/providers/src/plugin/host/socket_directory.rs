@@ -7,7 +7,8 @@ use std::path::Path;
 const VARIABLE: &str = "PLUGIN_UNIX_SOCKET_DIR";
 const FALLBACK: &str = "/tmp";
 
-/// A socket's path has at most 103 bytes on macOS (107 on Linux), and go-plugin appends up to 17 to the directory.
+/// A socket's path has at most 103 bytes on macOS (107 on Linux), and go-plugin appends up to 17 to
+/// the directory.
 const MAX_PATH_LENGTH: usize = 86;
 
 /// The likely reason why an older plugin exits at once if [`fallback`] applies.

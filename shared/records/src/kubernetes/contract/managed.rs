@@ -14,7 +14,8 @@ use crate::kubernetes::{ExecPlugin, KubernetesStore, Place};
 
 /// A cluster whose control plane is run by a cloud provider.
 ///
-/// As text: `eks:REGION/CLUSTER`, `gke:PROJECT/LOCATION/CLUSTER`, `aks:SUBSCRIPTION/RESOURCE_GROUP/CLUSTER`.
+/// As text: `eks:REGION/CLUSTER`, `gke:PROJECT/LOCATION/CLUSTER`,
+/// `aks:SUBSCRIPTION/RESOURCE_GROUP/CLUSTER`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ManagedCluster {

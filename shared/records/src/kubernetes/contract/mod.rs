@@ -44,14 +44,16 @@ impl ClusterContract {
         Self { store, managed: None, provider: None }
     }
 
-    /// Names the managed cluster. Otherwise it is inferred from the kubeconfig's credential command, if possible.
+    /// Names the managed cluster. Otherwise it is inferred from the kubeconfig's credential
+    /// command, if possible.
     #[must_use]
     pub fn managed_as(mut self, cluster: ManagedCluster) -> Self {
         self.managed = Some(cluster);
         self
     }
 
-    /// Sets the client for the cloud provider's API. Without one, a managed cluster's encryption is not checked.
+    /// Sets the client for the cloud provider's API. Without one, a managed cluster's encryption is
+    /// not checked.
     #[must_use]
     pub fn asking(mut self, provider: Arc<dyn ProviderApi>) -> Self {
         self.provider = Some(provider);

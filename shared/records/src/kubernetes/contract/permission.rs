@@ -1,5 +1,6 @@
-//! Builds the commands that grant an identity the permissions that the contract requires. They add to existing roles
-//! and bindings, so they are safe to run twice, or together with the shipped manifests.
+//! Builds the commands that grant an identity the permissions that the contract requires. They add
+//! to existing roles and bindings, so they are safe to run twice, or together with the shipped
+//! manifests.
 
 use k8s_openapi::api::authentication::v1::SelfSubjectReview;
 use kube::Api;
@@ -50,8 +51,9 @@ impl Permission<'_> {
     }
 }
 
-/// The commands that let the identity use the store's estate. They pass a manifest, because `kubectl create role`
-/// accepts only resources that the API server serves, and this one need not be served.
+/// The commands that let the identity use the store's estate. They pass a manifest, because
+/// `kubectl create role` accepts only resources that the API server serves, and this one need not
+/// be served.
 pub(super) async fn of_estate(
     store: &KubernetesStore,
     (group, resource, verb): (&str, &str, &str),
@@ -75,7 +77,8 @@ pub(super) async fn of_estate(
     .and(bound(store, APPLIER).await)
 }
 
-/// The remedy for an identity that cannot review its own permissions, which clusters allow everyone by default.
+/// The remedy for an identity that cannot review its own permissions, which clusters allow everyone
+/// by default.
 pub(super) fn reviews(place: &Place) -> Remedy {
     Remedy::command(
         "Allow the identity to create SelfSubjectAccessReviews, as the ClusterRole system:basic-user does.",

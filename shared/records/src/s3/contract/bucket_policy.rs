@@ -6,7 +6,8 @@ use super::Prefixes;
 use crate::contract::{Finding, Remedy, Setting};
 use crate::s3::commands::{Commands, quote};
 
-/// A bucket's policy. Only its structure is inspected; its effect on particular identities is not evaluated.
+/// A bucket's policy. Only its structure is inspected; its effect on particular identities is not
+/// evaluated.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BucketPolicy {
     document: Value,
@@ -44,12 +45,13 @@ impl BucketPolicy {
         })
     }
 
-    /// Whether it denies all principals any write of a record that has neither `If-Match` nor `If-None-Match`.
+    /// Whether it denies all principals any write of a record that has neither `If-Match` nor
+    /// `If-None-Match`.
     fn refuses_unconditional_writes(&self, commands: &Commands, prefixes: &Prefixes) -> bool {
         let arn = commands.bucket_arn();
         let has_both = |statement: &Value| {
-            // Only the last request of a multipart upload carries the condition, so a policy may exempt the earlier
-            // ones.
+            // Only the last request of a multipart upload carries the condition, so a policy may
+            // exempt the earlier ones.
             let conditions: Vec<_> = conditions(statement)
                 .into_iter()
                 .filter(|condition| {
@@ -72,8 +74,8 @@ impl BucketPolicy {
         })
     }
 
-    /// The statements that the policy lacks. Both remedies add all of them: S3 can only replace a whole policy, so if a
-    /// user pasted two different commands, the second would undo the first.
+    /// The statements that the policy lacks. Both remedies add all of them: S3 can only replace a
+    /// whole policy, so if a user pasted two different commands, the second would undo the first.
     fn missing(&self, commands: &Commands, prefixes: &Prefixes) -> Vec<Value> {
         let arn = commands.bucket_arn();
         let mut missing = Vec::new();
@@ -87,7 +89,8 @@ impl BucketPolicy {
                 "Condition": { "Bool": { "aws:SecureTransport": "false" } },
             }));
         }
-        // Snapshots are written unconditionally, so a statement that also covered artifacts would block them.
+        // Snapshots are written unconditionally, so a statement that also covered artifacts would
+        // block them.
         if !prefixes.artifacts_among_records()
             && !self.refuses_unconditional_writes(commands, prefixes)
         {
@@ -232,8 +235,8 @@ fn any_partition(arn: &str) -> String {
     parts.join(":")
 }
 
-/// Lists a statement's conditions as (operator, key, value), sorted and in lower case, because operators and keys are
-/// case-insensitive.
+/// Lists a statement's conditions as (operator, key, value), sorted and in lower case, because
+/// operators and keys are case-insensitive.
 fn conditions(statement: &Value) -> Vec<(&'static str, &'static str, String)> {
     const OPERATORS: [&str; 2] = ["bool", "null"];
     const KEYS: [&str; 4] =
@@ -260,8 +263,8 @@ fn conditions(statement: &Value) -> Vec<(&'static str, &'static str, String)> {
     found
 }
 
-/// Whether `pattern` matches everything that `covered` matches. In `pattern`, `*` matches any text and `?` one
-/// character. In `covered`, only a trailing `*` is a wildcard.
+/// Whether `pattern` matches everything that `covered` matches. In `pattern`, `*` matches any text
+/// and `?` one character. In `covered`, only a trailing `*` is a wildcard.
 fn covers(pattern: &str, covered: &str) -> bool {
     let pattern: Vec<char> = pattern.chars().collect();
     let covered: Vec<char> = covered.chars().collect();

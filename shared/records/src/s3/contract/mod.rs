@@ -1,11 +1,9 @@
 //! The contract checks for a bucket and its KMS key.
 //!
-//! | module | responsibility |
-//! |---|---|
-//! | `reading` | reads the bucket's configuration, and distinguishes unset from unreadable settings |
-//! | `lifecycle` | rules that remove old versions, artifacts, or records |
-//! | `encryption_key` | the key's state and rotation |
-//! | `bucket_policy` | statements that refuse requests without TLS, and writes without a condition |
+//! - `reading`: reads the bucket's configuration, and distinguishes unset from unreadable settings.
+//! - `lifecycle`: rules that remove old versions, artifacts, or records.
+//! - `encryption_key`: the key's state and rotation.
+//! - `bucket_policy`: statements that refuse requests without TLS, and writes without a condition.
 
 mod bucket_policy;
 mod encryption_key;

@@ -8,8 +8,9 @@ pub struct Prefixes {
 }
 
 impl Prefixes {
-    /// Takes full prefixes, from the start of the object key, such as `team-a/network/`. An empty prefix means the
-    /// whole bucket. An empty list means that the bucket holds nothing of that kind.
+    /// Takes full prefixes, from the start of the object key, such as `team-a/network/`. An empty
+    /// prefix means the whole bucket. An empty list means that the bucket holds nothing of that
+    /// kind.
     #[must_use]
     pub fn new(
         records: impl IntoIterator<Item = impl Into<String>>,
@@ -35,8 +36,8 @@ impl Prefixes {
         self.records.iter().chain(&self.artifacts).map(String::as_str)
     }
 
-    /// Whether an artifact prefix lies inside a record prefix, so that a policy statement for records would also cover
-    /// artifacts.
+    /// Whether an artifact prefix lies inside a record prefix, so that a policy statement for
+    /// records would also cover artifacts.
     pub(super) fn artifacts_among_records(&self) -> bool {
         self.artifacts.iter().any(|artifacts| {
             self.records.iter().any(|records| artifacts.starts_with(records.as_str()))

@@ -271,8 +271,8 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Succeeds only if the failure has `code`, which means that the setting is not set. The tuple gives the operation
-    /// and the IAM action that authorizes it.
+    /// Succeeds only if the failure has `code`, which means that the setting is not set. The tuple
+    /// gives the operation and the IAM action that authorizes it.
     fn not_set(
         &self,
         code: &str,
@@ -328,7 +328,8 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// The body of a response whose root element is named after the operation, as moto's is. Only the SDK for Rust rejects that.
+/// The body of a response whose root element is named after the operation, as moto's is. Only the
+/// SDK for Rust rejects that.
 fn renamed_versioning(response: &HttpResponse) -> Option<&str> {
     let body = str::from_utf8(response.body().bytes()?).ok()?;
     (response.status().is_success() && body.contains("<GetBucketVersioningResponse"))

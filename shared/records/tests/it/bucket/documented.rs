@@ -1,4 +1,5 @@
-//! Checks that tests/it/store-messages.md quotes every finding of a bucket and every cause of a refusal.
+//! Checks that tests/it/store-messages.md quotes every finding of a bucket and every cause of a
+//! refusal.
 
 use std::time::Duration;
 
@@ -96,8 +97,8 @@ async fn every_finding_is_on_the_page_and_the_page_says_nothing_else() {
     {
         all.push(with_key(metadata(state), rotation(true)).await);
     }
-    // Three layouts: artifacts under their own prefix, artifacts without any records, and artifacts inside the records'
-    // prefix.
+    // Three layouts: artifacts under their own prefix, artifacts without any records, and artifacts
+    // inside the records' prefix.
     let apart = Prefixes::new(["team-a/"], ["artifacts/"]);
     all.push(of_prefixes(apart, good).await);
     let alone = Prefixes::new(Vec::<String>::new(), ["artifacts/"]);
@@ -209,7 +210,8 @@ async fn refusals() -> Vec<ServiceRefusal> {
     all
 }
 
-/// The row for a refusal in the table of causes. The columns are cause, trigger, message and remedy.
+/// The row for a refusal in the table of causes. The columns are cause, trigger, message and
+/// remedy.
 fn row_of_cause(rows: &[Vec<String>], refusal: &ServiceRefusal) -> Option<usize> {
     rows.iter().position(|row| {
         let text = lines(&row[2]);
@@ -223,7 +225,8 @@ fn row_of_cause(rows: &[Vec<String>], refusal: &ServiceRefusal) -> Option<usize>
     })
 }
 
-/// The row for a denial in the table of policies. The columns are policy, effect, resource and remedy.
+/// The row for a denial in the table of policies. The columns are policy, effect, resource and
+/// remedy.
 fn row_of_policy(rows: &[Vec<String>], refusal: &ServiceRefusal, denial: &Denial) -> Option<usize> {
     let of = if matches!(refusal.cause, RefusalCause::KeyDenied(_)) { "key" } else { "bucket" };
     let (policy, does) = match &denial.blame {
@@ -275,7 +278,8 @@ async fn every_cause_of_a_refusal_is_on_the_page_and_the_page_says_nothing_else(
     }
 }
 
-/// store-messages.md has a remedy for every kind of policy that AWS can name as the cause of a denial.
+/// store-messages.md has a remedy for every kind of policy that AWS can name as the cause of a
+/// denial.
 #[test]
 fn every_sort_of_policy_is_on_the_page() {
     let policies = table("Remedies for a denial");

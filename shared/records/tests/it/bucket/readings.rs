@@ -62,7 +62,8 @@ pub(super) async fn findings(
     BucketContract::new(connection(&url), prefixes).check(Access::Write).await
 }
 
-/// The finding for one setting, if one part of a compliant bucket's configuration gets this response.
+/// The finding for one setting, if one part of a compliant bucket's configuration gets this
+/// response.
 async fn finding(setting: Setting, part: &'static str, answer: Answer) -> Finding {
     let findings =
         findings(move |asked| if asked.is_for(part) { answer.clone() } else { good(asked) }).await;

@@ -19,7 +19,8 @@ fn pending<'a, T>(change: impl Future<Output = Result<T, StoreError>> + 'a) -> P
     Box::pin(async { change.await.map(drop) })
 }
 
-/// Submits the changes in order while the store is locked, so that none is committed before all are queued.
+/// Submits the changes in order while the store is locked, so that none is committed before all are
+/// queued.
 async fn together(root: &Path, mut changes: Vec<Pending<'_>>) -> Vec<Result<(), StoreError>> {
     let lock = File::open(root.join("lock")).unwrap();
     lock.lock().unwrap();

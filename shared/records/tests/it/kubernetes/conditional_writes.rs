@@ -1,4 +1,5 @@
-//! Writes with lost, delayed or duplicated responses or concurrent writers, and bodies that grow too large.
+//! Writes with lost, delayed or duplicated responses or concurrent writers, and bodies that grow
+//! too large.
 
 use bytes::Bytes;
 use records::kubernetes::{MAX_CLAIMED_SIZE, MAX_STORED_SIZE};

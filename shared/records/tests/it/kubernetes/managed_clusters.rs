@@ -198,7 +198,8 @@ fn a_credential_command_tells_which_cluster_it_is() {
     assert_eq!(infer("kubelogin", &["get-token", "--server-id", "6dae42f8"], &[]), None);
 }
 
-/// A cluster inferred from the kubeconfig's command counts only if an endpoint matches. A mismatch never refuses the store.
+/// A cluster inferred from the kubeconfig's command counts only if an endpoint matches. A mismatch
+/// never refuses the store.
 #[tokio::test]
 async fn an_inferred_cluster_is_believed_where_its_endpoint_matches() {
     let server = StrictServer::start().await;

@@ -1,5 +1,5 @@
-//! Tests the Kubernetes store and its contract against a strict fake server, and against a real cluster if one is
-//! configured.
+//! Tests the Kubernetes store and its contract against a strict fake server, and against a real
+//! cluster if one is configured.
 
 mod conditional_writes;
 mod connecting;

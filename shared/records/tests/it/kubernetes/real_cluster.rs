@@ -1,9 +1,11 @@
 //! Tests against a real API server. The user must have all permissions, including impersonation:
 //!
 //!     scripts/stand-ins run --servers kubernetes -- \
-//!         cargo test -p records --features kubernetes --test records_tests real_cluster -- --ignored
+//!         cargo test -p records --features kubernetes --test records_tests \
+//!         real_cluster -- --ignored
 //!
-//! Rare failures (410 Gone, lost responses, endless listings) are tested against the strict fake server instead.
+//! Rare failures (410 Gone, lost responses, endless listings) are tested against the strict fake
+//! server instead.
 
 use std::path::PathBuf;
 use std::sync::Arc;

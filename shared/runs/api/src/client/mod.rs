@@ -24,7 +24,8 @@ use url::form_urlencoded::byte_serialize;
 const SERVICE: &str = "execute-api";
 /// The size limit of a response, in bytes. The largest responses hold a run's text.
 const MAX_RESPONSE_BYTES: u64 = 64 << 20;
-/// The API's error while it cannot use its settings. It has no details, because no caller can be authorized without them.
+/// The API's error while it cannot use its settings. It has no details, because no caller can be
+/// authorized without them.
 pub(crate) const INVALID_SETTINGS: &str = "the deployment's settings (deployment.toml) are invalid or missing; \
     run `plumb doctor` to see what is wrong";
 
@@ -140,7 +141,8 @@ impl RemoteApi {
         self.send(Method::GET, path, Bytes::new()).await
     }
 
-    /// Gets a run with its whole text, which takes several requests if the text is long. `path` must have a query.
+    /// Gets a run with its whole text, which takes several requests if the text is long. `path`
+    /// must have a query.
     ///
     /// # Errors
     /// As [`RemoteApi::get`].

@@ -1,7 +1,8 @@
 //! `plumb approve`: approves the runs that wait after a pull request's merge.
 //!
-//! The command names no digest. It stands for the plan that the pull request's comment showed when the command was written, which
-//! `report` has recorded. The approval then passes the same checks as one that is sent to the API.
+//! The command names no digest. It stands for the plan that the pull request's comment showed when
+//! the command was written, which `report` has recorded. The approval then passes the same checks
+//! as one that is sent to the API.
 
 use super::{code, list};
 use crate::error::ApiError;
@@ -64,7 +65,8 @@ impl Api<'_> {
         let mut approved = Vec::new();
         let mut plans = self.verified_plans(comment).await?;
         plans.retain(|plan| names.is_empty() || names.contains(&plan.estate));
-        // Approve early plans first, because a downstream run plans again as soon as the runs before it have applied.
+        // Approve early plans first, because a downstream run plans again as soon as the runs
+        // before it have applied.
         plans.sort_by_key(|plan| !plan.is_early);
         let (early, rest) = plans.split_at(plans.partition_point(|plan| plan.is_early));
         // An approved early plan stays in the comment, so a repeated command approves it again.

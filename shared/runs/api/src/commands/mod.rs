@@ -28,7 +28,8 @@ const MAX_NAMES: usize = 20;
 const LONGEST_QUOTE: usize = 400;
 
 impl Api<'_> {
-    /// Carries out a comment's command. People who are not principals get no reply, so they cannot make the deployment comment.
+    /// Carries out a comment's command. People who are not principals get no reply, so they cannot
+    /// make the deployment comment.
     pub(super) async fn command(&self, comment: &CommandComment) -> Result<ApiResponse, ApiError> {
         if !self.deployment.principals.values().any(|table| table.has_login(&comment.login)) {
             return Ok(nothing("the comment's author is not in the git_logins of any principal"));
@@ -43,7 +44,8 @@ impl Api<'_> {
                 let reply = format!("Unknown command {}.\n\n{HELP}", code(line));
                 (nothing("the comment's command is unknown"), reply)
             }
-            // The line may be ordinary prose and not a command, such as "plumb approve app once the backup is done".
+            // The line may be ordinary prose and not a command, such as "plumb approve app once the
+            // backup is done".
             Command::Plan(words) | Command::Approve(words)
                 if let Some(word) = words.iter().find(is_no_estate) =>
             {
@@ -57,7 +59,8 @@ impl Api<'_> {
             Command::Approve(words) => self.approve_command(comment, &estates(words)).await?,
         };
         if !reply.is_empty() && can_write(&self.deployment, &comment.repository) {
-            // Only `report` holds the repository's token. A repeated delivery has the same name and starts nothing.
+            // Only `report` holds the repository's token. A repeated delivery has the same name and
+            // starts nothing.
             let to = (comment.pull_request, comment.id);
             let input = store_reply(&self.states, &comment.repository, to, reply).await?;
             input.start(self.executions).await?;

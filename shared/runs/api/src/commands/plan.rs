@@ -25,8 +25,8 @@ const NO_EARLIER_PLAN: &str = "This pull request has no earlier plan to repeat. 
 impl Api<'_> {
     /// Plans the estates at the pull request's latest commit. Returns the response and the reply.
     ///
-    /// The pull request must have been planned before. One from a fork never was, so a comment cannot start a plan of
-    /// it.
+    /// The pull request must have been planned before. One from a fork never was, so a comment
+    /// cannot start a plan of it.
     pub(super) async fn plan_command(
         &self,
         comment: &CommandComment,
@@ -82,7 +82,8 @@ impl Api<'_> {
         Ok((response, reply))
     }
 
-    /// The last commit that a webhook has named for the comment's pull request. `None` also if there is no estate to plan.
+    /// The last commit that a webhook has named for the comment's pull request. `None` also if
+    /// there is no estate to plan.
     async fn last_commit(
         &self,
         CommandComment { repository, pull_request, .. }: &CommandComment,
@@ -100,7 +101,8 @@ impl Api<'_> {
     }
 }
 
-/// The result for each estate that the comment names. `runs` is `None` if they have yet to be started.
+/// The result for each estate that the comment names. `runs` is `None` if they have yet to be
+/// started.
 fn results(
     names: &BTreeSet<&String>,
     permitted: &BTreeSet<EstateReference>,

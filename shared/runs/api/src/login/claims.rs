@@ -17,7 +17,8 @@ pub(super) fn missing<'a>(
     used.filter(|name| claims.get(*name).is_none_or(Value::is_null)).collect()
 }
 
-/// Whether the token says that a claim exists but is not included. Entra ID does so for a person with more than 200 groups.
+/// Whether the token says that a claim exists but is not included. Entra ID does so for a person
+/// with more than 200 groups.
 pub(super) fn is_withheld(claims: &Claims, name: &str) -> bool {
     claims.get("_claim_names").is_some_and(|names| names.get(name).is_some())
         || (name == "groups" && claims.contains_key("hasgroups"))

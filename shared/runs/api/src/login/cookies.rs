@@ -20,7 +20,8 @@ const ATTEMPT_BYTES: usize = 4096;
 /// The cookies of a login.
 #[derive(Clone, Copy)]
 pub(super) enum CookieKind<'a> {
-    /// A login in progress, by its `state`. Each has its own cookie, so that several tabs can log in at once.
+    /// A login in progress, by its `state`. Each has its own cookie, so that several tabs can log
+    /// in at once.
     Attempt(&'a str),
     /// A person who is logged in.
     Session,
@@ -95,7 +96,8 @@ impl<'a> SignedCookies<'a> {
         self.cookie(kind, String::new(), 0).to_string()
     }
 
-    /// The `Set-Cookie` headers that remove the oldest attempts, if they take too much room. Browsers list cookies oldest first.
+    /// The `Set-Cookie` headers that remove the oldest attempts, if they take too much room.
+    /// Browsers list cookies oldest first.
     pub(super) fn remove_excess_attempts(&self, header: &str) -> Vec<String> {
         let prefix = self.name(CookieKind::Attempt(""));
         let cookies: Vec<Cookie<'_>> = Cookie::split_parse(header).flatten().collect();
@@ -131,7 +133,8 @@ impl<'a> SignedCookies<'a> {
         }
     }
 
-    /// The signature does not cover the name, so each kind has its own key. Another issuer or client ends all sessions.
+    /// The signature does not cover the name, so each kind has its own key. Another issuer or
+    /// client ends all sessions.
     fn key(&self, kind: CookieKind<'_>) -> Key {
         let LoginTable { issuer, client_id, .. } = self.settings;
         let mut hash = Sha512::new();

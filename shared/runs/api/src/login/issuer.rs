@@ -134,8 +134,9 @@ impl<'a> Issuer<'a> {
         Ok((claims, access_token))
     }
 
-    /// The claims that the UserInfo endpoint has about the subject of an ID token. They are empty if there is no such endpoint,
-    /// or if it refuses the access token, as it does at issuers that reserve their tokens for other APIs.
+    /// The claims that the UserInfo endpoint has about the subject of an ID token. They are empty
+    /// if there is no such endpoint, or if it refuses the access token, as it does at issuers that
+    /// reserve their tokens for other APIs.
     pub(super) async fn user_info(
         &self,
         id_token: &Claims,
@@ -251,7 +252,8 @@ impl<'a> Issuer<'a> {
     }
 }
 
-/// A refusal with an OAuth error code. Other text is dropped, because anyone can put it into a link.
+/// A refusal with an OAuth error code. Other text is dropped, because anyone can put it into a
+/// link.
 pub(super) fn refusal(code: &str) -> LoginError {
     let is_code =
         code.len() <= 64 && code.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_');
@@ -262,7 +264,8 @@ fn no_response(error: &HttpsError) -> LoginError {
     LoginError::Issuer(format!("did not respond ({error})"))
 }
 
-/// Sends the issuer's requests through our HTTPS client, which does not follow the redirect of a POST.
+/// Sends the issuer's requests through our HTTPS client, which does not follow the redirect of a
+/// POST.
 struct Transport<'a>(&'a dyn Https);
 
 impl Transport<'_> {

@@ -1,7 +1,7 @@
 //! Browser login: the authorization code flow with PKCE, and sessions in signed cookies.
 //!
-//! Nothing is stored on the server. One cookie ties a callback to the browser that started the login, and another names the
-//! person afterwards.
+//! Nothing is stored on the server. One cookie ties a callback to the browser that started the
+//! login, and another names the person afterwards.
 
 mod claims;
 mod cookies;
@@ -29,8 +29,8 @@ const LOGOUT: &str = "/logout";
 /// How long a person has to log in at the issuer.
 const ATTEMPT_SECONDS: i64 = 15 * 60;
 const LONGEST_RETURN_PATH: usize = 1024;
-/// The page that is shown after a logout. A redirect to the overview would log the person in again through the issuer's
-/// own session.
+/// The page that is shown after a logout. A redirect to the overview would log the person in again
+/// through the issuer's own session.
 const LOGGED_OUT: &str = "<!DOCTYPE html><html lang=\"en\"><meta charset=\"utf-8\">\
     <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\
     <meta name=\"color-scheme\" content=\"light dark\"><title>Logged out · Plumbline</title>\
@@ -46,10 +46,11 @@ struct Attempt {
 }
 
 impl Api<'_> {
-    /// Handles the login's own routes and reads the session cookie. Call it before [`Api::handle`], once for each `Api`. It does
-    /// not need the request's body.
+    /// Handles the login's own routes and reads the session cookie. Call it before [`Api::handle`],
+    /// once for each `Api`. It does not need the request's body.
     ///
-    /// Returns a response if the request needs no further handling. Without `[login]`, it does nothing.
+    /// Returns a response if the request needs no further handling. Without `[login]`, it does
+    /// nothing.
     ///
     /// # Errors
     /// If a login fails, or a secret cannot be read.
@@ -76,8 +77,8 @@ impl Api<'_> {
         Ok(None)
     }
 
-    /// Gives the caller the groups in its bearer token. API Gateway must have verified that token. Its own copy of the claims is
-    /// no use, because it joins lists with spaces.
+    /// Gives the caller the groups in its bearer token. API Gateway must have verified that token.
+    /// Its own copy of the claims is no use, because it joins lists with spaces.
     pub fn trust_bearer_token(&mut self, request: &ApiRequest) {
         let token = request.header("authorization").and_then(|value| value.rsplit(' ').next());
         let claims = token.and_then(|token| jsonwebtoken::dangerous::insecure_decode(token).ok());
@@ -186,7 +187,8 @@ impl Login<'_> {
         Ok(with_header(redirect, "set-cookie", session))
     }
 
-    /// Redeems an authorization code. Claims that the ID token lacks are taken from UserInfo (OpenID Connect Core, 5.4).
+    /// Redeems an authorization code. Claims that the ID token lacks are taken from UserInfo
+    /// (OpenID Connect Core, 5.4).
     async fn identify(&self, code: &str, attempt: &Attempt) -> Result<Identity, ApiError> {
         let client_secret = match &self.settings.client_secret {
             Some(name) => Some(self.api.secrets.read(name).await?),

@@ -1,4 +1,5 @@
-//! `GET /`: the rollouts that wait for approval, recent ones, and every estate with its last run and drift check.
+//! `GET /`: the rollouts that wait for approval, recent ones, and every estate with its last run
+//! and drift check.
 
 use super::displaced_runs::DisplacedRuns;
 use super::rollout_list::{ListedRun, rollout_rows};
@@ -145,8 +146,8 @@ impl Api<'_> {
         ListedRun { summary: run, row, label: status.label, turn }
     }
 
-    /// Whether the user may approve the estate's runs and is not an author of this one. It only sorts the list: an approval checks
-    /// the authors again, including those of earlier pushes.
+    /// Whether the user may approve the estate's runs and is not an author of this one. It only
+    /// sorts the list: an approval checks the authors again, including those of earlier pushes.
     fn waits_for_user(
         &self,
         request: &ApiRequest,

@@ -1,4 +1,5 @@
-//! The forms of an estate's page and of its drift findings. The routes that they post to check the permissions again.
+//! The forms of an estate's page and of its drift findings. The routes that they post to check the
+//! permissions again.
 
 use crate::{Api, ApiRequest};
 use run_model::deployment::{Action, DeployedEstate};
@@ -57,8 +58,9 @@ fn repair_fields(finding: &Finding) -> Vec<FormField> {
 }
 
 impl Forms<'_> {
-    /// The forms, the least dangerous first. There are none without a repository, because a form cannot upload a source archive.
-    /// `earlier` has the hash and a description of each commit that the estate can be rolled back to.
+    /// The forms, the least dangerous first. There are none without a repository, because a form
+    /// cannot upload a source archive. `earlier` has the hash and a description of each commit that
+    /// the estate can be rolled back to.
     pub(super) fn all(
         &self,
         earlier: Vec<(String, String)>,
@@ -136,8 +138,8 @@ impl Forms<'_> {
         self.run_form("refresh_only", "Accept", description, "Accept", repair_fields(finding))
     }
 
-    /// The form that plans the estate's branch. One click must never apply anything, so the run only plans unless an
-    /// approval comes first.
+    /// The form that plans the estate's branch. One click must never apply anything, so the run
+    /// only plans unless an approval comes first.
     fn plan_branch(&self) -> OperationForm {
         let (description, fields) = if self.requires_approval && !self.settings.read_only {
             (

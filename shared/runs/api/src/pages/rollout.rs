@@ -171,7 +171,8 @@ fn messages(report: &RunReport) -> impl Iterator<Item = Message> {
     report.messages.iter().cloned().chain(objections)
 }
 
-/// For each estate, whether the page may have room for its plan. Plans that the caller can approve come first.
+/// For each estate, whether the page may have room for its plan. Plans that the caller can approve
+/// come first.
 fn plans_to_read(members: &[Member]) -> Vec<bool> {
     let mut order: Vec<(usize, &Member)> = members.iter().enumerate().collect();
     order.sort_by_key(|(_, member)| !matches!(member.offer, Offer::Approve { .. }));

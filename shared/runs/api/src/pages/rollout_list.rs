@@ -24,7 +24,8 @@ impl ListedRun<'_> {
     }
 }
 
-/// The rollouts that wait for approval, oldest first, then the newest others. An operation, such as a rollback, stands alone.
+/// The rollouts that wait for approval, oldest first, then the newest others. An operation, such as
+/// a rollback, stands alone.
 pub(super) fn rollout_rows(runs: Vec<ListedRun<'_>>) -> Vec<RolloutRow> {
     let mut groups = BTreeMap::<String, Vec<ListedRun<'_>>>::new();
     for run in runs {

@@ -54,8 +54,8 @@ struct RepositoryPages {
 }
 
 impl RepositoryPages {
-    /// `None` for a repository that exists only on this machine, and for one that the deployment does not list: a run's
-    /// state could name any site.
+    /// `None` for a repository that exists only on this machine, and for one that the deployment
+    /// does not list: a run's state could name any site.
     fn of(deployment: &Deployment, repository: &str) -> Option<RepositoryPages> {
         let table = deployment.repositories.get(repository)?;
         let host = table.host_kind(repository);

@@ -149,8 +149,8 @@ fn shorten_messages(report: &mut RunReport) {
     }
 }
 
-/// The approve and reject buttons that a page offers. There are none if the page does not show the plan, or a decision
-/// was already made.
+/// The approve and reject buttons that a page offers. There are none if the page does not show the
+/// plan, or a decision was already made.
 fn decision<'r>(
     state: &'r Run,
     approval: Option<&Approval>,

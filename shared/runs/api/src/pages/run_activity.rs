@@ -1,4 +1,5 @@
-//! The progress on a run's page, and its button. The routes that the button posts to check the permissions again.
+//! The progress on a run's page, and its button. The routes that the button posts to check the
+//! permissions again.
 
 use crate::retrying::is_retryable;
 use crate::{Api, ApiRequest};

@@ -41,7 +41,8 @@ pub struct EstateFindings {
     pub findings: Vec<Finding>,
 }
 
-/// A finding was acknowledged. Its values are left out, because the caller may not be allowed to read them.
+/// A finding was acknowledged. Its values are left out, because the caller may not be allowed to
+/// read them.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Acknowledged {
     pub finding: String,

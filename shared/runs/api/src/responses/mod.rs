@@ -1,8 +1,10 @@
-//! The JSON bodies of the API's responses. The handlers write them, the CLI reads them, and `functions/api/responses.json` is
-//! generated from them. The comments on these types are therefore part of the API's reference.
+//! The JSON bodies of the API's responses. The handlers write them, the CLI reads them, and
+//! `functions/api/responses.json` is generated from them. The comments on these types are therefore
+//! part of the API's reference.
 //!
-//! A field that an earlier release did not send must have a default, so that the CLI can read that release's responses. For
-//! those of a later release, a field that holds an enum or a stored type is read through the module `tolerant`.
+//! A field that an earlier release did not send must have a default, so that the CLI can read that
+//! release's responses. For those of a later release, a field that holds an enum or a stored type
+//! is read through the module `tolerant`.
 
 mod estates;
 mod resources;

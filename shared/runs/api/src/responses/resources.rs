@@ -32,8 +32,8 @@ pub struct ResourceDetails {
     pub run: String,
     /// When it read them, in seconds since the epoch.
     pub updated: i64,
-    /// The attributes that are set. The texts `(sensitive value)` and `(too large to show)` replace values. Null if there is no
-    /// object, or no run had its schema.
+    /// The attributes that are set. The texts `(sensitive value)` and `(too large to show)` replace
+    /// values. Null if there is no object, or no run had its schema.
     pub attributes: Option<BTreeMap<String, serde_json::Value>>,
     /// The latest changes of its record, newest first.
     pub history: Vec<ResourceChange>,
@@ -59,13 +59,16 @@ pub struct ResourceChange {
     /// The pull or merge request that the commit came from, if the run has looked it up.
     pub pull_request: Option<u64>,
     pub approved_by: Option<String>,
-    /// The latest of the other commits that the run has applied, newest first. The change may come from one of them.
+    /// The latest of the other commits that the run has applied, newest first. The change may come
+    /// from one of them.
     pub earlier_commits: Vec<String>,
-    /// The logins or addresses of those who wrote the run's commits, or pushed the earlier ones. The principal is left out.
+    /// The logins or addresses of those who wrote the run's commits, or pushed the earlier ones.
+    /// The principal is left out.
     pub authors: BTreeSet<String>,
 }
 
-/// The resources that match a search, in the estates that the caller may search. Exact matches come first.
+/// The resources that match a search, in the estates that the caller may search. Exact matches come
+/// first.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct SearchResults {
     pub resources: Vec<ResourceNames>,
@@ -75,7 +78,8 @@ pub struct SearchResults {
     pub more_estates: usize,
     /// The number of estates that cannot be searched until their next run.
     pub unpublished_estates: usize,
-    /// The number of estates in which an address, ID or ARN cannot match, because it contains a sensitive value.
+    /// The number of estates in which an address, ID or ARN cannot match, because it contains a
+    /// sensitive value.
     pub masked_estates: usize,
 }
 

@@ -79,7 +79,8 @@ impl EarlyPlanView {
 pub struct Approvable {
     /// The digest that an approval must name: that of the run's plan, or of its early plan.
     pub digest: String,
-    /// Whether the approval must set `override`, because an earlier stage has not applied the commit.
+    /// Whether the approval must set `override`, because an earlier stage has not applied the
+    /// commit.
     pub needs_override: bool,
 }
 

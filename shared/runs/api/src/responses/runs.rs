@@ -186,7 +186,8 @@ pub struct RunDetails {
     pub text_next_offset: Option<usize>,
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "optional")]
     pub drifted_since_plan: Option<DriftSincePlan>,
-    /// Set if the run waits and the caller is an approver who may not approve it, such as an author. It says why.
+    /// Set if the run waits and the caller is an approver who may not approve it, such as an
+    /// author. It says why.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub approval_refusal: Option<String>,
 }

@@ -1,7 +1,8 @@
 //! Lets the CLI read the responses of a newer deployment.
 //!
-//! Responses reuse stored types, which refuse unknown fields and values. That must stay so for records and requests, where an
-//! unknown field may be a restriction. Only responses are read with this module.
+//! Responses reuse stored types, which refuse unknown fields and values. That must stay so for
+//! records and requests, where an unknown field may be a restriction. Only responses are read with
+//! this module.
 
 use run_model::options::RunOptions;
 use run_store::journal::JournalEntry;
@@ -23,8 +24,8 @@ impl<T: PartialEq> PartialEq<T> for Open<T> {
     }
 }
 
-/// Reads a field that a reader can do without. A struct's unknown fields are ignored, and a value that still cannot be read
-/// counts as absent.
+/// Reads a field that a reader can do without. A struct's unknown fields are ignored, and a value
+/// that still cannot be read counts as absent.
 pub(super) fn optional<'de, D: Deserializer<'de>, T: DeserializeOwned + Default>(
     deserializer: D,
 ) -> Result<T, D::Error> {

@@ -1,7 +1,7 @@
 //! `POST /rollouts/{commit}/approve`: approves several plans with one request.
 //!
-//! The request names each plan by its digest, so it approves nothing that its sender has not seen. Each approval passes the same
-//! checks as a single one.
+//! The request names each plan by its digest, so it approves nothing that its sender has not seen.
+//! Each approval passes the same checks as a single one.
 
 use super::named_plans::NamedPlan;
 use super::{AT_ONCE, is_before_final_plan};
@@ -24,7 +24,8 @@ impl Api<'_> {
     ) -> Result<ApiResponse, ApiError> {
         let plans = NamedPlan::all(request, &["plan", "override"])?;
         let limit = TimeLimit::start(self.states.clock());
-        // Approve early plans first, because a downstream run plans again as soon as the runs before it have applied.
+        // Approve early plans first, because a downstream run plans again as soon as the runs
+        // before it have applied.
         let early: Vec<_> =
             plans.iter().map(|it| self.approve_if_early(request, sha, it, limit)).collect();
         let early: Vec<_> = iter(early).buffered(AT_ONCE).collect().await;
@@ -56,7 +57,8 @@ impl Api<'_> {
         )
     }
 
-    /// Checks that the run belongs to the rollout. Returns whether the digest is that of its early plan, which is then approved.
+    /// Checks that the run belongs to the rollout. Returns whether the digest is that of its early
+    /// plan, which is then approved.
     async fn approve_if_early(
         &self,
         request: &ApiRequest,
@@ -79,7 +81,8 @@ impl Api<'_> {
         self.approve_early_plan(&run, principal, &named_plan.digest).await
     }
 
-    /// Approves the run's early plan if it has this digest, and returns whether it has. The caller checks the permission.
+    /// Approves the run's early plan if it has this digest, and returns whether it has. The caller
+    /// checks the permission.
     pub(crate) async fn approve_early_plan(
         &self,
         run: &Run,

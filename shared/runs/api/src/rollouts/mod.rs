@@ -56,15 +56,16 @@ pub(crate) struct Member {
     pub(crate) offer: Offer,
 }
 
-/// The plan that a run made while it waited for other estates, if it has no final plan yet, and its approval if that
-/// has not expired.
+/// The plan that a run made while it waited for other estates, if it has no final plan yet, and its
+/// approval if that has not expired.
 #[derive(Debug, Default)]
 pub(crate) struct Early {
     pub(crate) plan: Option<EarlyPlan>,
     pub(crate) approval: Option<EarlyApproval>,
 }
 
-/// The approval that the caller is offered for a run. It is for display only: an approval checks again.
+/// The approval that the caller is offered for a run. It is for display only: an approval checks
+/// again.
 pub(crate) enum Offer {
     Nothing,
     Approve { digest: String, needs_override: bool },
@@ -241,7 +242,8 @@ impl Api<'_> {
         }
     }
 
-    /// Checks that the principal is not an author, and that the run's stage may already be approved.
+    /// Checks that the principal is not an author, and that the run's stage may already be
+    /// approved.
     async fn check_early_approver(&self, run: &Run, principal: &Principal) -> Result<(), ApiError> {
         if let Some(stage) = unreached_stage(&self.deployment, run) {
             return Err(ApiError::StageNotReached { stage: stage.to_owned() });
@@ -270,7 +272,8 @@ impl Rollout {
         self.tally.pull_requests().into_iter().chain(self.commit.pull_request).collect()
     }
 
-    /// The rollout's title. An automatic run may be for a later commit, and so have that commit's title.
+    /// The rollout's title. An automatic run may be for a later commit, and so have that commit's
+    /// title.
     pub(crate) fn title(&self, members: &[Member]) -> Option<String> {
         let runs = members.iter().filter_map(|member| member.run.as_ref());
         let mut own = runs.filter(|run| run.commit().is_some_and(|it| it.sha == self.commit.sha));
@@ -291,8 +294,8 @@ impl Member {
     }
 }
 
-/// The headline of a rollout: that of its first run. A rollback to the commit joins its rollout, and takes precedence unless the commit
-/// is still on its way to other estates.
+/// The headline of a rollout: that of its first run. A rollback to the commit joins its rollout,
+/// and takes precedence unless the commit is still on its way to other estates.
 pub(crate) fn rollout_headline(members: &[Member]) -> Option<Headline> {
     let runs = || members.iter().filter_map(|member| member.run.as_ref());
     let is_advancing = runs().any(|run| {

@@ -194,8 +194,8 @@ async fn contains(
     Ok(known(repository.compare(commit, other).await)?.map(|it| it == Comparison::Contained))
 }
 
-/// The run is reported on the pull request of `edit`, the commit that last changed the estate. If it
-/// brings no commit, that is the one of the upstream estate that has caused it.
+/// The run is reported on the pull request of `edit`, the commit that last changed the estate. If
+/// it brings no commit, that is the one of the upstream estate that has caused it.
 async fn record_last_edit(
     Step { states, state: run, .. }: &Step<'_>,
     commit: &Commit,

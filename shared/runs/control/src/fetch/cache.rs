@@ -1,7 +1,8 @@
 //! Caches downloads that the runs of all estates share, such as a commit's archive.
 //!
-//! One push starts many runs at once, and GitHub and GitLab limit the rate of requests. The first run takes a lease and downloads, and
-//! the others wait for its result. Only the `fetch` Lambda function can write the cache, because every estate is planned from it.
+//! One push starts many runs at once, and GitHub and GitLab limit the rate of requests. The first
+//! run takes a lease and downloads, and the others wait for its result. Only the `fetch` Lambda
+//! function can write the cache, because every estate is planned from it.
 
 use bytes::Bytes;
 use engine_model::environment::identifiers::RunId;
@@ -17,10 +18,11 @@ use run_store::states::RunStateError;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// How long one run may hold the right to download, in seconds. It equals the timeout of the `fetch` Lambda function.
+/// How long one run may hold the right to download, in seconds. It equals the timeout of the
+/// `fetch` Lambda function.
 const LEASE: i64 = 300;
-/// How many times a run polls for a download that another run is making. After that, about a minute in all, its step fails and is
-/// retried.
+/// How many times a run polls for a download that another run is making. After that, about a minute
+/// in all, its step fails and is retried.
 const POLLS: u32 = 35;
 const PAUSE_STEP: Duration = Duration::from_millis(100);
 
@@ -30,15 +32,16 @@ struct Lease {
     expires: i64,
 }
 
-/// Returns the cached result of `download`, or runs it and caches the result. The cache key is `repository` and `commits`, so the result
-/// must depend on nothing else.
+/// Returns the cached result of `download`, or runs it and caches the result. The cache key is
+/// `repository` and `commits`, so the result must depend on nothing else.
 pub(super) async fn get_or_download(
     step: &Step<'_>,
     repository: &str,
     commits: &[&str],
     download: impl Future<Output = Result<Bytes, StepError>>,
 ) -> Result<Bytes, StepError> {
-    // Bypass the cache unless every commit is given as a full hash. Any other name may later refer to a different commit.
+    // Bypass the cache unless every commit is given as a full hash. Any other name may later refer
+    // to a different commit.
     if commits.iter().any(|sha| RevisionName::of_hash(sha).is_none()) {
         return download.await;
     }
@@ -70,7 +73,8 @@ async fn download_and_store(
     download: impl Future<Output = Result<Bytes, StepError>>,
 ) -> Result<Bytes, StepError> {
     let artifacts = &step.stores.artifacts;
-    // The run that held the download's lease before may have stored the result just before this run took the lease.
+    // The run that held the download's lease before may have stored the result just before this run
+    // took the lease.
     if let Some(content) = artifacts.get(key).await.map_err(ArtifactError::from)? {
         return Ok(content);
     }
@@ -79,8 +83,8 @@ async fn download_and_store(
     Ok(content)
 }
 
-/// Tries to take the lease that lets one run at a time download. Returns the lease record's version, or `None` if another run
-/// holds the lease.
+/// Tries to take the lease that lets one run at a time download. Returns the lease record's
+/// version, or `None` if another run holds the lease.
 async fn take_lease(step: &Step<'_>, key: &Key) -> Result<Option<Version>, StoreError> {
     let store = step.states.store();
     let now = step.environment.clock.seconds();

@@ -16,7 +16,8 @@ use std::sync::Arc;
 use vcs::range::CommitRange;
 use vcs::repository::{self, RefKind, Repository};
 
-/// Runs that are requested within the same period of this many seconds share one comparison of a pull request with its branch.
+/// Runs that are requested within the same period of this many seconds share one comparison of a
+/// pull request with its branch.
 const COMPARISON_SHARED_FOR: i64 = 60;
 
 /// The history of a pull request, which no branch's log has.
@@ -39,8 +40,8 @@ impl<'a> History<'a> {
         Ok(History { step, repository, commit, deployment, settings })
     }
 
-    /// Compares two commits, or returns `None` if the git host cannot. The response is cached, so the runs of all estates share one
-    /// request.
+    /// Compares two commits, or returns `None` if the git host cannot. The response is cached, so
+    /// the runs of all estates share one request.
     pub(super) async fn range(
         &self,
         base: &str,
@@ -53,8 +54,8 @@ impl<'a> History<'a> {
                 .unwrap_or_default()
                 .into())
         };
-        // Add a suffix to the cache name, because earlier releases cached a different format (a list of files) under the plain
-        // repository name.
+        // Add a suffix to the cache name, because earlier releases cached a different format (a
+        // list of files) under the plain repository name.
         let name = format!("{} range", self.commit.repository);
         let encoded = if base == head {
             compare.await
@@ -68,8 +69,8 @@ impl<'a> History<'a> {
     }
 }
 
-/// Whether the run is for a pull request or a merge group that does not affect its estate. Always `false` if a request or a schedule
-/// named the revision to plan ([`RunSource::Revision`]).
+/// Whether the run is for a pull request or a merge group that does not affect its estate. Always
+/// `false` if a request or a schedule named the revision to plan ([`RunSource::Revision`]).
 pub(super) async fn is_unrelated_proposal(
     step: &Step<'_>,
     repository: &dyn Repository,
@@ -147,8 +148,8 @@ fn cache_name(step: &Step<'_>, commit: &Commit, subject: &str) -> String {
     format!("{} {subject} for {} {period}", commit.repository, commit.branch)
 }
 
-/// Turns a permanent error of the git host into `None`, meaning "unknown". A transient error stays an error, so that the step is
-/// retried.
+/// Turns a permanent error of the git host into `None`, meaning "unknown". A transient error stays
+/// an error, so that the step is retried.
 pub(super) fn known<T>(response: Result<T, HostError>) -> Result<Option<T>, StepError> {
     match response {
         Err(error) if error.is_retryable() => Err(RepositoryError::from(error).into()),

@@ -1,8 +1,8 @@
 //! Decides which files of a commit go into a run's source archive.
 //!
-//! The files that a configuration reads cannot be known in advance, so a commit within the limits is kept whole. For a
-//! larger one, an estate gets a [selection](super::selection) of files, and markers that make reading anything else
-//! fail.
+//! The files that a configuration reads cannot be known in advance, so a commit within the limits
+//! is kept whole. For a larger one, an estate gets a [selection](super::selection) of files, and
+//! markers that make reading anything else fail.
 
 use super::submodules::{self, CommitTree, Origin};
 use super::{definition_files, download, links, selection};
@@ -28,11 +28,13 @@ const NAMED: usize = 20;
 #[derive(Default)]
 pub(super) struct Checkout {
     pub(super) files: BundleFiles,
-    /// The commit's links. `files` has copies of their targets. A change of a submodule's links is a change of the whole submodule.
+    /// The commit's links. `files` has copies of their targets. A change of a submodule's links is
+    /// a change of the whole submodule.
     pub(super) links: Links,
     /// Lines for the run's output.
     pub(super) notes: Vec<String>,
-    /// Set if files were left out because the commit is too large, although the repository does not set `partial_checkout`.
+    /// Set if files were left out because the commit is too large, although the repository does not
+    /// set `partial_checkout`.
     pub(super) oversized: Option<Oversized>,
 }
 
@@ -49,8 +51,9 @@ pub(super) struct WholeCommit {
     notes: Vec<String>,
     pub(super) is_too_large: bool,
     is_partial: bool,
-    /// Whether reading a path that could not be fetched, such as a submodule, is made an error. That is not done for an ordinary full
-    /// checkout, because it would also fail a plan that only lists the directory that contains one.
+    /// Whether reading a path that could not be fetched, such as a submodule, is made an error.
+    /// That is not done for an ordinary full checkout, because it would also fail a plan that only
+    /// lists the directory that contains one.
     pub(super) marks_gaps: bool,
     pub(super) oversized: Option<Oversized>,
 }
@@ -113,7 +116,8 @@ impl WholeCommit {
     }
 }
 
-/// Completes `files`, those of `commit`, with its submodules, and leaves out what the estate cannot get.
+/// Completes `files`, those of `commit`, with its submodules, and leaves out what the estate cannot
+/// get.
 pub(super) async fn of_commit(
     step: &Step<'_>,
     repositories: &dyn Repositories,
@@ -134,7 +138,8 @@ pub(super) async fn of_commit(
     Ok(Checkout { files, links, notes, oversized })
 }
 
-/// The text of `plumb.toml`. It is empty if the file is missing or invalid, which `find_estate` reports.
+/// The text of `plumb.toml`. It is empty if the file is missing or invalid, which `find_estate`
+/// reports.
 async fn project_text(
     step: &Step<'_>,
     files: &BundleFiles,
@@ -152,7 +157,8 @@ async fn project_text(
     Ok(language::encoding::decode(&content).map(|text| String::from(&*text)).unwrap_or_default())
 }
 
-/// Downloads the content of the files that `files` has only as stubs, because their commit was too large to cache whole.
+/// Downloads the content of the files that `files` has only as stubs, because their commit was too
+/// large to cache whole.
 async fn filled(
     step: &Step<'_>,
     mut files: BundleFiles,
@@ -197,8 +203,9 @@ fn describe(files: &BundleFiles) -> Option<String> {
 }
 
 impl Oversized {
-    /// Returns an error if the estate runs an external program, because files of this oversized commit were left out. Terraform
-    /// functions and providers fail on a missing file, but a script may silently skip it.
+    /// Returns an error if the estate runs an external program, because files of this oversized
+    /// commit were left out. Terraform functions and providers fail on a missing file, but a script
+    /// may silently skip it.
     pub(super) fn check(&self, estate: &EstateTable, source: &Source) -> Option<Diagnostic> {
         let program = programs::in_configuration(&source.configuration);
         let program =

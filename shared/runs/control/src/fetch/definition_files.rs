@@ -1,6 +1,6 @@
-//! Finds the files that define a repository's estates. A partial checkout for one estate includes these files for all estates, because
-//! `plumb.toml` is validated as a whole, and because finding the estate that a `terraform_remote_state` refers to needs the other
-//! estates' definitions.
+//! Finds the files that define a repository's estates. A partial checkout for one estate includes
+//! these files for all estates, because `plumb.toml` is validated as a whole, and because finding
+//! the estate that a `terraform_remote_state` refers to needs the other estates' definitions.
 
 use modules::bundle::{BundleFiles, is_configuration};
 use project_settings::paths::normalize;
@@ -13,7 +13,8 @@ use std::sync::Arc;
 /// The placeholder that a path in `plumb.toml` uses for the name of an environment.
 const ENVIRONMENT: &str = "{env}";
 
-/// The paths in `plumb.toml`. The regular parser of `plumb.toml` cannot supply them, because it needs the files that they name.
+/// The paths in `plumb.toml`. The regular parser of `plumb.toml` cannot supply them, because it
+/// needs the files that they name.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct ProjectPaths {
@@ -30,16 +31,16 @@ struct EstatePaths {
     terragrunt: bool,
 }
 
-/// The estates in the text of `plumb.toml`. An invalid file has none, and its error is reported when the estate is
-/// looked up.
+/// The estates in the text of `plumb.toml`. An invalid file has none, and its error is reported
+/// when the estate is looked up.
 fn estates(project: &str) -> Arc<BTreeMap<String, EstatePaths>> {
     static PARSED: ParseCache<Arc<BTreeMap<String, EstatePaths>>> = ParseCache::new();
     let parse = |text: &str| toml::from_str::<ProjectPaths>(text).map(|it| Arc::new(it.estates));
     PARSED.get_or_parse(project, parse).unwrap_or_default()
 }
 
-/// Whether `plumb.toml` (given as text) has an estate that uses a `prepare` command or Terragrunt. Which files such an estate reads
-/// cannot be seen in its configuration.
+/// Whether `plumb.toml` (given as text) has an estate that uses a `prepare` command or Terragrunt.
+/// Which files such an estate reads cannot be seen in its configuration.
 pub(super) fn has_prepared_estate(project: &str) -> bool {
     estates(project).values().any(|estate| estate.prepare.is_some() || estate.terragrunt)
 }
@@ -60,8 +61,8 @@ pub(super) fn paths<'f>(files: &'f BundleFiles, project: &str) -> BTreeSet<&'f s
     let directories: BTreeSet<&String> = estates.values().flat_map(|it| &it.directory).collect();
     let mut patterns: BTreeSet<_> = directories.iter().map(|it| normalize(Path::new(it))).collect();
     for estate in estates.values() {
-        // An estate's table without `directory` only overrides settings that another table defines. Its files may then be relative to
-        // any of the directories, so try them all.
+        // An estate's table without `directory` only overrides settings that another table defines.
+        // Its files may then be relative to any of the directories, so try them all.
         let bases = estate.directory.as_ref().map_or_else(|| directories.clone(), |it| [it].into());
         for file in estate.var_files.iter().chain(&estate.backend_files) {
             patterns.extend(
@@ -74,8 +75,8 @@ pub(super) fn paths<'f>(files: &'f BundleFiles, project: &str) -> BTreeSet<&'f s
     kept.flat_map(|path| [Some(path), files.original(path).map(|it| it.0)]).flatten().collect()
 }
 
-/// The files that match a pattern. For a matching directory, this includes its smallest file, so that the directory
-/// exists.
+/// The files that match a pattern. For a matching directory, this includes its smallest file, so
+/// that the directory exists.
 fn matching<'f>(files: &'f BundleFiles, pattern: &str) -> Vec<&'f str> {
     let parts: Vec<&str> = pattern.split('/').collect();
     let fixed: Vec<&str> =

@@ -15,16 +15,19 @@ use vcs::repository::Repository;
 
 /// The size limit of the host's archive, in bytes. It is held in memory.
 const LARGEST_ARCHIVE: u64 = 512 << 20;
-/// The most files that are downloaded one by one because the git host's archive omits them (`export-ignore`). Each takes one request.
+/// The most files that are downloaded one by one because the git host's archive omits them
+/// (`export-ignore`). Each takes one request.
 const MAX_RESTORED: usize = 200;
-/// The size limit, in bytes, of a file that is downloaded separately because the git host's archive omits it.
+/// The size limit, in bytes, of a file that is downloaded separately because the git host's archive
+/// omits it.
 const LARGEST_RESTORED: u64 = 4 << 20;
 /// After this many bytes, no more of the files that the git host's archive omits are downloaded.
 const RESTORED_BYTES: usize = 32 << 20;
 const AT_ONCE: usize = 8;
 
-/// The files and links of a commit of the repository `name`, with placeholders for files that are not available. If the commit exceeds
-/// the limits of a source archive, most files are returned as stubs without content.
+/// The files and links of a commit of the repository `name`, with placeholders for files that are
+/// not available. If the commit exceeds the limits of a source archive, most files are returned as
+/// stubs without content.
 pub(super) async fn commit_files(
     step: &Step<'_>,
     repository: &dyn Repository,
@@ -46,8 +49,8 @@ pub(super) async fn commit_files(
     Ok((files, links))
 }
 
-/// The host's own archive of a commit. It is needed if the commit was too large to cache whole, so that the cache has only stubs of
-/// its files.
+/// The host's own archive of a commit. It is needed if the commit was too large to cache whole, so
+/// that the cache has only stubs of its files.
 pub(super) async fn host_archive(
     step: &Step<'_>,
     repository: &dyn Repository,
@@ -75,8 +78,8 @@ async fn complete_archive(
     name: &str,
     sha: &str,
 ) -> Result<Bytes, StepError> {
-    // Request the list of files before the archive. GitLab allows only a few archive downloads, and one would be wasted if the listing
-    // failed afterwards and the step had to be retried.
+    // Request the list of files before the archive. GitLab allows only a few archive downloads, and
+    // one would be wasted if the listing failed afterwards and the step had to be retried.
     let tree = repository.tree(sha).await.map_err(RepositoryError::from)?;
     let archive = repository.archive(sha, LARGEST_ARCHIVE).await.map_err(RepositoryError::from)?;
     let whole = async {
@@ -92,8 +95,8 @@ async fn complete_archive(
     Ok(outline)
 }
 
-/// Adds the files that the git host's archive omits, and resolves symbolic links. Returns the links as a line of JSON, followed by an
-/// archive of the files.
+/// Adds the files that the git host's archive omits, and resolves symbolic links. Returns the links
+/// as a line of JSON, followed by an archive of the files.
 async fn complete(
     repository: &dyn Repository,
     mut files: CommitFiles,
@@ -131,8 +134,8 @@ async fn restore(
                     bytes += blob.len();
                     files.restore(entry, blob);
                 }
-                // Leave the file marked as missing, for example if it is too large. Only a run of an estate that uses the file then
-                // fails.
+                // Leave the file marked as missing, for example if it is too large. Only a run of
+                // an estate that uses the file then fails.
                 Err(error) if error.kind == HostErrorKind::Permanent => {}
                 Err(error) => return Err(error),
             }

@@ -1,6 +1,7 @@
 //! The checks of the fetch step, for `plumb doctor`.
 //!
-//! Nothing that follows changes the files, so all estates share one unpacked commit, and each module is downloaded and parsed once.
+//! Nothing that follows changes the files, so all estates share one unpacked commit, and each
+//! module is downloaded and parsed once.
 
 use super::checkout::{Oversized, WholeCommit};
 use super::module_installation::{self, ModuleNetwork};
@@ -28,7 +29,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use vcs::repository::Repositories;
 
-/// The folder of the downloaded modules. It is in the commit's folder, because estates can read nothing else.
+/// The folder of the downloaded modules. It is in the commit's folder, because estates can read
+/// nothing else.
 const PACKAGES: &str = ".terraform/packages";
 
 /// A commit or an upload on disk.
@@ -37,7 +39,8 @@ pub struct Unpacked<'a> {
     estates: Arc<BTreeMap<String, EstateTable>>,
     /// The files in `root`.
     files: BundleFiles,
-    /// All files of a commit that is too large to unpack. `root` then has only those that define the estates.
+    /// All files of a commit that is too large to unpack. `root` then has only those that define
+    /// the estates.
     outline: Option<BundleFiles>,
     oversized: Option<Oversized>,
     gaps: Vec<Gap>,
@@ -48,7 +51,8 @@ pub struct Unpacked<'a> {
 }
 
 impl<'a> Unpacked<'a> {
-    /// Downloads a commit into `root`. `step` may be that of any of its estates. Their files are registered in `sources`.
+    /// Downloads a commit into `root`. `step` may be that of any of its estates. Their files are
+    /// registered in `sources`.
     pub async fn commit(
         step: &Step<'_>,
         repositories: &'a dyn Repositories,
@@ -107,7 +111,8 @@ impl<'a> Unpacked<'a> {
         })
     }
 
-    /// Makes the checks for the step's estate. It goes on after a failed download, and returns that error in `interruptions`.
+    /// Makes the checks for the step's estate. It goes on after a failed download, and returns that
+    /// error in `interruptions`.
     ///
     /// # Errors
     /// If the commit or the deployment lacks the estate, or its settings cannot be used.

@@ -1,8 +1,10 @@
-//! Decides whether an estate uses a path whose content could not be fetched, such as a submodule or a Git LFS file.
+//! Decides whether an estate uses a path whose content could not be fetched, such as a submodule or
+//! a Git LFS file.
 //!
-//! Such paths are left out of the source archive, so reading one by name fails. That is not enough for what is found by listing
-//! a directory: a missing `.tf` file or a shorter `fileset` would plan a destroy. So the run is refused if the path belongs to a
-//! module, or if a path in the configuration's text can reach it.
+//! Such paths are left out of the source archive, so reading one by name fails. That is not enough
+//! for what is found by listing a directory: a missing `.tf` file or a shorter `fileset` would plan
+//! a destroy. So the run is refused if the path belongs to a module, or if a path in the
+//! configuration's text can reach it.
 
 use super::named_paths::{self, NamedPath};
 use handlers::source::Source;
@@ -30,8 +32,8 @@ pub(super) fn describe(gaps: &[Gap]) -> Vec<String> {
     named.chain((more > 0).then(|| format!("Skipped {more} more paths."))).collect()
 }
 
-/// An error for each path that was left out of the source archive and that the estate uses. `used` holds the estate's
-/// module directories and variable files.
+/// An error for each path that was left out of the source archive and that the estate uses. `used`
+/// holds the estate's module directories and variable files.
 pub(super) fn check(
     gaps: &[Gap],
     used: &UsedPaths,
@@ -57,8 +59,8 @@ pub(super) fn check(
     uses.refusals(gaps)
 }
 
-/// Like [`check`], for the root module in the directory `root` of a commit that is not unpacked. Every directory that a module names
-/// counts as a module.
+/// Like [`check`], for the root module in the directory `root` of a commit that is not unpacked.
+/// Every directory that a module names counts as a module.
 pub(super) fn check_in(gaps: &[Gap], files: &BundleFiles, root: &Path) -> Diagnostics {
     if gaps.is_empty() {
         return Diagnostics::new();
@@ -115,8 +117,8 @@ impl Uses {
     }
 
     fn add_path(&mut self, path: PathBuf) {
-        // Ignore a path that is a module's directory or lies above one. Such a string is usually a module's `source`, and calling a
-        // module does not read every file below it.
+        // Ignore a path that is a module's directory or lies above one. Such a string is usually a
+        // module's `source`, and calling a module does not read every file below it.
         if !self.parents.contains(&path) {
             self.named_parents.extend(path.ancestors().map(Into::into));
             self.named.insert(path);
@@ -134,8 +136,8 @@ impl Uses {
         if self.parents.contains(path) || (in_module && is_configuration(&gap.path)) {
             return true;
         }
-        // A broken symbolic link that is not part of a module is no reason to refuse the run, because it would be broken in a git clone
-        // too.
+        // A broken symbolic link that is not part of a module is no reason to refuse the run,
+        // because it would be broken in a git clone too.
         if gap.kind == GapKind::BrokenLink {
             return false;
         }
@@ -149,8 +151,8 @@ impl Uses {
     }
 }
 
-/// Whether a glob or a string with interpolations can match a path that was not fetched, or something inside it. If unsure, it
-/// returns true.
+/// Whether a glob or a string with interpolations can match a path that was not fetched, or
+/// something inside it. If unsure, it returns true.
 fn may_match(pattern: &str, path: &Path, kind: GapKind) -> bool {
     let descends = named_paths::descends(pattern);
     if kind == GapKind::Submodule {

@@ -1,4 +1,5 @@
-//! Ends the preview of a commit that its pull request has left behind, so that a late webhook cannot replace the plan of the head.
+//! Ends the preview of a commit that its pull request has left behind, so that a late webhook
+//! cannot replace the plan of the head.
 
 use super::cache;
 use super::changes::known;
@@ -11,7 +12,8 @@ use run_step::output::StepOutput;
 use run_step::step::Step;
 use vcs::repository::Repository;
 
-/// Returns the step's response if the run ends. The host is asked only if the pull request's webhooks are out of order.
+/// Returns the step's response if the run ends. The host is asked only if the pull request's
+/// webhooks are out of order.
 pub(super) async fn supersede(
     step: &mut Step<'_>,
     repository: &dyn Repository,

@@ -1,9 +1,12 @@
-//! Chooses the files to plan for a pull request: the test merge into the target branch if the git host offers one, otherwise the head.
+//! Chooses the files to plan for a pull request: the test merge into the target branch if the git
+//! host offers one, otherwise the head.
 //!
-//! GitHub repeats a test merge when the pull request changes, but only every twelve hours when the branch does. Planning an outdated one
-//! would show the branch's later changes being undone, so those are added here.
+//! GitHub repeats a test merge when the pull request changes, but only every twelve hours when the
+//! branch does. Planning an outdated one would show the branch's later changes being undone, so
+//! those are added here.
 //!
-//! The run still names the pull request's head as its commit, because commit statuses, comments and reviews belong to the head.
+//! The run still names the pull request's head as its commit, because commit statuses, comments and
+//! reviews belong to the head.
 
 use super::changes::{History, known};
 use super::{cache, download, three_way};
@@ -23,14 +26,16 @@ use std::time::Duration;
 use vcs::range::{CommitOrder, CommitRange};
 use vcs::repository::{RefKind, Repository, TestMerge};
 
-/// The pause, in seconds, before each request for a pull request's test merge commit. GitHub computes that commit in the background, so
-/// it may not be ready at first.
+/// The pause, in seconds, before each request for a pull request's test merge commit. GitHub
+/// computes that commit in the background, so it may not be ready at first.
 const PAUSES: [u64; 4] = [0, 1, 2, 4];
-/// Runs that are requested within the same period of this many seconds share one lookup of a pull request's test merge commit.
+/// Runs that are requested within the same period of this many seconds share one lookup of a pull
+/// request's test merge commit.
 const SHARED_FOR: i64 = 60;
 
-/// The files that the run plans, and the hash of the commit that they come from: a pull request's test merge if one is used, otherwise
-/// `commit` itself. The choice is stored, so that a retry of the step plans the same files.
+/// The files that the run plans, and the hash of the commit that they come from: a pull request's
+/// test merge if one is used, otherwise `commit` itself. The choice is stored, so that a retry of
+/// the step plans the same files.
 pub(super) async fn files_to_plan(
     step: &mut Step<'_>,
     repository: &dyn Repository,
@@ -64,8 +69,8 @@ pub(super) async fn files_to_plan(
     Ok((files, commit.sha.clone()))
 }
 
-/// The files of an outdated test merge, with the branch's changes between two commits. `None` if they conflict, or a commit is too
-/// large to have all its content.
+/// The files of an outdated test merge, with the branch's changes between two commits. `None` if
+/// they conflict, or a commit is too large to have all its content.
 async fn updated(
     step: &Step<'_>,
     repository: &dyn Repository,
@@ -96,8 +101,8 @@ fn behind(range: Option<CommitRange>) -> Option<usize> {
     range?.removed.map(|commits| commits.len())
 }
 
-/// Chooses whether to plan the pull request's head or the result of merging it. `None` if the pull request already contains the head of
-/// its target branch, so that both are the same.
+/// Chooses whether to plan the pull request's head or the result of merging it. `None` if the pull
+/// request already contains the head of its target branch, so that both are the same.
 async fn choose(history: &History<'_>, number: u64) -> Result<Option<PreviewBasis>, StepError> {
     let Commit { sha: head, branch, .. } = history.commit;
     let Some(base) = known(history.repository.commit_at(RefKind::Branch, branch).await)? else {
@@ -117,9 +122,10 @@ async fn choose(history: &History<'_>, number: u64) -> Result<Option<PreviewBasi
     Ok(Some(merge.unwrap_or_else(|reason| PreviewBasis::Head { behind, reason })))
 }
 
-/// Whether a plan of the pull request merged into `base` would include changes of the target branch that are not applied yet. A review
-/// of the pull request would then approve those too, although they may be waiting for their own approval or may have been declined.
-/// False if pull request reviews do not approve this estate's plans.
+/// Whether a plan of the pull request merged into `base` would include changes of the target branch
+/// that are not applied yet. A review of the pull request would then approve those too, although
+/// they may be waiting for their own approval or may have been declined. False if pull request
+/// reviews do not approve this estate's plans.
 async fn review_would_cover_more(history: &History<'_>, base: &str) -> Result<bool, StepError> {
     let Step { states, run, .. } = history.step;
     if !review_rules::is_enabled(&history.deployment, &run.estate.0) {
@@ -161,8 +167,9 @@ async fn shared_merge(
     Ok(serde_json::from_slice(&encoded).unwrap_or(Err(NotMerged::NotOffered)))
 }
 
-/// Asks the git host for the pull request's test merge commit, and waits briefly until it merges the run's commit into `base` or
-/// one of its ancestors. The inner error says why there is no such commit.
+/// Asks the git host for the pull request's test merge commit, and waits briefly until it merges
+/// the run's commit into `base` or one of its ancestors. The inner error says why there is no such
+/// commit.
 async fn merge(
     history: &History<'_>,
     number: u64,

@@ -23,7 +23,8 @@ use run_step::variables;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// The environment variables that git inherits, besides those of proxies. They exclude the function's credentials.
+/// The environment variables that git inherits, besides those of proxies. They exclude the
+/// function's credentials.
 const GIT_VARIABLES: [&str; 6] =
     ["PATH", "HOME", "LANG", "LD_LIBRARY_PATH", "SSL_CERT_FILE", "GIT_EXEC_PATH"];
 
@@ -36,14 +37,16 @@ pub struct ModuleNetwork {
 }
 
 impl ModuleNetwork {
-    /// Allows only encrypted, remote module sources. Anyone who can push to the repository chooses these addresses, and must not be able
-    /// to reach local services such as the Lambda runtime API.
+    /// Allows only encrypted, remote module sources. Anyone who can push to the repository chooses
+    /// these addresses, and must not be able to reach local services such as the Lambda runtime
+    /// API.
     pub fn remote(client: HttpsClient) -> ModuleNetwork {
         ModuleNetwork { https: Arc::new(client.https_only()), reach: Reach::Networks }
     }
 }
 
-/// The tokens for registries of modules and providers: the environment's `TF_TOKEN_*` and the estate's own.
+/// The tokens for registries of modules and providers: the environment's `TF_TOKEN_*` and the
+/// estate's own.
 pub(super) async fn registry_credentials(
     step: &mut Step<'_>,
     deployment: &Deployment,
@@ -147,8 +150,9 @@ pub(super) async fn add(
     Ok(InstallDiagnostics { diagnostics, sources })
 }
 
-/// Installs the remote modules of a configuration that was loaded without them. The diagnostics refer to its sources. `None` if
-/// no module is remote or linked, or the root module has errors, which loading reports.
+/// Installs the remote modules of a configuration that was loaded without them. The diagnostics
+/// refer to its sources. `None` if no module is remote or linked, or the root module has errors,
+/// which loading reports.
 pub(super) async fn install(
     step: &mut Step<'_>,
     network: &ModuleNetwork,
@@ -170,7 +174,8 @@ pub(super) async fn install(
     let installing =
         remote_modules::install(root, &packages, ModuleManifest::default(), cache, &step.redactor);
     let installed = Box::pin(installing).await?;
-    // The estate's `prepare` command may create the missing files. The plan step then installs the remaining modules.
+    // The estate's `prepare` command may create the missing files. The plan step then installs the
+    // remaining modules.
     let diagnostics = if bundle.settings.is_prepared() {
         installed.diagnostics.into_iter().map(Diagnostic::as_warning).collect()
     } else {

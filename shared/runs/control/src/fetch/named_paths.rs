@@ -1,9 +1,11 @@
-//! Finds the repository paths that the quoted strings of a configuration file may name. It cannot find paths that are only computed.
+//! Finds the repository paths that the quoted strings of a configuration file may name. It cannot
+//! find paths that are only computed.
 
 use project_settings::paths::normalize;
 use std::path::{Path, PathBuf};
 
-/// A quoted string without a slash is treated as a possible path only if its line contains one of these words.
+/// A quoted string without a slash is treated as a possible path only if its line contains one of
+/// these words.
 const PATH_WORDS: [&str; 6] = ["file", "path", "dir", "source", "chart", "context"];
 
 /// A path from the repository's root.
@@ -19,8 +21,8 @@ pub(super) fn descends(pattern: &str) -> bool {
     pattern.contains("**") || pattern.contains(['/', '$'])
 }
 
-/// The repository paths that `text`, a configuration file in the directory `module`, may refer to. Each relative path is tried against
-/// both `module` and `root`, the directory of the root module.
+/// The repository paths that `text`, a configuration file in the directory `module`, may refer to.
+/// Each relative path is tried against both `module` and `root`, the directory of the root module.
 pub(super) fn in_text(text: &str, module: &Path, root: &Path) -> Vec<NamedPath> {
     let mut found = Vec::new();
     let is_code = |line: &&str| !line.starts_with('#') && !line.starts_with("//");
@@ -59,8 +61,9 @@ fn in_string(text: &str, line: &str, base: &Path) -> Option<NamedPath> {
     if !pattern.contains('$') && is_searched() {
         return Some(NamedPath::Pattern { directory: path, pattern: format!("{pattern}/**") });
     }
-    // A pattern without a directory, such as `*.json`, is relative to the first argument of `fileset`. Keep it only if that argument is
-    // the module's directory. Any other literal directory is found separately, as a string of its own.
+    // A pattern without a directory, such as `*.json`, is relative to the first argument of
+    // `fileset`. Keep it only if that argument is the module's directory. Any other literal
+    // directory is found separately, as a string of its own.
     let searches_module = line.contains("fileset(path.")
         || line.contains("fileset(\".\"")
         || line.contains("fileset(\"${path.module}\"");

@@ -1,7 +1,8 @@
-//! Fetches the commit that a Terragrunt unit's `source` pins in the estate's own repository, as in `git::../..//x?ref=v1`.
+//! Fetches the commit that a Terragrunt unit's `source` pins in the estate's own repository, as in
+//! `git::../..//x?ref=v1`.
 //!
-//! The plan step has neither a clone nor the repository's token, so it points Terragrunt to an archive that this step leaves in
-//! the unit's directory.
+//! The plan step has neither a clone nor the repository's token, so it points Terragrunt to an
+//! archive that this step leaves in the unit's directory.
 
 use super::checkout::WholeCommit;
 use super::{download, gaps};
@@ -30,7 +31,8 @@ const SHORTEST_HASH: usize = 4;
 /// The shortest abbreviation that git prints.
 const USUAL_HASH: usize = 7;
 
-/// The commits that the units of one commit pin. The default is for an upload, which has no repository.
+/// The commits that the units of one commit pin. The default is for an upload, which has no
+/// repository.
 #[derive(Default)]
 pub(super) struct PinnedSources<'a> {
     own: Option<OwnRepository<'a>>,
@@ -203,8 +205,8 @@ impl OwnRepository<'_> {
         Ok(Ok(PinnedCommit { gaps: files.take_gaps(), files }))
     }
 
-    /// The commit that git would check out, or why there is none. A new tag or branch cannot take the place of the estate's branch
-    /// or of a hash, and a new branch cannot take that of a tag.
+    /// The commit that git would check out, or why there is none. A new tag or branch cannot take
+    /// the place of the estate's branch or of a hash, and a new branch cannot take that of a tag.
     async fn resolve(&self, revision: &str) -> Result<Result<String, String>, HostError> {
         let OwnRepository { repository, commit, .. } = self;
         if revision == "HEAD" {
@@ -218,7 +220,8 @@ impl OwnRepository<'_> {
             let tag = may_be_tag.then_some((RefKind::Tag, tag));
             for (kind, name) in tag.into_iter().chain([(RefKind::Branch, branch)]) {
                 let Some(sha) = found(repository.commit_at(kind, name).await)? else { continue };
-                // Hosts prefer such a name to the commit, so they cannot be asked whether there is one.
+                // Hosts prefer such a name to the commit, so they cannot be asked whether there is
+                // one.
                 if is_hex && revision.len() >= USUAL_HASH && !sha.starts_with(revision) {
                     return Ok(Err(format!(
                         "{revision} looks like a hash, and is the name of a tag or a branch. Write the whole hash, refs/tags/{revision} or origin/{revision}"
@@ -257,7 +260,8 @@ fn found<T>(response: Result<T, HostError>) -> Result<Option<T>, HostError> {
     }
 }
 
-/// Reads the estate's unit without this function's own environment. A commit could otherwise have it shown as an unknown `ref`.
+/// Reads the estate's unit without this function's own environment. A commit could otherwise have
+/// it shown as an unknown `ref`.
 pub(super) fn read_unit(
     step: &Step<'_>,
     bundle: &OpenBundle,

@@ -1,4 +1,5 @@
-//! Puts a run's providers into the deployment's mirror, and selects their versions if the estate has no lock file.
+//! Puts a run's providers into the deployment's mirror, and selects their versions if the estate
+//! has no lock file.
 
 use super::module_installation::{ModuleNetwork, registry_credentials};
 use handlers::provider_requirements::{check_locks, version_constraints};
@@ -43,8 +44,9 @@ pub(super) fn requirements(
     Ok(required.into_iter().filter(|(provider, _)| !provider.is_builtin()).collect())
 }
 
-/// Copies the providers that a run needs into the deployment's provider mirror. If the estate has no lock file, this adds one to `files`
-/// and stores the source archive again as `step.run.bundle`, so that the plan is tied to the selected provider packages.
+/// Copies the providers that a run needs into the deployment's provider mirror. If the estate has
+/// no lock file, this adds one to `files` and stores the source archive again as `step.run.bundle`,
+/// so that the plan is tied to the selected provider packages.
 ///
 /// # Errors
 /// If a package cannot be downloaded, verified or stored.
@@ -108,8 +110,9 @@ struct Mirroring<'a> {
 }
 
 impl Mirroring<'_> {
-    /// Gives the mirror a provider's archive and its parts, unless it has them. A missing archive is no error if the deployment has no
-    /// source for it: the function may have the package already, so the step that needs it reports if it is missing.
+    /// Gives the mirror a provider's archive and its parts, unless it has them. A missing archive
+    /// is no error if the deployment has no source for it: the function may have the package
+    /// already, so the step that needs it reports if it is missing.
     async fn add(
         &self,
         provider: &ProviderAddress,
@@ -140,14 +143,16 @@ impl Mirroring<'_> {
     ) -> Result<(), MirrorError> {
         let archive = self.sources.download(&self.environment.scratch, provider, lock).await?;
         match self.mirror.put_file(key, &archive.path, PutMode::Create).await {
-            // Another run has stored the package first. It is verified against this lock when it is unpacked.
+            // Another run has stored the package first. It is verified against this lock when it is
+            // unpacked.
             Err(StoreError::AlreadyExists { .. }) => Ok(()),
             stored => Ok(stored?),
         }
     }
 
-    /// Selects the newest version that matches `constraints`, mirrors it, and returns its entry for the lock file. The versions come
-    /// from the provider's download sources or, if none is configured, from what the mirror already has.
+    /// Selects the newest version that matches `constraints`, mirrors it, and returns its entry for
+    /// the lock file. The versions come from the provider's download sources or, if none is
+    /// configured, from what the mirror already has.
     async fn select(
         &self,
         provider: &ProviderAddress,

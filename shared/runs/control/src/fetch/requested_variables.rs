@@ -8,8 +8,9 @@ use run_step::output::StepOutput;
 use run_step::step::Step;
 use run_step::variables::check_requested;
 
-/// Validates the variable values that were passed with the run's request, using [`check_requested`]. If one is refused, it may be a
-/// secret, so all values are removed from the run's stored request (`Origin`) and from its run state.
+/// Validates the variable values that were passed with the run's request, using
+/// [`check_requested`]. If one is refused, it may be a secret, so all values are removed from the
+/// run's stored request (`Origin`) and from its run state.
 pub(super) async fn screen_requested(
     step: &mut Step<'_>,
     module: &Module,

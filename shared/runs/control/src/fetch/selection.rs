@@ -1,5 +1,5 @@
-//! Chooses which files of a large commit a run gets (a partial checkout). Leaving out a needed file cannot silently change a plan,
-//! because reading a left-out path is an error.
+//! Chooses which files of a large commit a run gets (a partial checkout). Leaving out a needed file
+//! cannot silently change a plan, because reading a left-out path is an error.
 
 use super::named_paths::{self, NamedPath};
 use modules::bundle::{Bounds, BundleFile, BundleFiles};
@@ -8,8 +8,9 @@ use run_step::environment::function::OpenBundle;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-/// A partial checkout stops adding the paths that the configuration refers to at this many quarters of the source archive's size limits.
-/// The rest is reserved for remote modules and for files that the plan writes.
+/// A partial checkout stops adding the paths that the configuration refers to at this many quarters
+/// of the source archive's size limits. The rest is reserved for remote modules and for files that
+/// the plan writes.
 const QUARTERS_FOR_NAMED: u64 = 3;
 
 /// A set of files that is kept or left out as a whole.
@@ -39,8 +40,9 @@ impl Part {
         files.below(&path.to_string_lossy()).filter(|(file, _)| is_included(file)).collect()
     }
 
-    /// The files at this path. If the commit lacks the path, returns one file from the nearest directory above it, so that this
-    /// directory exists in the checkout. Otherwise the configuration could neither test for the path nor write to it.
+    /// The files at this path. If the commit lacks the path, returns one file from the nearest
+    /// directory above it, so that this directory exists in the checkout. Otherwise the
+    /// configuration could neither test for the path nor write to it.
     fn files_or_neighbour<'f>(&self, files: &'f BundleFiles) -> Vec<(&'f str, &'f BundleFile)> {
         let (Part::Whole(path) | Part::OwnFiles(path)) = self;
         let mut found = self.files(files);
@@ -52,8 +54,9 @@ impl Part {
     }
 }
 
-/// Chooses the files for an estate's partial checkout. It always has the files that define all estates, and this estate's `paths`. The
-/// paths that the configuration refers to are then added, smallest first, as far as the size limits allow.
+/// Chooses the files for an estate's partial checkout. It always has the files that define all
+/// estates, and this estate's `paths`. The paths that the configuration refers to are then added,
+/// smallest first, as far as the size limits allow.
 pub(super) fn of_estate<'f>(
     files: &'f BundleFiles,
     definitions: &'f BundleFiles,
@@ -91,8 +94,8 @@ pub(super) fn of_estate<'f>(
     kept
 }
 
-/// The files and directories that the estate's configuration refers to, such as local modules. References in the
-/// configuration files among them are followed too.
+/// The files and directories that the estate's configuration refers to, such as local modules.
+/// References in the configuration files among them are followed too.
 fn named(definitions: &BundleFiles, estate: &OpenBundle) -> BTreeSet<Part> {
     let root = estate.real_directory();
     let mut waiting = vec![Part::OwnFiles(root.clone())];
@@ -126,8 +129,9 @@ fn named(definitions: &BundleFiles, estate: &OpenBundle) -> BTreeSet<Part> {
             let found =
                 named_paths::in_text(&String::from_utf8_lossy(&file.content), module, &root);
             waiting.extend(found.into_iter().map(|found| match found {
-                // If the path is the estate's directory or lies above it, keep only the files directly in it. Such a path is usually a
-                // module source or a prefix of other paths, so its whole tree is not needed.
+                // If the path is the estate's directory or lies above it, keep only the files
+                // directly in it. Such a path is usually a module source or a prefix of other
+                // paths, so its whole tree is not needed.
                 NamedPath::Exact(path) if root.starts_with(&path) => Part::OwnFiles(path),
                 NamedPath::Exact(path) => Part::Whole(path),
                 NamedPath::Pattern { directory, pattern } => {

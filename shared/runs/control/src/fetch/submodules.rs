@@ -25,8 +25,8 @@ pub(super) struct Origin {
     pub(super) sha: String,
 }
 
-/// The files of a commit and its submodules. Files of a very large commit are stubs without content, and paths that could not be fetched
-/// are placeholders.
+/// The files of a commit and its submodules. Files of a very large commit are stubs without
+/// content, and paths that could not be fetched are placeholders.
 pub(super) struct CommitTree {
     pub(super) files: BundleFiles,
     pub(super) origins: Vec<Origin>,
@@ -34,7 +34,8 @@ pub(super) struct CommitTree {
     pub(super) refused: BTreeSet<String>,
 }
 
-/// Adds every submodule to the `files` of a commit if its repository is among `allowed`. The others stay placeholders.
+/// Adds every submodule to the `files` of a commit if its repository is among `allowed`. The others
+/// stay placeholders.
 pub(super) async fn download(
     step: &Step<'_>,
     (repositories, deployment): (&dyn Repositories, &Deployment),
@@ -44,8 +45,8 @@ pub(super) async fn download(
 ) -> Result<CommitTree, StepError> {
     let root = Origin { repository, name: commit.repository.clone(), sha: commit.sha.clone() };
     let mut bytes = content_size(&files);
-    // These lists are filled breadth first, so a submodule always comes after the repository that contains it. The final loop relies on
-    // that to insert the innermost submodules first.
+    // These lists are filled breadth first, so a submodule always comes after the repository that
+    // contains it. The final loop relies on that to insert the innermost submodules first.
     let mut origins = vec![root];
     let mut commits = vec![files];
     let mut mounts: Vec<(usize, Mount, usize)> = Vec::new();

@@ -1,4 +1,5 @@
-//! Combines two sets of changes to the same files, as `git merge` does but without following renames.
+//! Combines two sets of changes to the same files, as `git merge` does but without following
+//! renames.
 
 use bytes::Bytes;
 use modules::bundle::{BundleFile, BundleFiles};
@@ -63,7 +64,8 @@ fn lines(file: &BundleFile) -> Option<Vec<&[u8]>> {
 fn merge_lines<'a>(old: &'a [&'a [u8]], sides: [&'a [&'a [u8]]; 2]) -> Option<Bytes> {
     let edits_of = |new: &'a [&'a [u8]]| {
         let operations = similar::capture_diff_slices(Algorithm::Myers, old, new);
-        // Count the lines instead of reading an operation's indexes, which are exact only on the side where it has lines.
+        // Count the lines instead of reading an operation's indexes, which are exact only on the
+        // side where it has lines.
         let mut in_old = 0;
         let mut in_new = 0;
         operations.into_iter().filter_map(move |operation: DiffOp| {

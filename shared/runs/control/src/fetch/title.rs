@@ -1,4 +1,5 @@
-//! Looks up the title of a run's commit (the first line of its message) and its author, if no webhook has supplied them.
+//! Looks up the title of a run's commit (the first line of its message) and its author, if no
+//! webhook has supplied them.
 
 use super::cache;
 use run_model::host_error::RepositoryError;
@@ -11,8 +12,9 @@ use run_step::step::Step;
 use vcs::clones;
 use vcs::repository::Repository;
 
-/// Stores the commit's title and author, unless the run already has a title. They go into the run's `Origin` (the trusted record of its
-/// request), and the title also into the run state, from which lists of runs are built.
+/// Stores the commit's title and author, unless the run already has a title. They go into the run's
+/// `Origin` (the trusted record of its request), and the title also into the run state, from which
+/// lists of runs are built.
 pub(super) async fn record(
     step: &mut Step<'_>,
     repository: &dyn Repository,
@@ -31,9 +33,10 @@ pub(super) async fn record(
     step.change_origin(name).await
 }
 
-/// Asks the host for the commit's title and its author's address, which is shortened and cleaned like a title. The runs of all
-/// estates share one cached response. If the host fails, `plumb serve` looks in its own clone, where the hash names the same commit. A
-/// failure only leaves the run without them.
+/// Asks the host for the commit's title and its author's address, which is shortened and cleaned
+/// like a title. The runs of all estates share one cached response. If the host fails,
+/// `plumb serve` looks in its own clone, where the hash names the same commit. A failure only
+/// leaves the run without them.
 async fn look_up(
     step: &Step<'_>,
     repository: &dyn Repository,

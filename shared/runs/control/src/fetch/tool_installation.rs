@@ -1,4 +1,5 @@
-//! Downloads the external programs that an estate is configured to use, such as Terragrunt, into the deployment's mirror.
+//! Downloads the external programs that an estate is configured to use, such as Terragrunt, into
+//! the deployment's mirror.
 
 use super::module_installation::ModuleNetwork;
 use bytes::Bytes;

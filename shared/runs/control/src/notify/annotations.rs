@@ -1,5 +1,5 @@
-//! Adds details to a run's text output and report: the plan options, why the run started, and what it is waiting for. Callers must
-//! first verify the `Run` against the run's `Origin`.
+//! Adds details to a run's text output and report: the plan options, why the run started, and what
+//! it is waiting for. Callers must first verify the `Run` against the run's `Origin`.
 
 use engine_model::verdict::RejectCode;
 use run_model::advice::audience;
@@ -13,8 +13,9 @@ use views::run_report::{Fact, Message, NextStep, RunReport};
 /// How many downstream estates a report names.
 const MAX_NAMED: usize = 50;
 
-/// The lines that precede the output of a run's steps: its plan options and why it started. They must not change during the run, because
-/// a client that follows the log would then print text twice.
+/// The lines that precede the output of a run's steps: its plan options and why it started. They
+/// must not change during the run, because a client that follows the log would then print text
+/// twice.
 pub(crate) fn preface(state: &Run) -> String {
     let options = options(state).map(|options| format!("Options: {options}"));
     paragraph(options.into_iter().chain(state.request.cause.as_ref().map(Cause::explanation)))
@@ -48,7 +49,8 @@ pub(crate) fn annotate(report: &mut RunReport, state: &Run, api: Option<&str>) {
     let rollback = state.request.rollback.as_ref().map(|undone| Fact::code("Rollback of", undone));
     report.facts.splice(0..0, rollback.into_iter().chain(options).chain(cause));
     let obstacle = remedy::with(audience(state, api), || obstacle(state));
-    // While the run waits, its warnings are marked as errors, because errors are shown above the approve button.
+    // While the run waits, its warnings are marked as errors, because errors are shown above the
+    // approve button.
     let waits = state.status() == Status::WaitingForApproval;
     let warnings = warnings(state, api).map(|text| Message { error: waits, text });
     report.messages.splice(0..0, warnings);

@@ -11,7 +11,8 @@ pub(super) const LONGEST: usize = 60_000;
 /// GitHub's limit for the description of a status.
 pub(super) const LONGEST_STATUS: usize = 140;
 
-/// Summarizes a run in one line for a commit status: its status, its error code and the numbers of changes.
+/// Summarizes a run in one line for a commit status: its status, its error code and the numbers of
+/// changes.
 pub fn status_line(report: &Report) -> String {
     let changes = report.changes.map(|it| format!(": {}{}", counts(it), record_changes(report)));
     let changes = changes.filter(|_| report.has_changes).unwrap_or_default();
@@ -24,8 +25,9 @@ pub(super) fn subject(report: &Report, caution: Option<&str>) -> String {
     format!("{}{kind}: {}", report.estate, status_line(report))
 }
 
-/// A comment in Markdown about one estate. Its first line is a marker that names only the estate, so that the comment can be found
-/// and updated. [`Outbox`](super::Outbox) writes one comment for all estates instead.
+/// A comment in Markdown about one estate. Its first line is a marker that names only the estate,
+/// so that the comment can be found and updated. [`Outbox`](super::Outbox) writes one comment for
+/// all estates instead.
 pub fn comment(report: &Report) -> String {
     let marker = marker(&report.estate);
     let mode = report.mode.to_string();
@@ -85,8 +87,8 @@ fn counts(changes: ChangeCounts) -> String {
     format!("{import}{add} to add, {change} to change, {destroy} to destroy")
 }
 
-/// Text such as ", 2 to forget, 1 to move" for the status line. These numbers come from the detailed plan, because `report.changes` does
-/// not have them.
+/// Text such as ", 2 to forget, 1 to move" for the status line. These numbers come from the
+/// detailed plan, because `report.changes` does not have them.
 fn record_changes(report: &Report) -> String {
     let plan = report.details.as_ref().and_then(|details| details.plan.as_ref());
     let Counts { forget, moved, .. } = plan.map(|plan| plan.counts).unwrap_or_default();

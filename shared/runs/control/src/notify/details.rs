@@ -147,7 +147,8 @@ fn next(
             format!("{COMMAND} -estate={estate} submit -remote={remote} -apply {options}{commit}");
         step(sentence, vec![("Plan this commit again", submit)])
     };
-    // In these modes the last step in `path` is the apply, so a run that stopped at its last step may have applied some changes.
+    // In these modes the last step in `path` is the apply, so a run that stopped at its last step
+    // may have applied some changes.
     let applies = state.kind().applies();
     let stopped = path.last().is_some_and(|last| last.progress == Progress::Stopped);
     match state.status() {
@@ -156,8 +157,9 @@ fn next(
             let command = |verb: &str| {
                 format!("{COMMAND} -estate={estate} {verb} -remote={remote} -digest={digest} {run}")
             };
-            // A run can still be waiting although its plan was approved or declined, if the request that recorded the decision was
-            // interrupted before it woke the run. Repeating the command wakes it.
+            // A run can still be waiting although its plan was approved or declined, if the request
+            // that recorded the decision was interrupted before it woke the run. Repeating the
+            // command wakes it.
             let repeated = |done: &str, verb: &str| {
                 let sentence = format!(
                     "The plan was {done}, and the run should continue shortly. If it keeps \
@@ -220,8 +222,8 @@ fn path(state: &Run, approval: Option<&Approval>, report: &RunReport) -> Vec<Pat
     let passed = |statuses: &[Status]| statuses.contains(&status);
     let agreed = approval.is_some_and(|approval| approval.decision == Decision::Approved);
     let applied = status == Applied;
-    // Detect whether the validate step has run by its authenticity verdict (the check of the plan's signature). The checks during
-    // planning also produce verdicts, but never this one.
+    // Detect whether the validate step has run by its authenticity verdict (the check of the plan's
+    // signature). The checks during planning also produce verdicts, but never this one.
     let checked = report.verdicts.iter().any(|verdict| verdict.stage == Stage::Authenticity);
     let passes = checked && !report.verdicts.iter().any(Verdict::is_reject);
     let validated = passed(&[Validated, Applying, Applied]) || report.applied.is_some() || passes;

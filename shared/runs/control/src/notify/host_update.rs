@@ -1,4 +1,5 @@
-//! The commit status and the pull request comment for a run's report, and the requests that write them.
+//! The commit status and the pull request comment for a run's report, and the requests that write
+//! them.
 
 use super::Report;
 use super::comment::{comment, status_line};
@@ -19,7 +20,8 @@ use vcs::repository::CommitState;
 pub(super) struct HostUpdate {
     pub(super) commit: Commit,
     pub(super) status: StatusUpdate,
-    /// `None` if the run belongs to no pull request, or is reported in the comment that all estates share.
+    /// `None` if the run belongs to no pull request, or is reported in the comment that all estates
+    /// share.
     pub(super) comment: Option<CommentUpdate>,
 }
 
@@ -37,15 +39,17 @@ pub(super) struct CommentUpdate {
     /// The first line, which identifies the comment.
     pub(super) marker: String,
     text: String,
-    /// Whether to write the comment only if it already exists. This is set if the commit does not affect the estate: that needs no new
-    /// comment, but a comment with an earlier commit's plan must be replaced.
+    /// Whether to write the comment only if it already exists. This is set if the commit does not
+    /// affect the estate: that needs no new comment, but a comment with an earlier commit's plan
+    /// must be replaced.
     only_replaces: bool,
     /// The digest of the plan that the comment shows, if that plan waits for approval.
     pub(super) waiting_plan: Option<String>,
 }
 
-/// Which of an estate's commit statuses a run writes. Requested plans and runs with options have their own, so that they do not
-/// overwrite the main status, which says whether the commit is applied.
+/// Which of an estate's commit statuses a run writes. Requested plans and runs with options have
+/// their own, so that they do not overwrite the main status, which says whether the commit is
+/// applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum StatusKind {
     /// The estate's main status, which a merge queue also waits for.
@@ -76,8 +80,8 @@ fn is_bare_plan(report: &Report) -> bool {
 }
 
 impl HostUpdate {
-    /// Builds the commit status and the single-estate pull request comment for a report. `None` if the run has no commit, or is for a
-    /// push that did not affect the estate.
+    /// Builds the commit status and the single-estate pull request comment for a report. `None` if
+    /// the run has no commit, or is for a push that did not affect the estate.
     pub(super) fn of(report: &Report, kind: StatusKind) -> Option<HostUpdate> {
         let commit = report.commit.clone()?;
         let status = StatusUpdate::of(report, kind)?;
@@ -93,8 +97,8 @@ impl HostUpdate {
     }
 }
 
-/// The number of the pull request to comment on. For a merged commit, this is the pull request that it came from, so that the approval
-/// and the apply are reported in the same place as the plan.
+/// The number of the pull request to comment on. For a merged commit, this is the pull request that
+/// it came from, so that the approval and the apply are reported in the same place as the plan.
 pub(super) async fn pull_request(
     host: &dyn RepositoryHost,
     commit: &Commit,
@@ -116,7 +120,8 @@ pub(super) fn unless_forbidden(
 }
 
 impl StatusUpdate {
-    /// Builds the commit status for a run's report. `None` if the run is for a push that did not affect the estate.
+    /// Builds the commit status for a run's report. `None` if the run is for a push that did not
+    /// affect the estate.
     pub(super) fn of(report: &Report, kind: StatusKind) -> Option<StatusUpdate> {
         if is_untouched(report) && report.mode == Mode::Deploy {
             return None;
@@ -134,7 +139,8 @@ impl StatusUpdate {
         })
     }
 
-    /// The status of an estate that gets no run for a pull request. It reads like that of a run which has found the same.
+    /// The status of an estate that gets no run for a pull request. It reads like that of a run
+    /// which has found the same.
     pub(super) fn of_unaffected(estate: &EstateReference, link: Option<String>) -> StatusUpdate {
         StatusUpdate {
             context: format!("plumbline/{}", estate.0),
@@ -164,8 +170,8 @@ impl StatusUpdate {
 }
 
 impl CommentUpdate {
-    /// Creates or updates the pull request comment. It searches for an existing one first, so that a retry after a lost response does
-    /// not post a duplicate.
+    /// Creates or updates the pull request comment. It searches for an existing one first, so that
+    /// a retry after a lost response does not post a duplicate.
     pub(super) async fn write(
         &self,
         host: &dyn RepositoryHost,

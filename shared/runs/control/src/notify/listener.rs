@@ -24,14 +24,16 @@ enum Destination {
 /// Sends reports to the topic or the webhook.
 pub(super) struct Listener {
     destination: Destination,
-    /// The trigger of the reported run, if that run is a drift check or an automatic revert of drift.
+    /// The trigger of the reported run, if that run is a drift check or an automatic revert of
+    /// drift.
     trigger: Option<DriftTrigger>,
     /// The caution of its headline.
     caution: Option<String>,
 }
 
-/// The JSON that is sent about a run: its report, plus what triggered a drift-related run. The trigger is not a field of [`Report`],
-/// because adding one would break outside code that constructs that public struct.
+/// The JSON that is sent about a run: its report, plus what triggered a drift-related run. The
+/// trigger is not a field of [`Report`], because adding one would break outside code that
+/// constructs that public struct.
 #[derive(Serialize)]
 struct RunMessage<'a> {
     #[serde(flatten)]
@@ -41,8 +43,8 @@ struct RunMessage<'a> {
 }
 
 impl Listener {
-    /// Notifiers for the deployment's SNS topic and notification webhook, as far as they are configured. The webhook's item is an error
-    /// if its signing secret cannot be read.
+    /// Notifiers for the deployment's SNS topic and notification webhook, as far as they are
+    /// configured. The webhook's item is an error if its signing secret cannot be read.
     pub(super) async fn all(
         hosts: &RepositoryHosts,
         https: Arc<dyn Https>,

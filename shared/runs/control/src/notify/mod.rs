@@ -45,8 +45,9 @@ use run_model::status::Status;
 use serde::Serialize;
 use views::run_report::RunReport;
 
-/// The result of a run, as it is sent in notifications. Only `text` and `details` can hold configuration values, such as those in the
-/// plan or in error messages. Sensitive values are masked.
+/// The result of a run, as it is sent in notifications. Only `text` and `details` can hold
+/// configuration values, such as those in the plan or in error messages. Sensitive values are
+/// masked.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Report {
     pub run: String,
@@ -62,7 +63,8 @@ pub struct Report {
     pub changes: Option<ChangeCounts>,
     /// Whether the plan has changes or, for a drift check, whether any drift needs attention.
     pub has_changes: bool,
-    /// The digest of the run's saved plan. An approval must name it, so that only this plan can be applied.
+    /// The digest of the run's saved plan. An approval must name it, so that only this plan can be
+    /// applied.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub plan_digest: Option<String>,
     /// The commit that the run is for, if it has one.
@@ -71,10 +73,12 @@ pub struct Report {
     /// The address of the run's page.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub link: Option<String>,
-    /// The text output of the run's steps. It is posted only to the repository, and is left out of the JSON for SNS and webhooks.
+    /// The text output of the run's steps. It is posted only to the repository, and is left out of
+    /// the JSON for SNS and webhooks.
     #[serde(skip)]
     pub text: String,
-    /// The structured report with the plan and messages. Like `text`, it is posted only to the repository.
+    /// The structured report with the plan and messages. Like `text`, it is posted only to the
+    /// repository.
     #[serde(skip)]
     pub details: Option<Box<RunReport>>,
 }

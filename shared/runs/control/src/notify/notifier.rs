@@ -34,8 +34,9 @@ pub trait Notifier: Send + Sync {
     async fn notify_of_sweep(&self, report: &SweepReport) -> Result<(), NotifyError>;
 }
 
-/// Writes a run's commit status and pull request comment directly to the git host, in a single attempt. Use [`Outbox`](super::Outbox)
-/// for retries, and to keep an older report from overwriting a newer one.
+/// Writes a run's commit status and pull request comment directly to the git host, in a single
+/// attempt. Use [`Outbox`](super::Outbox) for retries, and to keep an older report from overwriting
+/// a newer one.
 pub struct HostNotifier(pub Arc<dyn RepositoryHost>);
 
 impl HostNotifier {

@@ -13,8 +13,8 @@ use run_model::source::Commit;
 use std::sync::Arc;
 use vcs::host::RepositoryHosts;
 
-/// All recipients of a run's report, with an error for each that cannot be reached. Returns no recipients for a drift check, because
-/// a drift scan sends one report for all its checks.
+/// All recipients of a run's report, with an error for each that cannot be reached. Returns no
+/// recipients for a drift check, because a drift scan sends one report for all its checks.
 pub async fn recipients(
     hosts: &RepositoryHosts,
     https: Arc<dyn Https>,
@@ -22,8 +22,9 @@ pub async fn recipients(
     state: &Run,
 ) -> Vec<Result<Box<dyn Notifier>, NotifyError>> {
     let mut recipients: Vec<Result<Box<dyn Notifier>, NotifyError>> = Vec::new();
-    // Do not notify the git host of a run with plan options, such as a destroy. A `HostNotifier` cannot see the options, so it would
-    // overwrite the estate's main commit status, which belongs to the run that applies the commit.
+    // Do not notify the git host of a run with plan options, such as a destroy. A `HostNotifier`
+    // cannot see the options, so it would overwrite the estate's main commit status, which belongs
+    // to the run that applies the commit.
     let commit =
         reported_commit(hosts, state).filter(|_| StatusKind::of(state) != StatusKind::Operation);
     if let Some(Commit { repository, .. }) = commit {
@@ -36,24 +37,26 @@ pub async fn recipients(
     recipients
 }
 
-/// The commit on which the run's status should be posted. `None` if the run has no commit, is about drift, or its repository has no
-/// credentials.
+/// The commit on which the run's status should be posted. `None` if the run has no commit, is about
+/// drift, or its repository has no credentials.
 pub(super) fn reported_commit<'s>(hosts: &RepositoryHosts, state: &'s Run) -> Option<&'s Commit> {
-    // Drift checks and automatic reverts of drift do not show whether their commit is applied, so they are not reported on it.
+    // Drift checks and automatic reverts of drift do not show whether their commit is applied, so
+    // they are not reported on it.
     let commit = state
         .commit()
         .filter(|_| !state.kind().is_check() && state.kind() != RunKind::AutomaticRevert)?;
     can_write(&hosts.deployment, &commit.repository).then_some(commit)
 }
 
-/// Whether statuses and comments can be posted to the repository. False if it is configured with neither a token nor an app.
+/// Whether statuses and comments can be posted to the repository. False if it is configured with
+/// neither a token nor an app.
 pub fn can_write(deployment: &Deployment, repository: &str) -> bool {
     let table = deployment.repositories.get(repository);
     table.is_none_or(|table| table.token.is_some() || table.app.is_some())
 }
 
-/// The SNS topic and the notification webhook, as recipients of a run's report. Empty for a drift check, and for a run whose commit does
-/// not affect its estate.
+/// The SNS topic and the notification webhook, as recipients of a run's report. Empty for a drift
+/// check, and for a run whose commit does not affect its estate.
 pub(super) async fn listeners_of_run(
     hosts: &RepositoryHosts,
     https: Arc<dyn Https>,
@@ -69,7 +72,8 @@ pub(super) async fn listeners_of_run(
     }
 }
 
-/// The deployment's SNS topic and notification webhook, as far as they are configured. They receive the reports of all estates.
+/// The deployment's SNS topic and notification webhook, as far as they are configured. They receive
+/// the reports of all estates.
 pub async fn listeners(
     hosts: &RepositoryHosts,
     https: Arc<dyn Https>,

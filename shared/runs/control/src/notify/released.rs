@@ -1,4 +1,5 @@
-//! The released constructor of [`Report`]. It cannot live in the facade, because only this crate can add methods.
+//! The released constructor of [`Report`]. It cannot live in the facade, because only this crate
+//! can add methods.
 
 use super::Report;
 use run_model::run::StoredRun;

@@ -1,5 +1,5 @@
-//! Decides whether a pull request's review can approve an estate's plans ("review once"). If it can, the comment that showed the plans
-//! must not be edited after the merge.
+//! Decides whether a pull request's review can approve an estate's plans ("review once"). If it
+//! can, the comment that showed the plans must not be edited after the merge.
 
 use engine_model::record_format::key::EstateName;
 use run_model::deployment::Deployment;
@@ -10,8 +10,9 @@ pub(crate) fn is_enabled(deployment: &Deployment, estate: &EstateName) -> bool {
     approvals.required && approvals.by_review && is_applied
 }
 
-/// Whether reviews can approve the plans of any estate in this repository. If so, runs after a merge must not edit the pull request's
-/// plan comment, because it is the proof of what the reviewer saw.
+/// Whether reviews can approve the plans of any estate in this repository. If so, runs after a
+/// merge must not edit the pull request's plan comment, because it is the proof of what the
+/// reviewer saw.
 pub(crate) fn keeps_reviewed_comments(deployment: &Deployment, repository: &str) -> bool {
     deployment.estates.iter().any(|(name, settings)| {
         settings.repository.as_deref() == Some(repository)

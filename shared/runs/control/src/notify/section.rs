@@ -22,7 +22,8 @@ use views::run_report::{RunReport, summary_line};
 
 const EARLY: &str = "You can approve this plan now. The estate plans again in its turn, and needs another approval if its changes differ.";
 
-/// How important an estate's result is in the pull request comment. If space is short, estates get it in the order of these variants.
+/// How important an estate's result is in the pull request comment. If space is short, estates get
+/// it in the order of these variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Weight {
@@ -53,8 +54,9 @@ pub(super) struct Section {
     /// The estates that the pull request declares and the deployment lacks, with their directories.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) new_estates: BTreeMap<String, String>,
-    /// If the pull request is behind its target branch, a sentence that says whether its head or the result of merging it was planned.
-    /// Most estates have the same sentence, so the comment shows it once.
+    /// If the pull request is behind its target branch, a sentence that says whether its head or
+    /// the result of merging it was planned. Most estates have the same sentence, so the comment
+    /// shows it once.
     pub(super) basis: Option<String>,
     /// The run's plan, messages and suggested commands, in Markdown.
     pub(super) text: String,
@@ -69,13 +71,15 @@ pub(super) struct Section {
     /// Whether the waiting plan can be approved only through the API, and not by a comment.
     #[serde(default)]
     pub(super) needs_api: bool,
-    /// Whether this is a successful plan of a pull request, so that a review of the pull request may approve it.
+    /// Whether this is a successful plan of a pull request, so that a review of the pull request
+    /// may approve it.
     pub(super) is_reviewable: bool,
 }
 
 impl Section {
-    /// Builds an estate's section of the pull request comment from a run's report. `None` if the run has no commit, is a plan outside a
-    /// pull request or of an outdated commit, or is for a push that does not affect the estate.
+    /// Builds an estate's section of the pull request comment from a run's report. `None` if the
+    /// run has no commit, is a plan outside a pull request or of an outdated commit, or is for a
+    /// push that does not affect the estate.
     pub(super) fn of(report: &Report, state: &Run) -> Option<Section> {
         let commit = report.commit.clone()?;
         let is_preview = report.mode == Mode::Plan;
@@ -189,8 +193,8 @@ fn deferred_result(state: &Run, details: &RunReport) -> String {
     format!("{known} planned after {}", names.join(", "))
 }
 
-/// The text of a section, and whether it is the short form. A plan that a comment could approve is whole if it fits. Others
-/// leave room for more estates.
+/// The text of a section, and whether it is the short form. A plan that a comment could approve is
+/// whole if it fits. Others leave room for more estates.
 fn text(report: &Report, details: &RunReport) -> (String, bool) {
     let is_pending = report.mode != Mode::Plan && !report.status.is_final();
     let whole = is_pending.then(|| whole_body(details)).filter(|text| text.len() <= LONGEST);

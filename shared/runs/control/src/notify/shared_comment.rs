@@ -1,7 +1,8 @@
-//! Renders the pull request comment that all estates share: a table of the estates, then their plans in collapsible blocks.
+//! Renders the pull request comment that all estates share: a table of the estates, then their
+//! plans in collapsible blocks.
 //!
-//! A plan is either included whole or left out, and the result lists the included ones. Only an included plan can be approved by a
-//! review or by a `plumb approve` comment.
+//! A plan is either included whole or left out, and the result lists the included ones. Only an
+//! included plan can be approved by a review or by a `plumb approve` comment.
 
 use super::exemption::Exemption;
 use super::section::{Section, Weight};
@@ -10,7 +11,8 @@ use views::comment::{address, code, fenced};
 
 /// The characters of a commit hash that are shown.
 const SHORT_HASH: usize = 12;
-/// The bytes of the comment's size limit that are reserved for the sentences after the table, such as how to approve.
+/// The bytes of the comment's size limit that are reserved for the sentences after the table, such
+/// as how to approve.
 const RESERVE: usize = 700;
 /// The most estates that a warning or the list of missing results names.
 const MAX_NAMED: usize = 20;
@@ -106,8 +108,8 @@ impl<'a> CommentInput<'a> {
         head
     }
 
-    /// The comment's lines about estates that get no table row: unchanged, unaffected and unfinished ones. Also returns the unchanged
-    /// estates that fit into those lines by name.
+    /// The comment's lines about estates that get no table row: unchanged, unaffected and
+    /// unfinished ones. Also returns the unchanged estates that fit into those lines by name.
     fn quiet_lines(&self) -> (String, BTreeSet<&'a str>) {
         let with = |weight| {
             let sections =

@@ -1,5 +1,5 @@
-//! Reports a single drift check, one that is not part of a scan of all estates, to the SNS topic and the notification webhook. It uses
-//! the same message format as a scan.
+//! Reports a single drift check, one that is not part of a scan of all estates, to the SNS topic
+//! and the notification webhook. It uses the same message format as a scan.
 
 use super::Report;
 use super::notifier::{Notifier, NotifyError};
@@ -11,8 +11,8 @@ use run_store::events::is_first_failure;
 use run_store::states::RunStates;
 use std::collections::BTreeSet;
 
-/// Forwards a drift check's report to `listener` only if it is news: the check has new or resolved findings, or it is the first failure
-/// among the estate's checks that CloudTrail events triggered.
+/// Forwards a drift check's report to `listener` only if it is news: the check has new or resolved
+/// findings, or it is the first failure among the estate's checks that CloudTrail events triggered.
 pub(super) struct SingleCheckNotifier {
     listener: Box<dyn Notifier>,
     states: RunStates,

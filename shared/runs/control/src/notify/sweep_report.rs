@@ -12,8 +12,8 @@ const NAMED: usize = 400;
 pub struct SweepReport {
     /// The scan's ID.
     pub drift: String,
-    /// Set if the report is not for a scan, but for a single drift check of this estate. Such a check may have covered only some
-    /// resources.
+    /// Set if the report is not for a scan, but for a single drift check of this estate. Such a
+    /// check may have covered only some resources.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub checked_estate: Option<String>,
     /// The number of estates that the scan covers.

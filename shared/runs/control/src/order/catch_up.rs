@@ -35,7 +35,8 @@ pub struct ReconcileInvocation {
     pub machine: String,
 }
 
-/// The input of a state machine execution that compares branches with their estates' ledgers, and starts the missing runs.
+/// The input of a state machine execution that compares branches with their estates' ledgers, and
+/// starts the missing runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReconcileRequest {
     /// The name of the execution.
@@ -45,16 +46,19 @@ pub struct ReconcileRequest {
 }
 
 impl<'a> Coordinator<'a> {
-    /// Gives the coordinator access to the git repositories. Without it, the coordinator cannot find pushes whose webhooks were lost.
+    /// Gives the coordinator access to the git repositories. Without it, the coordinator cannot
+    /// find pushes whose webhooks were lost.
     #[must_use]
     pub fn with_repositories(self, repositories: &'a dyn Repositories) -> Coordinator<'a> {
         Coordinator { repositories: Some(repositories), ..self }
     }
 
-    /// Starts the runs that the heads of the branches still need. The first check of a branch starts none for the commits before it.
+    /// Starts the runs that the heads of the branches still need. The first check of a branch
+    /// starts none for the commits before it.
     ///
     /// # Errors
-    /// If a git host or the store fails. The other branches are still handled, and repeating the call finishes the work.
+    /// If a git host or the store fails. The other branches are still handled, and repeating the
+    /// call finishes the work.
     pub async fn reconcile(&self, invocation: ReconcileInvocation) -> Result<(), StepError> {
         let mut branches = Branch::all_followed(&self.deployment);
         branches.retain(|it| invocation.reconcile.branch.as_ref().is_none_or(|only| only == it));
@@ -148,7 +152,8 @@ impl<'a> Coordinator<'a> {
         }))
     }
 
-    /// The run that a due estate already has for the head, or for the last push that has changed it.
+    /// The run that a due estate already has for the head, or for the last push that has changed
+    /// it.
     async fn unfetched_run(
         &self,
         branch: &Branch,

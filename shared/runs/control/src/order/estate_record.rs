@@ -14,24 +14,25 @@ use std::collections::BTreeSet;
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct EstateRecord {
-    /// The outputs of other estates that this estate's configuration used in its last run. A change to one of them plans the estate
-    /// again.
+    /// The outputs of other estates that this estate's configuration used in its last run. A change
+    /// to one of them plans the estate again.
     pub(super) uses: UsedOutputs,
     #[serde(rename = "hold", deserialize_with = "stored_obstacle")]
     pub(super) obstacle: Option<Obstacle>,
 }
 
-/// Which other estates keep an estate from applying the head of its branch. It is replaced when a full run of that branch is allowed to plan.
+/// Which other estates keep an estate from applying the head of its branch. It is replaced when a
+/// full run of that branch is allowed to plan.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Obstacle {
-    /// The estate's last run is waiting for upstream runs of these rollouts. A newer run of the estate includes that run's changes, so
-    /// it has to wait for the same upstream runs.
+    /// The estate's last run is waiting for upstream runs of these rollouts. A newer run of the
+    /// estate includes that run's changes, so it has to wait for the same upstream runs.
     Waiting(BTreeSet<Rollout>),
     /// The estate's last run was blocked by the other estate named here.
     BlockedBy(EstateReference),
-    /// The estate's last run can be approved only by overriding the order of stages, because `estate`, which is in an earlier stage, has
-    /// not applied that run's commit.
+    /// The estate's last run can be approved only by overriding the order of stages, because
+    /// `estate`, which is in an earlier stage, has not applied that run's commit.
     AheadOf { estate: EstateReference, run: RunId },
 }
 
@@ -60,16 +61,16 @@ impl EstateRecord {
     }
 }
 
-/// Notes that an estate is held back by a particular estate of an earlier rollout stage. The note may be outdated, so readers confirm it
-/// in the held estate's `EstateRecord`.
+/// Notes that an estate is held back by a particular estate of an earlier rollout stage. The note
+/// may be outdated, so readers confirm it in the held estate's `EstateRecord`.
 ///
-/// The notes are stored under the earlier estate's name, so that when its run ends, the estates to resume are found without reading the
-/// records of a whole stage.
+/// The notes are stored under the earlier estate's name, so that when its run ends, the estates to
+/// resume are found without reading the records of a whole stage.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 pub(super) struct HeldEstate {
     estate: EstateReference,
-    /// The run that is held back. Including it makes each new run rewrite the document, which keeps the document from expiring in the
-    /// store.
+    /// The run that is held back. Including it makes each new run rewrite the document, which keeps
+    /// the document from expiring in the store.
     run: RunId,
 }
 

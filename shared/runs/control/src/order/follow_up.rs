@@ -1,7 +1,9 @@
-//! Starts and wakes the runs that follow from a run that has ended, such as those of downstream estates.
+//! Starts and wakes the runs that follow from a run that has ended, such as those of downstream
+//! estates.
 //!
-//! The ID of each new run is derived from the run that causes it, so a retry starts nothing twice. A new run's source and authors come
-//! from the trusted `Origin` records and the deployment's settings, never from a `StoredRun`, which providers could forge.
+//! The ID of each new run is derived from the run that causes it, so a retry starts nothing twice.
+//! A new run's source and authors come from the trusted `Origin` records and the deployment's
+//! settings, never from a `StoredRun`, which providers could forge.
 
 use super::estate_record::{EstateRecord, HeldEstate, Obstacle};
 use super::graph::Graph;
@@ -47,15 +49,16 @@ impl Ended {
         Cause::new(reason, after, chain.unwrap_or_default())
     }
 
-    /// Whether the run may have resolved drift findings. A plan without changes counts too, because the configuration may have been
-    /// edited to match the drifted values.
+    /// Whether the run may have resolved drift findings. A plan without changes counts too, because
+    /// the configuration may have been edited to match the drifted values.
     fn may_have_repaired(&self) -> bool {
         matches!(self.state.status(), Status::Applied | Status::NothingToDo)
             && !is_untouched(&self.state)
             && !self.state.request.options.destroys_estate()
     }
 
-    /// Whether the run planned the whole estate and succeeded, so that the infrastructure now matches the configuration.
+    /// Whether the run planned the whole estate and succeeded, so that the infrastructure now
+    /// matches the configuration.
     fn is_complete(&self) -> bool {
         self.state.status().is_success()
             && !is_untouched(&self.state)
@@ -91,8 +94,9 @@ impl Coordinator<'_> {
         self.end_obsolete(estate, &ledger).await?;
         self.end_duplicates(&ended, &ledger).await?;
         let follows_branch = ended.state.scope().is_full() && !is_untouched(&ended.state);
-        // Ignore a failure to check the branch for newer commits, because downstream runs must not wait for the git host. The next
-        // comparison of branches with their estates starts any missing run.
+        // Ignore a failure to check the branch for newer commits, because downstream runs must not
+        // wait for the git host. The next comparison of branches with their estates starts any
+        // missing run.
         let caught_up = if follows_branch {
             Box::pin(self.catch_up_after(&ended.state, ledger.clone())).await.unwrap_or_default()
         } else {
@@ -117,7 +121,8 @@ impl Coordinator<'_> {
         iter(wakes).buffer_unordered(PARALLELISM).try_collect().await
     }
 
-    /// Supersedes the older runs of a commit that was just applied, if they wait for an approval. The others will find nothing to do.
+    /// Supersedes the older runs of a commit that was just applied, if they wait for an approval.
+    /// The others will find nothing to do.
     async fn end_duplicates(&self, ended: &Ended, ledger: &Ledger) -> Result<(), StepError> {
         let state = &ended.state;
         let own = ended.state.facts();
@@ -141,8 +146,9 @@ impl Coordinator<'_> {
         Ok(())
     }
 
-    /// Updates the dependency graph with the estates whose remote state the ended run has read, and returns the graph. The old list is
-    /// replaced only after a successful run of the whole estate on its branch, because any other run may not have read them all.
+    /// Updates the dependency graph with the estates whose remote state the ended run has read, and
+    /// returns the graph. The old list is replaced only after a successful run of the whole estate
+    /// on its branch, because any other run may not have read them all.
     async fn learn_reads(&self, ended: &Ended) -> Result<Graph, RunStateError> {
         let state = &ended.state;
         let origin = &ended.state.request;
@@ -184,8 +190,9 @@ impl Coordinator<'_> {
         let uses_changed = if graph.has_read(estate, upstream) {
             record.uses.any_of(changed)
         } else {
-            // The estate has not read the upstream estate's remote state, so it is unknown which outputs it uses. If it declares the
-            // dependency with `depends_on`, any changed output counts.
+            // The estate has not read the upstream estate's remote state, so it is unknown which
+            // outputs it uses. If it declares the dependency with `depends_on`, any changed output
+            // counts.
             graph.depends_on(estate, upstream) && !changed.is_empty()
         };
         let mut cause = match &record.obstacle {
@@ -196,8 +203,9 @@ impl Coordinator<'_> {
             Some(Obstacle::AheadOf { estate: by, run })
                 if by == upstream && ended.is_complete() =>
             {
-                // This estate's run was planned before the earlier stage had applied its commit, so approving it needs an override. That
-                // stage has now succeeded, so replace the run, unless a person has already approved, declined or cancelled it.
+                // This estate's run was planned before the earlier stage had applied its commit, so
+                // approving it needs an override. That stage has now succeeded, so replace the run,
+                // unless a person has already approved, declined or cancelled it.
                 let is_undecided =
                     |it: StoredRun| may_be_superseded(&it) || it.status() == Status::TimedOut;
                 if !self.find(estate, run).await?.is_some_and(is_undecided) {
@@ -221,8 +229,9 @@ impl Coordinator<'_> {
         self.begin_follow_up(estate, cause, &ended.state.request).await
     }
 
-    /// The source for an automatic run of the estate: always the head of its branch, because an older commit could revert a newer one.
-    /// `None` if the estate is read-only or has no repository.
+    /// The source for an automatic run of the estate: always the head of its branch, because an
+    /// older commit could revert a newer one. `None` if the estate is read-only or has no
+    /// repository.
     pub(super) fn branch_of(&self, estate: &EstateReference) -> Option<RunSource> {
         let settings = self.deployment.estate(&estate.0).ok().filter(|it| !it.read_only)?;
         let repository = settings.repository.clone()?;
@@ -231,8 +240,8 @@ impl Coordinator<'_> {
         Some(RunSource::Revision(Revision { repository, branch, name }))
     }
 
-    /// Creates, but does not start, a run of a downstream estate. It inherits the authors of the upstream run, so that a rule against
-    /// approving one's own changes covers this run too.
+    /// Creates, but does not start, a run of a downstream estate. It inherits the authors of the
+    /// upstream run, so that a rule against approving one's own changes covers this run too.
     async fn begin_follow_up(
         &self,
         estate: &EstateReference,
@@ -242,8 +251,9 @@ impl Coordinator<'_> {
         let Some(source) = self.branch_of(estate) else { return Ok(None) };
         let mut origin =
             self.new_origin(follow_up_id(estate, &cause), estate, source, upstream).await?;
-        // If this run starts because an earlier stage has now succeeded, do not copy that run's authors: the commit that fixed the stage
-        // is not part of this plan. This plan's own authors are in the ledger.
+        // If this run starts because an earlier stage has now succeeded, do not copy that run's
+        // authors: the commit that fixed the stage is not part of this plan. This plan's own
+        // authors are in the ledger.
         if cause.reason == Reason::Unblocked
             && self.deployment.earlier_estates(estate).contains(&upstream.estate)
         {
@@ -282,7 +292,8 @@ impl Coordinator<'_> {
         Ok(origin)
     }
 
-    /// Starts one more run of the same source with the same options, if the ended run's plan was refused as stale.
+    /// Starts one more run of the same source with the same options, if the ended run's plan was
+    /// refused as stale.
     async fn plan_again(
         &self,
         ended: &Ended,
@@ -298,7 +309,8 @@ impl Coordinator<'_> {
             return Ok(None);
         }
         let run = derived_id(&["stale", state.id.as_str()]);
-        // Do not plan again if a newer run exists: applying this older source would revert its configuration.
+        // Do not plan again if a newer run exists: applying this older source would revert its
+        // configuration.
         let newer = self.newer_run(state, ledger).await?.filter(|it| it.id != run);
         if newer.is_some() && !origin.options.is_partial() {
             return Ok(None);
@@ -320,7 +332,8 @@ impl Coordinator<'_> {
         Ok(Some(again))
     }
 
-    /// Finds the estate's newest run that was requested after `older`, covers the whole estate, and is in progress or has succeeded.
+    /// Finds the estate's newest run that was requested after `older`, covers the whole estate, and
+    /// is in progress or has succeeded.
     async fn newer_run(
         &self,
         older: &Run,
@@ -340,8 +353,9 @@ impl Coordinator<'_> {
         Ok(None)
     }
 
-    /// If the ended run was superseded or its plan was stale, a newer run applies its changes instead. Returns that run's rollout, so
-    /// that downstream runs can wait there. If no newer run is found, returns `of_head`, the rollout of the branch's head.
+    /// If the ended run was superseded or its plan was stale, a newer run applies its changes
+    /// instead. Returns that run's rollout, so that downstream runs can wait there. If no newer run
+    /// is found, returns `of_head`, the rollout of the branch's head.
     async fn successor(
         &self,
         state: &Run,
@@ -358,8 +372,9 @@ impl Coordinator<'_> {
         Ok(newer.map(|it| it.unverified_request().rollout()).or(of_head))
     }
 
-    /// If the ended run did not bring the whole estate up to date, finds another run of the estate that is still in progress in the same
-    /// rollout. For example, a person may have submitted the commit while its push was being handled.
+    /// If the ended run did not bring the whole estate up to date, finds another run of the estate
+    /// that is still in progress in the same rollout. For example, a person may have submitted the
+    /// commit while its push was being handled.
     async fn sibling(
         &self,
         ended: &Ended,
@@ -381,9 +396,10 @@ impl Coordinator<'_> {
         }))
     }
 
-    /// Marks the estate as finished in the ended run's rollout, so that downstream runs stop waiting for it. The estate stays unfinished
-    /// if it has another run in progress there, or still has to be planned for a changed upstream output. In the latter case, this
-    /// returns the new run to start.
+    /// Marks the estate as finished in the ended run's rollout, so that downstream runs stop
+    /// waiting for it. The estate stays unfinished if it has another run in progress there, or
+    /// still has to be planned for a changed upstream output. In the latter case, this returns the
+    /// new run to start.
     async fn settle(
         &self,
         ended: &Ended,
@@ -405,8 +421,8 @@ impl Coordinator<'_> {
         let ending = Ending { status, code, at: state.progress.updated, successor, is_behind };
         let is_interrupted = ending.code.as_deref() == Some(UNAVAILABLE) && !state.is_stopped();
         let pays = status.is_success() || status == Status::Superseded || is_interrupted;
-        // A run can apply the saved plan of an earlier run that timed out or was declined. If it succeeds, it overwrites the
-        // unsuccessful result that the earlier run left in the rollout.
+        // A run can apply the saved plan of an earlier run that timed out or was declined. If it
+        // succeeds, it overwrites the unsuccessful result that the earlier run left in the rollout.
         let completes = origin.kind() == RunKind::SavedPlan && ended.is_complete();
         let sibling = self.sibling(ended, ledger).await?;
         let settle = |entry: &mut Option<Entry>| {
@@ -440,8 +456,8 @@ impl Coordinator<'_> {
 
     async fn wake(&self, waiter: &Waiter) -> Result<(), StepError> {
         let state = self.find(&waiter.estate, &waiter.run).await?;
-        // Wake the run only if it still waits for an upstream run. If it has moved on, its task token belongs to the wait for an
-        // approval, which must not be ended here.
+        // Wake the run only if it still waits for an upstream run. If it has moved on, its task
+        // token belongs to the wait for an approval, which must not be ended here.
         let waiting =
             state.filter(|it| it.status() == Status::Fetched && it.progress.waiting_for.is_some());
         match waiting.and_then(|state| state.progress.task_token) {

@@ -1,4 +1,5 @@
-//! Decides whether a run may start planning, has to wait for the runs of upstream estates, or is blocked because one of them failed.
+//! Decides whether a run may start planning, has to wait for the runs of upstream estates, or is
+//! blocked because one of them failed.
 
 use super::estate_record::{EstateRecord, HeldEstate, Obstacle};
 use super::graph::Graph;
@@ -29,11 +30,12 @@ use std::collections::BTreeSet;
 /// within its quota. The run then ends as blocked, and its estate is planned again in its turn.
 const LONGEST_WAIT: i64 = 7 * 24 * 60 * 60;
 
-/// If an apply has not updated its run state for this many seconds, its execution is assumed dead and other runs stop waiting for it.
-/// The longest apply on CodeBuild takes 44 hours.
+/// If an apply has not updated its run state for this many seconds, its execution is assumed dead
+/// and other runs stop waiting for it. The longest apply on CodeBuild takes 44 hours.
 const SILENT_APPLY: i64 = 48 * 60 * 60;
-/// A run that a person submitted may stop waiting for an earlier apply of its estate once that apply has reported nothing for this many
-/// seconds. This lets the person recover from an aborted execution.
+/// A run that a person submitted may stop waiting for an earlier apply of its estate once that
+/// apply has reported nothing for this many seconds. This lets the person recover from an aborted
+/// execution.
 const SILENT_FOR_A_PERSON: i64 = 60 * 60;
 
 impl Coordinator<'_> {
@@ -54,7 +56,8 @@ impl Coordinator<'_> {
         if let Err(stopped) = refuse_stopped(&state) {
             return Ok(OrderAnswer::Failed { code: stopped.code() });
         }
-        // A run without a recorded request (`Origin`) is let through here, because the next step refuses it.
+        // A run without a recorded request (`Origin`) is let through here, because the next step
+        // refuses it.
         let Some(origin) = state.origin() else { return Ok(OrderAnswer::Success) };
         // The run makes no plan, so it has nothing to wait for.
         if origin.is_undeclared {
@@ -115,8 +118,9 @@ impl Coordinator<'_> {
         self.states.record_in_ledger(state, ledger::Event::AboutToPlan(&state.facts())).await
     }
 
-    /// Arranges for a waiting run to be woken when its upstream run ends: stores the Step Functions task token and registers the run as
-    /// a waiter. If the upstream run has ended meanwhile, this wakes the run at once.
+    /// Arranges for a waiting run to be woken when its upstream run ends: stores the Step Functions
+    /// task token and registers the run as a waiter. If the upstream run has ended meanwhile, this
+    /// wakes the run at once.
     pub(super) async fn wait(
         &self,
         estate: &EstateReference,
@@ -142,9 +146,10 @@ impl Coordinator<'_> {
         Ok(unless_woken(self.executions.succeed(&token).await)?)
     }
 
-    /// Finds another run of the estate that is approved and has not ended, which this run must wait for. Otherwise, if this run's commit
-    /// reverts that run's changes, its plan could be made before they are applied and find nothing to do. A run for changed outputs also
-    /// waits for a person's run of its commit, whose plan it would make stale.
+    /// Finds another run of the estate that is approved and has not ended, which this run must wait
+    /// for. Otherwise, if this run's commit reverts that run's changes, its plan could be made
+    /// before they are applied and find nothing to do. A run for changed outputs also waits for a
+    /// person's run of its commit, whose plan it would make stale.
     async fn earlier_apply(
         &self,
         state: &Run,
@@ -179,9 +184,10 @@ impl Coordinator<'_> {
         Ok(None)
     }
 
-    /// Whether the run `by` can stop waiting for `silent`, an approved run that has reported nothing for a long time. If `silent` has not
-    /// begun to apply, it may still be queued in CodeBuild and start later, so this marks it as superseded. If it is applying, returns
-    /// true only if a person has stopped it.
+    /// Whether the run `by` can stop waiting for `silent`, an approved run that has reported
+    /// nothing for a long time. If `silent` has not begun to apply, it may still be queued in
+    /// CodeBuild and start later, so this marks it as superseded. If it is applying, returns true
+    /// only if a person has stopped it.
     async fn pass(&self, silent: &StoredRun, by: &RunId) -> Result<bool, RunStateError> {
         let estate = &silent.estate;
         let run = &silent.id;
@@ -192,8 +198,8 @@ impl Coordinator<'_> {
         Ok(state.is_stopped() || state.status().is_final())
     }
 
-    /// Records the run as its estate's current run in its rollout, so that downstream runs wait for it. Does nothing if a newer run of
-    /// the estate is in progress there.
+    /// Records the run as its estate's current run in its rollout, so that downstream runs wait for
+    /// it. Does nothing if a newer run of the estate is in progress there.
     pub(super) async fn enter(&self, state: &Run, rollout: &Rollout) -> Result<(), RunStateError> {
         let enter = |entry: &mut Option<Entry>| {
             let entry =
@@ -263,7 +269,8 @@ impl Coordinator<'_> {
                 Some(Obstacle::Waiting(older)) => {
                     rollouts.extend(older.into_iter().take(MAX_ROLLOUTS))
                 }
-                // The blocked commits may need other upstream estates than the one that blocked them.
+                // The blocked commits may need other upstream estates than the one that blocked
+                // them.
                 Some(Obstacle::BlockedBy(_)) if !is_requested(state) => {
                     rollouts.extend(unapplied_rollouts(state, ledger));
                 }
@@ -274,9 +281,9 @@ impl Coordinator<'_> {
         Ok(Candidate { state, ledger, predecessors, own, rollouts, takes_over_waiting })
     }
 
-    /// Allows the run to plan. `behind` names an estate of an earlier stage that has not applied the run's commit, so that approving
-    /// this run needs an override. It is recorded so that, when that estate next succeeds, this run is replaced by one that needs no
-    /// override.
+    /// Allows the run to plan. `behind` names an estate of an earlier stage that has not applied
+    /// the run's commit, so that approving this run needs an override. It is recorded so that, when
+    /// that estate next succeeds, this run is replaced by one that needs no override.
     async fn admit(
         &self,
         candidate: &Candidate<'_>,
@@ -321,7 +328,8 @@ impl Coordinator<'_> {
         Ok(OrderAnswer::Failed { code: BLOCKED.to_owned() })
     }
 
-    /// Stores whether the run may plan, waits or is blocked, in the estate's record and the run's state.
+    /// Stores whether the run may plan, waits or is blocked, in the estate's record and the run's
+    /// state.
     async fn record(
         &self,
         candidate: &Candidate<'_>,
@@ -362,14 +370,16 @@ fn unapplied_rollouts(run: &Run, ledger: &Ledger) -> Vec<Rollout> {
     commits.map(|sha| Rollout::of_commit(&Commit { sha: sha.to_owned(), ..own.clone() })).collect()
 }
 
-/// Whether the run may include the changes of its estate's waiting run, and so waits in its place. Only a submitted rollback to the
-/// applied commit or an ancestor of it is known to leave them out. Other rollbacks, as after a force push, can also bring new commits.
+/// Whether the run may include the changes of its estate's waiting run, and so waits in its place.
+/// Only a submitted rollback to the applied commit or an ancestor of it is known to leave them out.
+/// Other rollbacks, as after a force push, can also bring new commits.
 fn takes_over_waiting(run: &Run, ledger: &Ledger) -> bool {
     let is_submitted_rollback = run.request.rollback.is_some() && is_requested(run);
     !is_submitted_rollback || ledger.brings_changes(&run.facts()) || is_of_head(run, ledger)
 }
 
-/// Whether the run is for the head of its branch and has no plan options, so that an automatic run of the head would do the same.
+/// Whether the run is for the head of its branch and has no plan options, so that an automatic run
+/// of the head would do the same.
 fn is_of_head(run: &Run, ledger: &Ledger) -> bool {
     ledger.is_current(&run.facts()) && run.request.options.is_empty()
 }

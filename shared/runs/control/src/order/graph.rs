@@ -1,4 +1,5 @@
-//! The dependencies between a deployment's estates, in one document. Only runs of an estate's branch change it.
+//! The dependencies between a deployment's estates, in one document. Only runs of an estate's
+//! branch change it.
 
 use project_settings::EstateTable;
 use run_model::deployment::Deployment;
@@ -11,7 +12,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// The graph is rewritten after this many seconds even if it has not changed, because objects in the store of runs expire.
+/// The graph is rewritten after this many seconds even if it has not changed, because objects in
+/// the store of runs expire.
 const REFRESH: i64 = 7 * 24 * 60 * 60;
 
 /// The time of a declaration in a pull request, which overrides that of the branch.
@@ -31,8 +33,8 @@ pub struct Graph {
 struct Upstream {
     /// The upstream estates that `depends_on` declares.
     declared: Estates,
-    /// When the run that last changed `declared` was requested. Runs can be fetched out of order, and an older one must not overwrite
-    /// it.
+    /// When the run that last changed `declared` was requested. Runs can be fetched out of order,
+    /// and an older one must not overwrite it.
     declared_at: i64,
     /// The upstream estates whose remote state this estate's plans have read.
     read: Estates,
@@ -65,8 +67,9 @@ impl Upstream {
         self.declared.union(&self.read)
     }
 
-    /// Describes this estate's dependency on `upstream`: whether it is declared, read, or both. `other` is the estate to name in the
-    /// result: the upstream one when listing dependencies, and the downstream one when listing dependents.
+    /// Describes this estate's dependency on `upstream`: whether it is declared, read, or both.
+    /// `other` is the estate to name in the result: the upstream one when listing dependencies, and
+    /// the downstream one when listing dependents.
     fn dependency(&self, upstream: &EstateReference, other: &EstateReference) -> Dependency {
         Dependency {
             estate: other.0.to_string(),
@@ -126,8 +129,9 @@ impl Graph {
         self
     }
 
-    /// Updates the graph with the `depends_on` settings in a commit's `plumb.toml` (`tables`), for the estates that are deployed from
-    /// the commit's branch. Settings that came from a run requested later than `requested` are kept.
+    /// Updates the graph with the `depends_on` settings in a commit's `plumb.toml` (`tables`), for
+    /// the estates that are deployed from the commit's branch. Settings that came from a run
+    /// requested later than `requested` are kept.
     fn declare(
         &mut self,
         deployment: &Deployment,
@@ -222,8 +226,8 @@ impl Graph {
         found
     }
 
-    /// Sorts estates so that each comes after those that it depends on. In a cycle, the dependency that leads back to the first visited
-    /// estate is ignored.
+    /// Sorts estates so that each comes after those that it depends on. In a cycle, the dependency
+    /// that leads back to the first visited estate is ignored.
     pub fn in_order(&self, estates: &Estates) -> Vec<EstateReference> {
         let mut entered = BTreeSet::new();
         let mut sorted = Vec::new();
@@ -240,8 +244,9 @@ impl Graph {
         sorted
     }
 
-    /// All direct and indirect upstream estates that a run of this estate waits for, the nearest first. If two estates depend on each
-    /// other, only a one-way `depends_on` orders them, so that they never wait for each other.
+    /// All direct and indirect upstream estates that a run of this estate waits for, the nearest
+    /// first. If two estates depend on each other, only a one-way `depends_on` orders them, so that
+    /// they never wait for each other.
     pub(super) fn predecessors(&self, estate: &EstateReference) -> Vec<EstateReference> {
         let in_cycle = self.all_downstream(estate);
         let declared = |direction| -> BTreeSet<&EstateReference> {
@@ -307,8 +312,8 @@ fn reachable<'g>(from: &EstateReference, edges: &Edges<'g>) -> Vec<&'g EstateRef
     found
 }
 
-/// Stores the `depends_on` settings of a commit's `plumb.toml` in the dependency graph. Call it only for a commit that is on the
-/// estates' branch, never for a pull request.
+/// Stores the `depends_on` settings of a commit's `plumb.toml` in the dependency graph. Call it
+/// only for a commit that is on the estates' branch, never for a pull request.
 pub(crate) async fn note_declared(
     states: &RunStates,
     deployment: &Deployment,

@@ -1,12 +1,15 @@
-//! Runs estates in the order of their dependencies, and starts the runs that follow from another run.
+//! Runs estates in the order of their dependencies, and starts the runs that follow from another
+//! run.
 //!
-//! The [`graph`] says which estates depend on which. The runs that one commit causes form a [`rollout`]. The [`gate`] lets a run
-//! plan when its [`upstream`] estates have finished in its rollout. When it ends, [`follow_up`] plans the estates that use its changed
-//! outputs, and only then marks it finished, so that no run further downstream slips through. Before all that, the [`stage_gate`]
-//! holds a run until the earlier stages have applied its commit. The [`previews`] of a pull
-//! request are ordered too.
+//! The [`graph`] says which estates depend on which. The runs that one commit causes form a
+//! [`rollout`]. The [`gate`] lets a run plan when its [`upstream`] estates have finished in its
+//! rollout. When it ends, [`follow_up`] plans the estates that use its changed outputs, and only
+//! then marks it finished, so that no run further downstream slips through. Before all that, the
+//! [`stage_gate`] holds a run until the earlier stages have applied its commit. The [`previews`] of
+//! a pull request are ordered too.
 //!
-//! The `report` function does all this, because it runs no providers. Every action can be repeated or interrupted.
+//! The `report` function does all this, because it runs no providers. Every action can be repeated
+//! or interrupted.
 
 mod catch_up;
 mod estate_record;
@@ -47,19 +50,21 @@ use vcs::repository::Repositories;
 
 /// How many estates are read or written at once.
 const PARALLELISM: usize = 16;
-/// If a run has not been updated for this many seconds, a run that waits for it assumes that a Lambda invocation was interrupted, and
-/// starts it or does its follow-up itself.
+/// If a run has not been updated for this many seconds, a run that waits for it assumes that a
+/// Lambda invocation was interrupted, and starts it or does its follow-up itself.
 const ABANDONED_AFTER: i64 = 60;
 
-/// The payload with which the state machine asks the `report` Lambda function to coordinate a run with the runs of other estates.
+/// The payload with which the state machine asks the `report` Lambda function to coordinate a run
+/// with the runs of other estates.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct OrderInvocation {
     /// The action.
     pub order: OrderAction,
     pub run: RunReference,
-    /// The ARN of the state machine. It cannot be an environment variable of the Lambda function: the state machine's definition
-    /// refers to the function, so that would be a circular dependency.
+    /// The ARN of the state machine. It cannot be an environment variable of the Lambda function:
+    /// the state machine's definition refers to the function, so that would be a circular
+    /// dependency.
     pub machine: String,
     /// The token that wakes the execution, for [`OrderAction::Wait`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -95,7 +100,8 @@ pub enum OrderAnswer {
     },
 }
 
-/// Makes runs wait for their upstream estates and earlier stages, and starts the runs that follow from a finished run.
+/// Makes runs wait for their upstream estates and earlier stages, and starts the runs that follow
+/// from a finished run.
 pub struct Coordinator<'a> {
     states: RunStates,
     deployment: Arc<Deployment>,
@@ -167,9 +173,10 @@ impl<'a> Coordinator<'a> {
         }
     }
 
-    /// Finishes what an interrupted invocation left undone for the upstream runs in `open`: starts a run that was never started, or does
-    /// the follow-up of one that has ended. Stops at the first run that exists. Returns true if it did a follow-up, in which case the
-    /// caller must read the upstream runs again.
+    /// Finishes what an interrupted invocation left undone for the upstream runs in `open`: starts
+    /// a run that was never started, or does the follow-up of one that has ended. Stops at the
+    /// first run that exists. Returns true if it did a follow-up, in which case the caller must
+    /// read the upstream runs again.
     async fn recover(&self, open: &[&UpstreamRun]) -> Result<bool, StepError> {
         for UpstreamRun { estate, run, .. } in open {
             let Some(state) = self.find(estate, run).await? else { continue };
@@ -191,8 +198,9 @@ impl<'a> Coordinator<'a> {
         effects::perform(self.executions, lifecycle::start(state)).await
     }
 
-    /// Marks the runs that the estate's ledger shows to be obsolete as superseded, and cancels those under the estate's old name. Those
-    /// that are waiting are woken, so that their executions end.
+    /// Marks the runs that the estate's ledger shows to be obsolete as superseded, and cancels
+    /// those under the estate's old name. Those that are waiting are woken, so that their
+    /// executions end.
     async fn end_obsolete(
         &self,
         estate: &EstateReference,

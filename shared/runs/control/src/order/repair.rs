@@ -1,5 +1,5 @@
-//! Creates the runs that deal with drift: an automatic revert after a drift check, and a drift check after an apply to confirm the
-//! repair.
+//! Creates the runs that deal with drift: an automatic revert after a drift check, and a drift
+//! check after an apply to confirm the repair.
 
 use super::Coordinator;
 use run_model::deployment::Action;
@@ -17,8 +17,9 @@ use run_store::journal::JournalEntry;
 use std::collections::BTreeSet;
 
 impl Coordinator<'_> {
-    /// Creates the run that automatically reverts drift, if the drift check in `cause` selected findings to revert. The run plans the
-    /// estate's last applied commit, and supersedes no other run.
+    /// Creates the run that automatically reverts drift, if the drift check in `cause` selected
+    /// findings to revert. The run plans the estate's last applied commit, and supersedes no other
+    /// run.
     pub(super) async fn begin_revert(&self, cause: Cause) -> Result<Option<StoredRun>, StepError> {
         let estate = cause.after.estate.clone();
         let run = revert_id(&cause.after.run);
@@ -31,7 +32,8 @@ impl Coordinator<'_> {
         let trigger = DriftTrigger::AutoRevert;
         let origin = self.states.origin_on_branch(&self.deployment, &estate, run, trigger);
         let Some(mut origin) = origin else { return Ok(None) };
-        // Plan the last applied commit, because the head of the branch may have changes that were rejected or still wait for approval.
+        // Plan the last applied commit, because the head of the branch may have changes that were
+        // rejected or still wait for approval.
         let check = self.states.read_run(&estate, &cause.after.run).await?;
         let ledger = self.states.ledger(&check).await?;
         if let (RunSource::Revision(revision), Some(applied)) =
@@ -46,8 +48,9 @@ impl Coordinator<'_> {
         Ok(Some(self.states.begin_run(origin).await?.0))
     }
 
-    /// After a successful run, creates a drift check to confirm whether the run has resolved the estate's open drift findings. `None` if
-    /// there is no finding that the run could have resolved.
+    /// After a successful run, creates a drift check to confirm whether the run has resolved the
+    /// estate's open drift findings. `None` if there is no finding that the run could have
+    /// resolved.
     pub(super) async fn begin_confirmation(
         &self,
         state: &Run,
@@ -70,7 +73,8 @@ impl Coordinator<'_> {
         if addresses.is_empty() {
             return Ok(None);
         }
-        // A drift check cannot target an output, so check the whole estate, which an empty set of addresses stands for.
+        // A drift check cannot target an output, so check the whole estate, which an empty set of
+        // addresses stands for.
         if addresses.iter().any(|address| address.starts_with("output.")) {
             addresses.clear();
         }

@@ -1,5 +1,5 @@
-//! A rollout is the set of runs that one commit causes: those of its push, and those that follow from them. It has at most one
-//! entry for each estate, which names the estate's newest run in it.
+//! A rollout is the set of runs that one commit causes: those of its push, and those that follow
+//! from them. It has at most one entry for each estate, which names the estate's newest run in it.
 
 use super::PARALLELISM;
 use engine_model::environment::identifiers::RunId;
@@ -16,10 +16,12 @@ use run_store::states::{RunStateError, RunStates};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// The most rollouts that a waiting run tracks if its upstream runs keep being superseded by runs of newer commits.
+/// The most rollouts that a waiting run tracks if its upstream runs keep being superseded by runs
+/// of newer commits.
 pub(super) const MAX_ROLLOUTS: usize = 32;
 
-/// The rollouts that a run belongs to: that of its commit and, if another run caused it, that run's rollout.
+/// The rollouts that a run belongs to: that of its commit and, if another run caused it, that run's
+/// rollout.
 pub(super) fn own_rollouts(state: &Run) -> BTreeSet<Rollout> {
     state.commit().map(Rollout::of_commit).into_iter().chain([state.rollout()]).collect()
 }
@@ -30,13 +32,13 @@ pub(super) struct Entry {
     pub(super) run: RunId,
     pub(super) requested: i64,
     pub(super) phase: Phase,
-    /// The finished upstream runs that have already asked for this estate to be planned in this rollout. It keeps a retried follow-up
-    /// from starting a second run.
+    /// The finished upstream runs that have already asked for this estate to be planned in this
+    /// rollout. It keeps a retried follow-up from starting a second run.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) notified_by: BTreeSet<RunId>,
-    /// Set if an upstream run asked for this estate to be planned while `run` was still pending. Normally `run` covers that request. If
-    /// it succeeds, is superseded or ends in an outage without planning, a new run is started with
-    /// this cause.
+    /// Set if an upstream run asked for this estate to be planned while `run` was still pending.
+    /// Normally `run` covers that request. If it succeeds, is superseded or ends in an outage
+    /// without planning, a new run is started with this cause.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) owed: Option<Cause>,
 }
@@ -44,7 +46,8 @@ pub(super) struct Entry {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Phase {
-    /// The run has not begun to plan, so it will still see any outputs that upstream runs change now.
+    /// The run has not begun to plan, so it will still see any outputs that upstream runs change
+    /// now.
     Pending,
     /// The run was allowed to plan.
     Admitted,
@@ -57,7 +60,8 @@ pub(super) struct Ending {
     pub status: Status,
     pub code: Option<String>,
     pub(super) at: i64,
-    /// If a newer run has taken over this run's changes, that run's rollout. Waiting runs then wait there instead.
+    /// If a newer run has taken over this run's changes, that run's rollout. Waiting runs then wait
+    /// there instead.
     pub(super) successor: Option<Rollout>,
     /// Whether a person chose its commit although a later one changes the estate, as in a rollback.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -65,8 +69,8 @@ pub(super) struct Ending {
 }
 
 impl Ending {
-    /// Whether the runs that wait for this one are blocked. A stop request blocks them even if this run still
-    /// succeeded.
+    /// Whether the runs that wait for this one are blocked. A stop request blocks them even if this
+    /// run still succeeded.
     pub(super) fn blocks(&self) -> bool {
         !self.status.is_success() || self.code.as_deref() == Some(STOPPED)
     }
@@ -181,8 +185,8 @@ pub(super) struct Waiter {
 }
 
 impl Waiter {
-    /// Records that this run waits for the run `upstream`. Each waiting run has its own object, so that many of them do not contend
-    /// for one record.
+    /// Records that this run waits for the run `upstream`. Each waiting run has its own object, so
+    /// that many of them do not contend for one record.
     pub(super) async fn register(
         self,
         states: &RunStates,

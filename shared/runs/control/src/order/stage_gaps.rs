@@ -24,7 +24,8 @@ const SHARED_UPDATES: usize = 3;
 type Compared = BTreeMap<[String; 2], ChangedPaths>;
 
 impl Coordinator<'_> {
-    /// The ledgers of the `earlier` estates, and those that are not up to date with the run's commit.
+    /// The ledgers of the `earlier` estates, and those that are not up to date with the run's
+    /// commit.
     pub(super) async fn read_stages(
         &self,
         run: &Run,

@@ -1,8 +1,10 @@
-//! Makes a run wait until the estates of earlier rollout stages (such as staging before production) have applied its commit.
+//! Makes a run wait until the estates of earlier rollout stages (such as staging before production)
+//! have applied its commit.
 //!
-//! The run waits while a run in those stages may still apply the commit. It is blocked if a run of its own commit fails there. Otherwise
-//! it may plan, with a list of [gaps](run_model::promotion): the estates that lack its commit. If there are gaps, an approver has to
-//! override the order of stages explicitly.
+//! The run waits while a run in those stages may still apply the commit. It is blocked if a run of
+//! its own commit fails there. Otherwise it may plan, with a list of [gaps](run_model::promotion):
+//! the estates that lack its commit. If there are gaps, an approver has to override the order of
+//! stages explicitly.
 
 use super::Coordinator;
 use super::graph::Graph;
@@ -21,28 +23,31 @@ use run_store::states::RunStateError;
 use run_store::tally::{EventKind, Phase, TallyId};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The most times that the runs of the earlier stages are read in order to get two identical readings. After that, the step is retried.
+/// The most times that the runs of the earlier stages are read in order to get two identical
+/// readings. After that, the step is retried.
 const READINGS: usize = 8;
 
 pub(super) enum StageVerdict {
-    /// The run may plan. The value lists the estates of earlier stages that have not applied its commit, and is `None` if there is no
-    /// earlier stage.
+    /// The run may plan. The value lists the estates of earlier stages that have not applied its
+    /// commit, and is `None` if there is no earlier stage.
     Pass(Option<Promotion>),
     Wait(UpstreamRun),
     Block(Blocker),
 }
 
-/// Whether an estate of an earlier stage may still apply a commit that it lacks: `open` is its run in progress, if it has one.
+/// Whether an estate of an earlier stage may still apply a commit that it lacks: `open` is its run
+/// in progress, if it has one.
 #[derive(Default)]
 struct Prospect {
     open: Option<UpstreamRun>,
-    /// Set if the earlier stage's estate failed to apply the commit: the run that failed, and when it ended.
+    /// Set if the earlier stage's estate failed to apply the commit: the run that failed, and when
+    /// it ended.
     failure: Option<(Blocker, i64)>,
 }
 
 impl Coordinator<'_> {
-    /// For a run that never waits for other runs (one with uploaded configuration or with targets), finds the estates of earlier stages
-    /// that have not applied its commit.
+    /// For a run that never waits for other runs (one with uploaded configuration or with targets),
+    /// finds the estates of earlier stages that have not applied its commit.
     pub(super) async fn gaps_without_waiting(
         &self,
         run: &Run,
@@ -56,8 +61,8 @@ impl Coordinator<'_> {
         Box::pin(self.promotion(run, gaps, &ledgers)).await.map(Some)
     }
 
-    /// Decides whether the earlier stages let the run plan, make it wait or block it. Their runs can start and end while they are
-    /// read, so the run passes only if two readings agree.
+    /// Decides whether the earlier stages let the run plan, make it wait or block it. Their runs
+    /// can start and end while they are read, so the run passes only if two readings agree.
     pub(super) async fn judge_stages(
         &self,
         run: &Run,
@@ -68,14 +73,15 @@ impl Coordinator<'_> {
         if earlier.is_empty() {
             return Ok(StageVerdict::Pass(None));
         }
-        // Do not wait for an estate of an earlier stage that depends on an estate of this stage or a later one. That estate may itself
-        // be waiting for this run, which would be a deadlock.
+        // Do not wait for an estate of an earlier stage that depends on an estate of this stage or
+        // a later one. That estate may itself be waiting for this run, which would be a deadlock.
         let dependent = graph.downstream_of_any(self.deployment.stages.same_or_later(&run.estate));
         let mut awaited: Vec<&EstateReference> =
             earlier.iter().filter(|it| !dependent.contains(*it)).collect();
-        // Order the estates within each stage pseudo-randomly. This run waits for the first unfinished estate in the list, and is woken
-        // when that one ends. If the list were in the order in which they finish, the run would be woken once for each of N estates. In
-        // an unrelated order, it is woken about ln(N) times.
+        // Order the estates within each stage pseudo-randomly. This run waits for the first
+        // unfinished estate in the list, and is woken when that one ends. If the list were in the
+        // order in which they finish, the run would be woken once for each of N estates. In an
+        // unrelated order, it is woken about ln(N) times.
         awaited.sort_by_cached_key(|it| {
             (
                 self.deployment.stages.position(it),
@@ -99,8 +105,9 @@ impl Coordinator<'_> {
             let behind: BTreeSet<&EstateReference> = gaps.iter().map(|gap| &gap.estate).collect();
             for &estate in &awaited {
                 let ledger = ledgers.get(estate);
-                // Once a failure in an earlier stage is known, this run is blocked unless some estate still has a run in progress to
-                // wait for. So skip the estates that have none.
+                // Once a failure in an earlier stage is known, this run is blocked unless some
+                // estate still has a run in progress to wait for. So skip the estates that have
+                // none.
                 let is_idle =
                     ledger.is_some_and(|ledger| ledger.runs().is_empty() && !ledger.is_due());
                 if !behind.contains(estate) || (failure.is_some() && is_idle) {
@@ -132,8 +139,9 @@ impl Coordinator<'_> {
         Err(RunStateError::Contended { run: run.id.clone() }.into())
     }
 
-    /// The unfinished runs that the estates in `awaited` have in the same rollouts as `run`. Runs that are themselves waiting for
-    /// another estate come first: they will end last, so waiting for one of them saves wake-ups.
+    /// The unfinished runs that the estates in `awaited` have in the same rollouts as `run`. Runs
+    /// that are themselves waiting for another estate come first: they will end last, so waiting
+    /// for one of them saves wake-ups.
     async fn unfinished(
         &self,
         run: &Run,
@@ -155,8 +163,9 @@ impl Coordinator<'_> {
         Ok(found.into_iter().map(|(_, upstream)| upstream).collect())
     }
 
-    /// Finds a run of an earlier stage, in the same rollout, that blocks `run` even though its estate has applied the commit. Either it
-    /// succeeded although a person asked to stop it, or it failed while applying a changed upstream output.
+    /// Finds a run of an earlier stage, in the same rollout, that blocks `run` even though its
+    /// estate has applied the commit. Either it succeeded although a person asked to stop it, or it
+    /// failed while applying a changed upstream output.
     async fn halted(
         &self,
         run: &Run,
@@ -183,8 +192,9 @@ impl Coordinator<'_> {
         Ok(None)
     }
 
-    /// The first of these runs' estates that still has an unfinished run. This reads each estate's `Entry` in the rollout and not the
-    /// commit's tally of runs, because that shows a successful run as ended only after the runs that wait for it have been woken.
+    /// The first of these runs' estates that still has an unfinished run. This reads each estate's
+    /// `Entry` in the rollout and not the commit's tally of runs, because that shows a successful
+    /// run as ended only after the runs that wait for it have been woken.
     async fn first_open(&self, runs: &[UpstreamRun]) -> Result<Option<UpstreamRun>, RunStateError> {
         for UpstreamRun { estate, rollout, .. } in runs {
             let entry = Entry::read(&self.states, rollout, estate).await?;
@@ -195,9 +205,9 @@ impl Coordinator<'_> {
         Ok(None)
     }
 
-    /// Finds out whether an estate of an earlier stage may still apply the commit, or has failed to. It starts at the run's own
-    /// rollouts and follows superseded runs to their successors. A run that a person requested does not wait for the estate's runs
-    /// of other commits.
+    /// Finds out whether an estate of an earlier stage may still apply the commit, or has failed
+    /// to. It starts at the run's own rollouts and follows superseded runs to their successors. A
+    /// run that a person requested does not wait for the estate's runs of other commits.
     async fn prospect(
         &self,
         run: &Run,
@@ -259,7 +269,8 @@ pub(super) fn is_requested(run: &Run) -> bool {
     }
 }
 
-/// Whether a person requested the run at or after the time `failed`, and so wants it to proceed despite that failure.
+/// Whether a person requested the run at or after the time `failed`, and so wants it to proceed
+/// despite that failure.
 fn is_deliberate(run: &Run, failed: i64) -> bool {
     is_requested(run) && failed <= run.request.requested
 }

@@ -1,9 +1,9 @@
 //! Starts the runs that a webhook asks for.
 //!
-//! A webhook has seconds to respond, and `api` has no token to compare commits with. So it starts only a few runs itself. For more, it
-//! stores the request and starts one execution, in which `report` compares once and starts the estates that are affected.
-//! Its response still names a run for each estate that may be affected: see
-//! [`run_store::announced`].
+//! A webhook has seconds to respond, and `api` has no token to compare commits with. So it starts
+//! only a few runs itself. For more, it stores the request and starts one execution, in which
+//! `report` compares once and starts the estates that are affected. Its response still names a run
+//! for each estate that may be affected: see [`run_store::announced`].
 
 use super::previews::ProposedOrder;
 use super::rollout::enlist;
@@ -39,12 +39,15 @@ use vcs::webhook::Trigger;
 
 /// The most runs that a webhook starts if it lists the changed files.
 const MAX_STARTED: usize = 25;
-/// The most runs that it starts if it does not. Each then finds out whether it is affected, which costs about as much as comparing first.
+/// The most runs that it starts if it does not. Each then finds out whether it is affected, which
+/// costs about as much as comparing first.
 pub const MAX_UNCOMPARED: usize = 5;
-/// The most estates whose used paths a webhook reads one by one, because their cached copies are outdated.
+/// The most estates whose used paths a webhook reads one by one, because their cached copies are
+/// outdated.
 const MAX_READ: usize = 100;
 
-/// A push, a pull request, a merge group or a `plumb plan` comment. The fields are those of [`Trigger`].
+/// A push, a pull request, a merge group or a `plumb plan` comment. The fields are those of
+/// [`Trigger`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct RunsRequest {
     pub commit: Commit,
@@ -69,7 +72,8 @@ pub struct PlanComment {
     pub estates: BTreeSet<EstateReference>,
 }
 
-/// The payload with which the state machine asks the `report` Lambda function to start the runs of a stored request.
+/// The payload with which the state machine asks the `report` Lambda function to start the runs of
+/// a stored request.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct StartInvocation {
@@ -209,7 +213,8 @@ impl Starter<'_> {
         } else if request.files.is_none() {
             match compare(repositories, &mut request).await {
                 Err(error) if error.is_retryable() => return Err(error.into()),
-                // Without a comparison every estate gets a run, which reports the error if it has it too.
+                // Without a comparison every estate gets a run, which reports the error if it has
+                // it too.
                 Ok(()) | Err(_) => {}
             }
         }
@@ -230,7 +235,8 @@ impl Starter<'_> {
                 all.filter_map(|(name, _)| EstateReference::try_from(name.to_owned()).ok()),
             );
             unaffected.retain(|estate| !touched.contains(estate) && !reached.contains(estate));
-            // Runs send the commit's combined status and replace the comment of an earlier commit, so there is always one.
+            // Runs send the commit's combined status and replace the comment of an earlier commit,
+            // so there is always one.
             if estates.is_empty() {
                 let first = unaffected.iter().position(|estate| request.may_start(estate));
                 estates.extend(first.map(|position| unaffected.remove(position)));
@@ -271,8 +277,8 @@ impl Starter<'_> {
         self.states.affected_estates(self.deployment, edit, most_reads).await
     }
 
-    /// Records which estates a commit affects. This comes before their runs, so that an interruption cannot leave the commit's
-    /// status green.
+    /// Records which estates a commit affects. This comes before their runs, so that an
+    /// interruption cannot leave the commit's status green.
     async fn expect<E>(&self, request: &RunsRequest, estates: &[EstateReference]) -> Result<(), E>
     where
         E: From<RunStateError> + From<ExecutionError>,
@@ -299,7 +305,8 @@ impl Starter<'_> {
     where
         E: From<RunStateError> + From<ExecutionError>,
     {
-        // Record all runs before starting any, so that a later request can start them if this one is interrupted.
+        // Record all runs before starting any, so that a later request can start them if this one
+        // is interrupted.
         let begun: Vec<_> = estates.iter().map(|estate| self.begin(request, estate)).collect();
         let begun: Vec<StoredRun> = iter(begun).buffered(PARALLELISM).try_collect().await?;
         enlist(self.states, &begun).await?;
@@ -365,7 +372,8 @@ impl Starter<'_> {
     }
 }
 
-/// Sets the request's files, if the git host lists them all. For a comment, it first looks up the pull request's latest commit.
+/// Sets the request's files, if the git host lists them all. For a comment, it first looks up the
+/// pull request's latest commit.
 async fn compare(
     repositories: &dyn Repositories,
     request: &mut RunsRequest,
@@ -375,7 +383,8 @@ async fn compare(
         match repository.pull_request_head(number).await {
             Err(error) if error.is_retryable() => return Err(error.into()),
             Ok(Some(head)) => request.commit.sha = head,
-            // The token may lack access to pull requests. The last commit from a webhook is planned in that case.
+            // The token may lack access to pull requests. The last commit from a webhook is planned
+            // in that case.
             Ok(None) | Err(_) => {}
         }
     }

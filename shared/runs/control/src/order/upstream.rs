@@ -21,21 +21,25 @@ pub(super) enum Verdict {
     Block(Blocker),
 }
 
-/// The newest runs of a run's upstream estates, in all the rollouts that the run waits in, as read at one time.
+/// The newest runs of a run's upstream estates, in all the rollouts that the run waits in, as read
+/// at one time.
 #[derive(Default, PartialEq)]
 struct Snapshot {
     entries: Vec<(UpstreamRun, Entry)>,
     rollouts: BTreeSet<Rollout>,
 }
 
-/// A run that has fetched its configuration, with the facts needed to decide whether it may start planning.
+/// A run that has fetched its configuration, with the facts needed to decide whether it may start
+/// planning.
 pub(super) struct Candidate<'s> {
     pub(super) state: &'s Run,
     pub(super) ledger: &'s Ledger,
     pub(super) predecessors: Vec<EstateReference>,
-    /// The rollouts that the run itself belongs to: that of its commit and, if another run caused it, that run's rollout.
+    /// The rollouts that the run itself belongs to: that of its commit and, if another run caused
+    /// it, that run's rollout.
     pub(super) own: BTreeSet<Rollout>,
-    /// The rollouts in which the run waits for upstream runs: its own, and those in which an older run of the estate was waiting or blocked.
+    /// The rollouts in which the run waits for upstream runs: its own, and those in which an older
+    /// run of the estate was waiting or blocked.
     pub(super) rollouts: BTreeSet<Rollout>,
     pub(super) takes_over_waiting: bool,
 }
@@ -48,8 +52,9 @@ struct EndedRun<'s> {
 }
 
 impl Coordinator<'_> {
-    /// Decides from the runs of the upstream estates whether this run may plan. Those runs are read one by one, and meanwhile one can
-    /// end and start another, so the run may plan only if two consecutive readings are the same.
+    /// Decides from the runs of the upstream estates whether this run may plan. Those runs are read
+    /// one by one, and meanwhile one can end and start another, so the run may plan only if two
+    /// consecutive readings are the same.
     pub(super) async fn judge(&self, candidate: &Candidate<'_>) -> Result<Verdict, StepError> {
         let mut previous = None;
         let mut rollouts = candidate.rollouts.clone();
@@ -200,8 +205,9 @@ impl Coordinator<'_> {
 }
 
 impl Candidate<'_> {
-    /// Whether an upstream run's unsuccessful end blocks this run. It does not if the upstream run ended before this run was requested,
-    /// and either this run is deliberate (a person submitted it, or it repeats a stale plan) or the upstream run is in another rollout.
+    /// Whether an upstream run's unsuccessful end blocks this run. It does not if the upstream run
+    /// ended before this run was requested, and either this run is deliberate (a person submitted
+    /// it, or it repeats a stale plan) or the upstream run is in another rollout.
     fn is_blocked_by(&self, upstream: &UpstreamRun, ending: &Ending) -> bool {
         let is_deliberate = is_requested(self.state);
         let is_known = ending.at <= self.state.request.requested;

@@ -18,8 +18,8 @@ use views::run_report::{Message, StepReport};
 /// The most reasons that a run lists.
 const LISTED: usize = 20;
 
-/// Approves the plan and returns true if the run is an automatic revert of drift that is safe to apply without a person. For a revert
-/// that is not safe, it adds the reasons to the run's output.
+/// Approves the plan and returns true if the run is an automatic revert of drift that is safe to
+/// apply without a person. For a revert that is not safe, it adds the reasons to the run's output.
 pub(super) async fn approves(
     step: &mut Step<'_>,
     deployment: &Deployment,
@@ -56,8 +56,9 @@ pub(super) async fn approves(
     Ok(approval.plan_digest == reference.plan_digest)
 }
 
-/// The ID of the automatic drift revert that this run is, or that it repeats because the revert's plan was stale. `None` for other runs.
-/// This is read only from the runs' `Origin` records, which providers cannot write.
+/// The ID of the automatic drift revert that this run is, or that it repeats because the revert's
+/// plan was stale. `None` for other runs. This is read only from the runs' `Origin` records, which
+/// providers cannot write.
 async fn original_revert(step: &Step<'_>) -> Result<Option<RunId>, StepError> {
     let origin = step.origin()?;
     let first = match &origin.cause {
@@ -70,8 +71,9 @@ async fn original_revert(step: &Step<'_>) -> Result<Option<RunId>, StepError> {
     Ok(first.map(|first| first.run))
 }
 
-/// The reasons why these drift findings must not be reverted automatically, such as being muted or acknowledged. The estate's stored
-/// findings come from steps that run providers, so they are used only to add reasons, never to remove one.
+/// The reasons why these drift findings must not be reverted automatically, such as being muted or
+/// acknowledged. The estate's stored findings come from steps that run providers, so they are used
+/// only to add reasons, never to remove one.
 async fn exceptions(
     step: &Step<'_>,
     deployment: &Deployment,

@@ -1,4 +1,5 @@
-//! Carries an approval over from the plan that a run made while it waited for other estates (its early plan) to its final plan.
+//! Carries an approval over from the plan that a run made while it waited for other estates (its
+//! early plan) to its final plan.
 
 use super::note_paragraphs;
 use crate::review::{RenderedPlan, early};
@@ -17,8 +18,9 @@ pub(super) struct FinalPlan<'a> {
     pub(super) authorship: Option<&'a Authorship>,
 }
 
-/// Approves the final plan if a person approved the same changes while the run waited for other estates, and that approval is still
-/// valid. Otherwise adds a note to the run's output that says why it needs a new approval.
+/// Approves the final plan if a person approved the same changes while the run waited for other
+/// estates, and that approval is still valid. Otherwise adds a note to the run's output that says
+/// why it needs a new approval.
 pub(super) async fn approves(
     step: &mut Step<'_>,
     deployment: &Deployment,
@@ -54,7 +56,8 @@ pub(super) async fn approves(
     Ok(true)
 }
 
-/// Why an approval that was given while the run waited for other estates is no longer valid, for reasons other than a changed plan.
+/// Why an approval that was given while the run waited for other estates is no longer valid, for
+/// reasons other than a changed plan.
 async fn objection(
     step: &Step<'_>,
     deployment: &Deployment,

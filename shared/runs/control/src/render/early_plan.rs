@@ -33,11 +33,13 @@ const UNCOVERED: &str = "Its apply would build an archive or read a file that th
 pub struct EarlyRenderInvocation {
     #[serde(rename = "render_early")]
     pub run: RunReference,
-    /// The response of the `plan` Lambda function. It is untrusted, because that function runs the configuration's providers.
+    /// The response of the `plan` Lambda function. It is untrusted, because that function runs the
+    /// configuration's providers.
     pub response: Value,
 }
 
-/// Whether a run that waits for another estate should plan now, so that it can be approved with the rest of its rollout.
+/// Whether a run that waits for another estate should plan now, so that it can be approved with the
+/// rest of its rollout.
 pub(crate) async fn is_wanted(
     states: &RunStates,
     hosts: &RepositoryHosts,
@@ -46,7 +48,8 @@ pub(crate) async fn is_wanted(
     let state = states.read_run(estate, run).await?;
     let Some(origin) = state.origin() else { return Ok(false) };
     let deployment = &hosts.deployment;
-    // Do not plan early while waiting for an apply of the same estate, which would make the plan stale.
+    // Do not plan early while waiting for an apply of the same estate, which would make the plan
+    // stale.
     let waits = state.progress.waiting_for.as_ref().is_some_and(|other| other.estate != *estate);
     let may_apply = deployment.estate(&estate.0).is_ok_and(|settings| !settings.read_only);
     if !(waits && may_apply && origin.options.is_empty() && origin.kind().plans_and_applies()) {
@@ -57,7 +60,8 @@ pub(crate) async fn is_wanted(
     Ok(needs_person && states.early_plan(estate, run).await?.is_none())
 }
 
-/// Stores the plan that a run made while waiting for other estates, or the reason why it made none. The run keeps waiting either way.
+/// Stores the plan that a run made while waiting for other estates, or the reason why it made none.
+/// The run keeps waiting either way.
 pub(crate) async fn render_early(
     environment: &FunctionEnvironment,
     EarlyRenderInvocation { run, response }: EarlyRenderInvocation,
@@ -130,7 +134,8 @@ async fn render_result(
     Ok(EarlyPlan { rendering: Some(rendering), digest, problem, messages, rollback, hold })
 }
 
-/// The errors, warnings and policy violations in a step's report, limited in number and length so that they fit into one stored record.
+/// The errors, warnings and policy violations in a step's report, limited in number and length so
+/// that they fit into one stored record.
 fn messages(part: &StepReport) -> Vec<Message> {
     let objections =
         part.verdicts.iter().filter(|it| matches!(it.outcome, Outcome::Warn | Outcome::Reject));

@@ -1,7 +1,8 @@
-//! Warns if a plan imports or destroys an object that another estate manages, and shows objects that move between estates.
+//! Warns if a plan imports or destroys an object that another estate manages, and shows objects
+//! that move between estates.
 //!
-//! The other estates' lists of resources (catalogs) are untrusted and may be incomplete, so the result never decides whether a plan is
-//! applied.
+//! The other estates' lists of resources (catalogs) are untrusted and may be incomplete, so the
+//! result never decides whether a plan is applied.
 
 use engine_model::plan::Plan;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
@@ -54,8 +55,8 @@ impl Overlap {
         }
     }
 
-    /// Describes in a few words how the estate `other` is involved with an object. If `other` imports the object in a plan of a
-    /// different commit, `plan` is a phrase that names that plan.
+    /// Describes in a few words how the estate `other` is involved with an object. If `other`
+    /// imports the object in a plan of a different commit, `plan` is a phrase that names that plan.
     fn describe(self, other: &str, plan: Option<String>) -> String {
         match self {
             Overlap::DestroysRecorded | Overlap::ImportsRecorded => {
@@ -90,7 +91,8 @@ impl Overlap {
     }
 }
 
-/// A planned change that imports, destroys or forgets an object with a globally unique name, by which other estates can recognize it.
+/// A planned change that imports, destroys or forgets an object with a globally unique name, by
+/// which other estates can recognize it.
 struct Transfer<'p> {
     change: &'p ResourceInstanceChange,
     object: ObjectIdentity,
@@ -127,8 +129,8 @@ type Other = (EstateReference, String);
 /// The objects that a plan imports or removes and that other estates also record, import or remove.
 #[derive(Default)]
 pub(super) struct Ownership<'p> {
-    /// The plan's changes that involve another estate, by kind of conflict. Each comes with a phrase such as "also recorded by estate
-    /// X".
+    /// The plan's changes that involve another estate, by kind of conflict. Each comes with a
+    /// phrase such as "also recorded by estate X".
     overlaps: BTreeMap<Overlap, Vec<(&'p ResourceInstanceChange, String)>>,
     has_unnamed_estate: bool,
     /// Why some estates were not compared.
@@ -136,8 +138,8 @@ pub(super) struct Ownership<'p> {
 }
 
 impl<'p> Ownership<'p> {
-    /// Compares a plan with the other estates. This costs no request unless the plan imports, destroys or forgets an object that can
-    /// be identified.
+    /// Compares a plan with the other estates. This costs no request unless the plan imports,
+    /// destroys or forgets an object that can be identified.
     pub(super) async fn check(step: &Step<'_>, plan: &'p Plan) -> Ownership<'p> {
         let changes = plan.changes.resources.iter();
         let transfers: Vec<_> = changes.filter_map(|it| Transfer::of(plan, it)).collect();
@@ -154,8 +156,9 @@ impl<'p> Ownership<'p> {
         let estate = &step.run.estate;
         let origin = step.origin()?;
         let deployment = step.environment.deployment().await?;
-        // The plans of one commit are compared to detect objects that move between estates. Leave out a run with plan options, such as a
-        // destroy, because its changes are not the ones that the commit describes.
+        // The plans of one commit are compared to detect objects that move between estates. Leave
+        // out a run with plan options, such as a destroy, because its changes are not the ones that
+        // the commit describes.
         let commit = origin.commit.as_ref().filter(|_| origin.options.is_empty());
         let of_commit = commit.map(|commit| Transfers::of(&step.states, commit));
         let (imports, removals) = split(own);
@@ -188,8 +191,8 @@ impl<'p> Ownership<'p> {
             for importer in importers.get(object).into_iter().flatten() {
                 match removal {
                     Some(Removal::Forget) => found.push((Overlap::MovesOut, importer, None)),
-                    // Skip an importing estate that is already in `found`. It has applied its import, so it was reported above as
-                    // managing the object.
+                    // Skip an importing estate that is already in `found`. It has applied its
+                    // import, so it was reported above as managing the object.
                     Some(Removal::Destroy) if found.iter().all(|(_, it, _)| it.0 != importer.0) => {
                         found.push((Overlap::DestroysImported, importer, None));
                     }
@@ -223,7 +226,8 @@ impl<'p> Ownership<'p> {
         Ok(())
     }
 
-    /// For each object that the plan imports or destroys, finds the resource instances in other estates that manage the same object.
+    /// For each object that the plan imports or destroys, finds the resource instances in other
+    /// estates that manage the same object.
     async fn owners(
         &mut self,
         step: &Step<'_>,
@@ -251,8 +255,9 @@ impl<'p> Ownership<'p> {
         Ok(owners)
     }
 
-    /// Appends the warnings about other estates to a plan's text and to its report. Each affected change also gets the warning at the
-    /// start of its `reason`, because pages and comments show dangerous changes with their reasons first.
+    /// Appends the warnings about other estates to a plan's text and to its report. Each affected
+    /// change also gets the warning at the start of its `reason`, because pages and comments show
+    /// dangerous changes with their reasons first.
     pub(super) fn add_to(self, text: &mut String, part: &mut StepReport) {
         let mut messages = Vec::new();
         let mut reasons = BTreeMap::new();
@@ -311,8 +316,8 @@ fn split(own: &[Transfer<'_>]) -> (Imports, Removals) {
     (imports, removals)
 }
 
-/// Stores which objects this plan imports, so that other estates' plans of later commits can warn before destroying them. Returns the
-/// objects that other estates have recently planned to import.
+/// Stores which objects this plan imports, so that other estates' plans of later commits can warn
+/// before destroying them. Returns the objects that other estates have recently planned to import.
 async fn planned_imports(
     step: &Step<'_>,
     deployment: &Deployment,
@@ -321,8 +326,8 @@ async fn planned_imports(
     removals: &Removals,
 ) -> Result<BTreeMap<ObjectIdentity, Vec<(Other, PlannedImport)>>, StepError> {
     let estate = &step.run.estate;
-    // If this plan destroys or forgets an object, delete the note that this estate plans to import it. A plan-only run deletes no notes,
-    // because its pull request may never be merged.
+    // If this plan destroys or forgets an object, delete the note that this estate plans to import
+    // it. A plan-only run deletes no notes, because its pull request may never be merged.
     let is_deployed = step.state.kind() != RunKind::Preview;
     let removes = |object: &ObjectIdentity| is_deployed && removals.contains_key(object);
     let recent = PlannedImports::exchange(&step.states, estate, commit, imports, removes).await?;
@@ -342,8 +347,8 @@ fn describe_plan(import: &PlannedImport) -> String {
     }
 }
 
-/// Stores this plan's imports and removals under its commit, for the other estates' plans of the same commit to read. Returns the
-/// imports that those plans have stored, by object.
+/// Stores this plan's imports and removals under its commit, for the other estates' plans of the
+/// same commit to read. Returns the imports that those plans have stored, by object.
 async fn exchange(
     transfers: &Transfers<'_>,
     estate: &EstateReference,
@@ -360,8 +365,9 @@ async fn exchange(
     Ok(importers)
 }
 
-/// Whether the plans of `own` may mention the estate `other`: everyone who can read those plans must be allowed to read `other` too.
-/// That includes the readers of the repository of `own`, who see the plans in comments.
+/// Whether the plans of `own` may mention the estate `other`: everyone who can read those plans
+/// must be allowed to read `other` too. That includes the readers of the repository of `own`, who
+/// see the plans in comments.
 fn may_name(deployment: &Deployment, own: &EstateReference, other: &EstateReference) -> bool {
     let repository = |estate: &EstateReference| {
         deployment.estates.get(estate.0.as_str()).and_then(|it| it.repository.as_ref())

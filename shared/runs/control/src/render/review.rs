@@ -1,4 +1,5 @@
-//! Connects the render step to "review once", the feature that lets a pull request's review approve the plan.
+//! Connects the render step to "review once", the feature that lets a pull request's review approve
+//! the plan.
 
 use crate::notify::review_rules;
 use crate::order::Graph;
@@ -14,8 +15,8 @@ use run_step::step::Step;
 use vcs::host::RepositoryHosts;
 use views::run_report::{Message, StepReport};
 
-/// Stores the changes in a pull request's plan, if reviews can approve this estate's plans. The plan after the merge is compared with
-/// them.
+/// Stores the changes in a pull request's plan, if reviews can approve this estate's plans. The
+/// plan after the merge is compared with them.
 pub(super) async fn remember(
     step: &Step<'_>,
     plan: &SavedPlan,
@@ -28,12 +29,12 @@ pub(super) async fn remember(
     Ok(review::remember(&step.states, step.origin()?, plan, &*step.environment.random).await?)
 }
 
-/// Finds the pull requests and authors of the unapplied changes in the run's plan. If the git host refuses to name them, the run's
-/// output says so.
+/// Finds the pull requests and authors of the unapplied changes in the run's plan. If the git host
+/// refuses to name them, the run's output says so.
 ///
 /// # Errors
-/// If the git host is unavailable and the policy forbids authors to approve. The list of authors is stored permanently, so it must be
-/// complete.
+/// If the git host is unavailable and the policy forbids authors to approve. The list of authors is
+/// stored permanently, so it must be complete.
 pub(super) async fn contributions(
     step: &mut Step<'_>,
     hosts: Option<&RepositoryHosts>,
@@ -59,8 +60,8 @@ pub(super) async fn contributions(
     Ok(contributions)
 }
 
-/// Whether the run may cause one downstream that its authors must not approve. Its pull requests then have to be looked up, or the person
-/// who has merged them would count as an author.
+/// Whether the run may cause one downstream that its authors must not approve. Its pull requests
+/// then have to be looked up, or the person who has merged them would count as an author.
 pub(super) async fn passes_authors_on(
     step: &Step<'_>,
     deployment: &Deployment,
@@ -72,8 +73,8 @@ pub(super) async fn passes_authors_on(
     Ok(downstream.iter().any(|estate| !deployment.approvals(&estate.0).author_may_approve))
 }
 
-/// Whether pull request reviews approve a signed plan. Adds a note to the run's output that names the approver, or says why the run
-/// still needs an approval.
+/// Whether pull request reviews approve a signed plan. Adds a note to the run's output that names
+/// the approver, or says why the run still needs an approval.
 pub(super) async fn approves(
     step: &mut Step<'_>,
     hosts: Option<&RepositoryHosts>,
@@ -88,11 +89,13 @@ pub(super) async fn approves(
     else {
         return Ok(false);
     };
-    // A pull request review cannot approve a run with plan options such as `-target`, because the reviewed plan was made without them.
+    // A pull request review cannot approve a run with plan options such as `-target`, because the
+    // reviewed plan was made without them.
     if !step.options().is_empty() {
         return Ok(false);
     }
-    // If the step is retried, keep the first attempt's decision: a run that was told to wait for an approval must not be approved now.
+    // If the step is retried, keep the first attempt's decision: a run that was told to wait for an
+    // approval must not be approved now.
     if let Some(first) = step.states.rendering(estate, run).await? {
         return Ok(!first.needs_approval);
     }

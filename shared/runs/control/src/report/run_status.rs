@@ -8,8 +8,9 @@ use run_step::error::StepError;
 use run_store::approval;
 use run_store::states::{RunStateError, RunStates};
 
-/// Sets the run's status from the state machine's outcome. If a run that can apply has ended, this also records that in its estate's
-/// ledger. A final status is never overwritten, so a retry changes nothing.
+/// Sets the run's status from the state machine's outcome. If a run that can apply has ended, this
+/// also records that in its estate's ledger. A final status is never overwritten, so a retry
+/// changes nothing.
 pub(super) async fn record(
     states: &RunStates,
     run: &RunReference,
@@ -17,8 +18,8 @@ pub(super) async fn record(
     mut code: Option<String>,
     task_token: Option<String>,
 ) -> Result<StoredRun, StepError> {
-    // Update the estate's ledger (its record of what is applied) before the status, so that anyone who sees the final status also finds
-    // the ledger up to date.
+    // Update the estate's ledger (its record of what is applied) before the status, so that anyone
+    // who sees the final status also finds the ledger up to date.
     if outcome != Outcome::Waiting && matches!(run.mode, Mode::Deploy | Mode::Apply) {
         let state = states.read_run(&run.estate, &run.run).await?;
         if state.origin().is_some() {

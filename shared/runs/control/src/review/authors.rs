@@ -1,4 +1,5 @@
-//! Finds the pull requests of an estate's unapplied commits, which decide who the authors of a plan are.
+//! Finds the pull requests of an estate's unapplied commits, which decide who the authors of a plan
+//! are.
 
 use crate::merges::Merges;
 use crate::notify::{can_write, review_rules};
@@ -12,8 +13,8 @@ use run_store::states::RunStates;
 use std::collections::BTreeSet;
 use vcs::host::{Merge, RepositoryHosts, STEP_WAIT};
 
-/// The most commits whose pull requests are looked up, newest first. For older commits, the commit's authors and its pusher count as the
-/// plan's authors.
+/// The most commits whose pull requests are looked up, newest first. For older commits, the
+/// commit's authors and its pusher count as the plan's authors.
 const MAX_LOOKUPS: usize = 60;
 
 /// Unapplied work that a plan includes: a pull request, or a change that has none.

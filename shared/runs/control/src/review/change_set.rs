@@ -1,5 +1,6 @@
-//! Reduces a plan to hashes of its changes, so that a reviewed plan can be compared with the plan after the merge. Each change has three
-//! hashes: of its values, its configuration and its displayed form. Unchanged resources are not included.
+//! Reduces a plan to hashes of its changes, so that a reviewed plan can be compared with the plan
+//! after the merge. Each change has three hashes: of its values, its configuration and its
+//! displayed form. Unchanged resources are not included.
 
 use super::RenderedPlan;
 use super::hash::{self, Hash, Hasher};
@@ -12,17 +13,19 @@ use std::collections::BTreeMap;
 use views::PlanView;
 use views::run_report::{ChangeReport, DiffRow, Mark, PlanReport, RowValue};
 
-/// The most bytes of displayed attribute lines that are stored with a plan's hashes. The lines only serve to explain how two plans
-/// differ.
+/// The most bytes of displayed attribute lines that are stored with a plan's hashes. The lines only
+/// serve to explain how two plans differ.
 const MAX_LINE_BYTES: usize = 4 << 20;
 
-/// The key for a change set's hashes, so that a published digest does not let anyone test guesses of a sensitive value.
+/// The key for a change set's hashes, so that a published digest does not let anyone test guesses
+/// of a sensitive value.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct DigestKey {
     /// Random, and never shown.
     pub(super) salt: String,
-    /// Whether the estate's lineage (the unique ID of its records) is mixed into the key, as it is whenever the estate has one. The
-    /// lineage is not stored with the salt, so someone who can read only the store of runs cannot test guesses of a sensitive value.
+    /// Whether the estate's lineage (the unique ID of its records) is mixed into the key, as it is
+    /// whenever the estate has one. The lineage is not stored with the salt, so someone who can
+    /// read only the store of runs cannot test guesses of a sensitive value.
     pub(super) has_lineage: bool,
 }
 
@@ -39,14 +42,15 @@ impl DigestKey {
 pub(super) struct Change {
     /// The hash of the change's action and attribute values, sensitive ones included.
     pub(super) values: String,
-    /// The hash of the change's [inputs](engine_model::saved_plan::inputs) that its planned values do not show, such as provisioners and write-only
-    /// arguments.
+    /// The hash of the change's [inputs](engine_model::saved_plan::inputs) that its planned values
+    /// do not show, such as provisioners and write-only arguments.
     pub(super) configuration: String,
-    /// The hash of the change as it is shown to reviewers. Without it, a pull request could hide a value from them by forging a provider
-    /// schema or a sensitive mark in its plan.
+    /// The hash of the change as it is shown to reviewers. Without it, a pull request could hide a
+    /// value from them by forging a provider schema or a sensitive mark in its plan.
     pub(super) display: String,
     pub(super) verb: String,
-    /// The change's attributes as they are displayed, one on each line. `None` if the size limit for these lines was reached.
+    /// The change's attributes as they are displayed, one on each line. `None` if the size limit
+    /// for these lines was reached.
     pub(super) lines: Option<Vec<String>>,
 }
 
@@ -61,8 +65,8 @@ impl Change {
 pub(super) struct ChangeSet(pub(super) BTreeMap<String, Change>);
 
 impl ChangeSet {
-    /// One hash over all changes, which the pull request comment shows. It is safe to publish, because the hashes of values use a secret
-    /// key.
+    /// One hash over all changes, which the pull request comment shows. It is safe to publish,
+    /// because the hashes of values use a secret key.
     pub(super) fn digest(&self) -> String {
         let mut hasher = Hasher::new();
         for (name, change) in &self.0 {
@@ -93,8 +97,9 @@ struct Displayed {
 }
 
 impl<'a> PlanChanges<'a> {
-    /// Collects the changes of a plan for hashing. `None` if the plan is incomplete or partial, or has not recorded all inputs of its
-    /// changes, because equal hashes would then not prove that two plans do the same.
+    /// Collects the changes of a plan for hashing. `None` if the plan is incomplete or partial, or
+    /// has not recorded all inputs of its changes, because equal hashes would then not prove that
+    /// two plans do the same.
     pub(super) fn of(
         RenderedPlan { saved: plan, masked }: RenderedPlan<'a>,
     ) -> Option<PlanChanges<'a>> {
@@ -143,7 +148,8 @@ fn object_name(address: &str, deposed: Option<&str>) -> String {
     deposed.map_or_else(|| address.to_owned(), |key| format!("{address} (deposed object {key})"))
 }
 
-/// The name of an output's change. It contains a space, so that it cannot collide with a resource address.
+/// The name of an output's change. It contains a space, so that it cannot collide with a resource
+/// address.
 fn output_name(name: &str) -> String {
     format!("output {name}")
 }
@@ -160,8 +166,8 @@ fn displayed(report: PlanReport) -> BTreeMap<String, Displayed> {
     };
     let mut all = BTreeMap::new();
     for change in report.changes {
-        // Leave `resource` out of the hash. It is an index into the report, so it would differ between two plans that have this same
-        // change but different other changes.
+        // Leave `resource` out of the hash. It is an index into the report, so it would differ
+        // between two plans that have this same change but different other changes.
         let change = ChangeReport { resource: None, ..change };
         let shown = describe(serde_json::to_vec(&change), change.verb(), &change.rows);
         all.insert(object_name(&change.address, change.deposed.as_deref()), shown);
@@ -173,8 +179,8 @@ fn displayed(report: PlanReport) -> BTreeMap<String, Displayed> {
     all
 }
 
-/// Formats the rows of a diff as lines such as `~ tags.Name = "a" -> "b"`. Each has the attribute's full path, so that it can be shown
-/// alone.
+/// Formats the rows of a diff as lines such as `~ tags.Name = "a" -> "b"`. Each has the attribute's
+/// full path, so that it can be shown alone.
 fn lines(rows: &[DiffRow]) -> Vec<String> {
     let mut path: Vec<&str> = Vec::new();
     let line = |row| {

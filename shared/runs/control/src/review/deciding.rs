@@ -18,8 +18,8 @@ use run_store::states::{RunStateError, RunStates};
 use std::collections::BTreeSet;
 use vcs::host::{Merge, MergedPullRequest};
 
-/// A plan may include the changes of earlier pull requests that were merged but not applied. The reviews of at most this many are
-/// considered.
+/// A plan may include the changes of earlier pull requests that were merged but not applied. The
+/// reviews of at most this many are considered.
 const MAX_EARLIER_MERGES: usize = 10;
 
 const NOT_MERGED: &str = "its commit is not the result of merging a pull request";
@@ -35,8 +35,8 @@ pub(crate) enum ReviewOutcome {
     Refused(Vec<String>),
 }
 
-/// Records an approval if reviews cover every change of a signed plan. Any doubt, including a host that does not respond, leaves
-/// the run waiting for a person.
+/// Records an approval if reviews cover every change of a signed plan. Any doubt, including a host
+/// that does not respond, leaves the run waiting for a person.
 pub(crate) async fn decide(
     states: &RunStates,
     deployment: &Deployment,
@@ -50,8 +50,8 @@ pub(crate) async fn decide(
     let Some(commit) = origin.commit.as_ref().filter(|_| applies) else {
         return Ok(ReviewOutcome::NotApplicable);
     };
-    // If the run already has a decision, keep it. An earlier attempt of this step may have recorded the approval and then been
-    // interrupted.
+    // If the run already has a decision, keep it. An earlier attempt of this step may have recorded
+    // the approval and then been interrupted.
     if let Some(approval) = approval::find(states, &origin.estate, &origin.run).await? {
         return Ok(
             if approval.plan_digest == reference.plan_digest && !approval.reviews.is_empty() {
@@ -109,7 +109,8 @@ fn unreadable(error: impl std::fmt::Display) -> Stop {
     refusal(&format!("the reviews cannot be read: {error}"))
 }
 
-/// Turns the error "this review does not count" into `None`. Store errors are passed on, so that the step is retried.
+/// Turns the error "this review does not count" into `None`. Store errors are passed on, so that
+/// the step is retried.
 fn unless_refused<T>(result: Result<T, Stop>) -> Result<Option<T>, Stop> {
     match result {
         Err(Stop::Refused(_)) => Ok(None),
@@ -117,23 +118,27 @@ fn unless_refused<T>(result: Result<T, Stop>) -> Result<Option<T>, Stop> {
     }
 }
 
-/// The changes that a pull request's comment showed, together with a valid review that approves them.
+/// The changes that a pull request's comment showed, together with a valid review that approves
+/// them.
 struct Reviewed {
     shown: Shown,
     review: ApprovingReview,
-    /// The changes of the plan that is to be approved, hashed with the same key as `shown` so that the two can be compared.
+    /// The changes of the plan that is to be approved, hashed with the same key as `shown` so that
+    /// the two can be compared.
     planned: ChangeSet,
 }
 
 /// The reviews and authors of earlier, unapplied commits whose changes may be in the plan.
 #[derive(Default)]
 struct Earlier {
-    /// The reviews of earlier pull requests whose changes are all in this plan, each with the ID of the run that made the reviewed plan.
+    /// The reviews of earlier pull requests whose changes are all in this plan, each with the ID of
+    /// the run that made the reviewed plan.
     reviews: Vec<(RunId, ApprovingReview)>,
     /// The names of the changes that the reviews have approved.
     approved: BTreeSet<String>,
-    /// The authors of the earlier commits that no review in `reviews` covers. Their reviews of later pull requests do not count, because
-    /// the plans shown there may include their own changes.
+    /// The authors of the earlier commits that no review in `reviews` covers. Their reviews of
+    /// later pull requests do not count, because the plans shown there may include their own
+    /// changes.
     authors: BTreeSet<String>,
 }
 
@@ -173,9 +178,9 @@ impl Search<'_> {
         }
         let mut reviews = vec![own.review];
         for (preview, review) in earlier.reviews {
-            // Mark the earlier pull request's review as used, but continue even if another run has already used it. The run of that
-            // earlier merge may have, and may still be applying. That is safe: both plans make the same changes, so at most one can pass
-            // validation.
+            // Mark the earlier pull request's review as used, but continue even if another run has
+            // already used it. The run of that earlier merge may have, and may still be applying.
+            // That is safe: both plans make the same changes, so at most one can pass validation.
             self.store.reserve(&preview, &self.origin.run).await?;
             reviews.push(review);
         }
@@ -219,9 +224,10 @@ impl Search<'_> {
         Ok(earlier)
     }
 
-    /// Checks how an earlier merged pull request relates to the plan. If it has a valid review and all reviewed changes are in the plan,
-    /// the review is added to `earlier`. Returns the pull request's authors if the plan may contain changes of theirs that this review
-    /// does not cover, and otherwise an empty set.
+    /// Checks how an earlier merged pull request relates to the plan. If it has a valid review and
+    /// all reviewed changes are in the plan, the review is added to `earlier`. Returns the pull
+    /// request's authors if the plan may contain changes of theirs that this review does not cover,
+    /// and otherwise an empty set.
     async fn add_merge(
         &self,
         earlier: &mut Earlier,
@@ -245,8 +251,9 @@ impl Search<'_> {
         Ok(BTreeSet::new())
     }
 
-    /// Finds the changes that a merged pull request's comment showed, and a valid review that approves them. The person who merged it
-    /// does not count as an author and may be the reviewer, because the comment was written before the merge.
+    /// Finds the changes that a merged pull request's comment showed, and a valid review that
+    /// approves them. The person who merged it does not count as an author and may be the reviewer,
+    /// because the comment was written before the merge.
     async fn reviewed(
         &self,
         request: &MergedPullRequest,

@@ -4,13 +4,14 @@ use super::change_set::{Change, ChangeSet};
 use std::collections::BTreeSet;
 
 const MAX_CHANGES: usize = 50;
-/// The most attribute lines that are shown for each side (reviewed and current) of a change that differs. Both sides must fit into the
-/// 60 lines to which a pull request comment cuts a message.
+/// The most attribute lines that are shown for each side (reviewed and current) of a change that
+/// differs. Both sides must fit into the 60 lines to which a pull request comment cuts a message.
 const MAX_LINES: usize = 25;
 const LONGEST_LINE: usize = 400;
 
-/// Describes how the `planned` changes differ from the `reviewed` ones, in one paragraph for each change. An additional planned change
-/// is not reported if it is in `approved`, which names the changes that other pull requests' reviews cover.
+/// Describes how the `planned` changes differ from the `reviewed` ones, in one paragraph for each
+/// change. An additional planned change is not reported if it is in `approved`, which names the
+/// changes that other pull requests' reviews cover.
 pub(super) fn describe(
     reviewed: &ChangeSet,
     planned: &ChangeSet,

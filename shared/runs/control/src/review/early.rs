@@ -1,5 +1,6 @@
-//! Compares a run's final plan with the provisional plan that a person approved while the run waited for other estates. It uses the same
-//! hashes as the comparison with a pull request's reviewed plan.
+//! Compares a run's final plan with the provisional plan that a person approved while the run
+//! waited for other estates. It uses the same hashes as the comparison with a pull request's
+//! reviewed plan.
 
 use super::change_set::PlanChanges;
 use super::shown::ShownStore;
@@ -9,8 +10,9 @@ use run_model::origin::Origin;
 use run_store::states::{RunStateError, RunStates};
 use std::collections::BTreeSet;
 
-/// Stores the changes of the plan that a run made while waiting for other estates, and returns their digest. `None` if the run has no
-/// commit, or the plan's changes cannot be hashed completely.
+/// Stores the changes of the plan that a run made while waiting for other estates, and returns
+/// their digest. `None` if the run has no commit, or the plan's changes cannot be hashed
+/// completely.
 pub(crate) async fn remember(
     states: &RunStates,
     origin: &Origin,
@@ -22,8 +24,9 @@ pub(crate) async fn remember(
     Ok(Some(shown.changes.digest()))
 }
 
-/// Describes how `plan` differs from the plan that was approved while the run waited, in one paragraph for each difference. `digest`
-/// identifies the approved changes, as returned by [`remember`].
+/// Describes how `plan` differs from the plan that was approved while the run waited, in one
+/// paragraph for each difference. `digest` identifies the approved changes, as returned by
+/// [`remember`].
 pub(crate) async fn differences_from(
     states: &RunStates,
     origin: &Origin,

@@ -1,7 +1,9 @@
-//! Review once: an approving review of a pull request approves the changes that the pull request's comment showed.
+//! Review once: an approving review of a pull request approves the changes that the pull request's
+//! comment showed.
 //!
-//! All of this runs in the `report` Lambda function, which runs no providers. The pull request's own plan is untrusted, but forging it
-//! gains nothing: the review counts only if the signed plan after the merge has the same changes, and displays them in the same way.
+//! All of this runs in the `report` Lambda function, which runs no providers. The pull request's
+//! own plan is untrusted, but forging it gains nothing: the review counts only if the signed plan
+//! after the merge has the same changes, and displays them in the same way.
 
 mod authors;
 mod change_set;
@@ -30,14 +32,16 @@ use run_store::states::{RunStateError, RunStates};
 use shown::{Shown, ShownStore};
 use views::run_report::NextStep;
 
-/// A saved plan, together with the copy that is shown to people, in which values that contain secrets are masked.
+/// A saved plan, together with the copy that is shown to people, in which values that contain
+/// secrets are masked.
 #[derive(Clone, Copy)]
 pub(crate) struct RenderedPlan<'a> {
     pub(crate) saved: &'a SavedPlan,
     pub(crate) masked: &'a Plan,
 }
 
-/// Stores the hashed changes of a pull request's plan, for comparison with the plan after the merge. Does nothing for other runs.
+/// Stores the hashed changes of a pull request's plan, for comparison with the plan after the
+/// merge. Does nothing for other runs.
 pub(crate) async fn remember(
     states: &RunStates,
     origin: &Origin,
@@ -61,8 +65,9 @@ fn shown_changes(origin: &Origin, plan: RenderedPlan<'_>, random: &dyn Random) -
     Some(Shown { run: origin.run.clone(), commit, changes: changes.keyed(&key), key })
 }
 
-/// If a review can approve this pull request's plan, adds a sentence with the plan's digest to the report, and stores a hash of the
-/// resulting comment. The report must not change afterwards, or the posted comment would not match that hash.
+/// If a review can approve this pull request's plan, adds a sentence with the plan's digest to the
+/// report, and stores a hash of the resulting comment. The report must not change afterwards, or
+/// the posted comment would not match that hash.
 pub(crate) async fn prepare_comment(
     states: &RunStates,
     deployment: &Deployment,

@@ -19,7 +19,8 @@ pub(super) struct ReviewRules<'a> {
 }
 
 impl<'a> ReviewRules<'a> {
-    /// The first approving review that passes all rules, with the principal who gave it. The error explains why no review qualifies.
+    /// The first approving review that passes all rules, with the principal who gave it. The error
+    /// explains why no review qualifies.
     pub(super) fn select(&self) -> Result<(Principal, &'a Review), String> {
         let reviews = &self.request.reviews;
         let objects = |review: &&Review| {

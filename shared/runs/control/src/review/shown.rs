@@ -1,8 +1,10 @@
-//! Stores the changes that a pull request's comment showed, in a folder that only the `report` Lambda function can write.
+//! Stores the changes that a pull request's comment showed, in a folder that only the `report`
+//! Lambda function can write.
 //!
-//! The changes are stored under the ID of the run that planned them. A second record maps the hash of the comment's text to that run. It
-//! is written before the comment is posted, so a comment that anyone else has edited matches no record. This module keeps that second
-//! record for single-estate comments. For the comment that covers all estates, `notify::outbox` keeps it.
+//! The changes are stored under the ID of the run that planned them. A second record maps the hash
+//! of the comment's text to that run. It is written before the comment is posted, so a comment that
+//! anyone else has edited matches no record. This module keeps that second record for single-estate
+//! comments. For the comment that covers all estates, `notify::outbox` keeps it.
 
 use super::change_set::{ChangeSet, DigestKey};
 use super::hash::Hasher;
@@ -15,7 +17,8 @@ use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
 use serde::{Deserialize, Serialize};
 
-/// The changes that an approver was shown: those of a pull request's preview, or of a plan made while waiting for other estates.
+/// The changes that an approver was shown: those of a pull request's preview, or of a plan made
+/// while waiting for other estates.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Shown {
@@ -27,20 +30,22 @@ pub(super) struct Shown {
     pub(super) changes: ChangeSet,
 }
 
-/// Stores, for one estate, the changes that reviewers were shown and which run has used each review.
+/// Stores, for one estate, the changes that reviewers were shown and which run has used each
+/// review.
 pub(super) struct ShownStore<'a> {
     pub(super) states: &'a RunStates,
     pub(super) estate: &'a EstateReference,
 }
 
 impl ShownStore<'_> {
-    /// The key of the record that maps a comment's text to the run whose plan it shows. The text is trimmed before it is hashed, because
-    /// git hosts trim comments too.
+    /// The key of the record that maps a comment's text to the run whose plan it shows. The text is
+    /// trimmed before it is hashed, because git hosts trim comments too.
     fn comment_key(&self, comment: &str) -> Result<Key, StoreError> {
         keys::shown_comment(self.estate, &Hasher::new().add(comment.trim()).hex())
     }
 
-    /// Writes a record unless it exists, so that a repeated step keeps what its first attempt wrote.
+    /// Writes a record unless it exists, so that a repeated step keeps what its first attempt
+    /// wrote.
     async fn create(&self, key: &Key, body: &impl Serialize) -> Result<(), StoreError> {
         match self.states.store().put_if_absent(key, json(body)).await {
             Ok(_) | Err(StoreError::Conflict { .. }) => Ok(()),
@@ -57,8 +62,8 @@ impl ShownStore<'_> {
         Ok(record.map(|(shown, _)| shown))
     }
 
-    /// Stores the changes of a plan that a run made while waiting for other estates. A run may make several, so they are stored by
-    /// digest.
+    /// Stores the changes of a plan that a run made while waiting for other estates. A run may make
+    /// several, so they are stored by digest.
     pub(super) async fn add_early(&self, shown: &Shown) -> Result<(), StoreError> {
         self.create(&keys::shown_early_changes(self.estate, &shown.changes.digest())?, shown).await
     }
@@ -83,9 +88,10 @@ impl ShownStore<'_> {
         }
     }
 
-    /// Marks the review of the pull request plan `preview` as used by `run`, so that it cannot also approve a later rollback to the same
-    /// commit. Returns the run that has the review, which is a different one if it was already used. A run that was superseded, or whose
-    /// plan failed validation, has changed nothing, so its review can be used again.
+    /// Marks the review of the pull request plan `preview` as used by `run`, so that it cannot also
+    /// approve a later rollback to the same commit. Returns the run that has the review, which is a
+    /// different one if it was already used. A run that was superseded, or whose plan failed
+    /// validation, has changed nothing, so its review can be used again.
     pub(super) async fn reserve(
         &self,
         preview: &RunId,

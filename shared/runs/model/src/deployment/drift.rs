@@ -22,10 +22,11 @@ pub struct DriftTable {
 pub struct MuteRule {
     /// Patterns of estates. Defaults to all.
     pub estates: Option<Vec<String>>,
-    /// A pattern of addresses. It also matches everything inside: a resource's instances, or a module's resources.
+    /// A pattern of addresses. It also matches everything inside: a resource's instances, or a
+    /// module's resources.
     pub address: String,
-    /// A pattern of attributes, which also matches their keys. Without it, every finding of the instance is muted, including its
-    /// deletion.
+    /// A pattern of attributes, which also matches their keys. Without it, every finding of the
+    /// instance is muted, including its deletion.
     pub attribute: Option<String>,
 }
 
@@ -60,7 +61,8 @@ impl MuteRule {
         contains(&std::iter::once(first).chain(after_keys).collect::<String>(), block)
     }
 
-    /// Whether the rule can match a finding about this top-level attribute, whose keys are not known.
+    /// Whether the rule can match a finding about this top-level attribute, whose keys are not
+    /// known.
     pub fn may_match_attribute(&self, name: &str) -> bool {
         let Some(pattern) = &self.attribute else { return true };
         let top_level = pattern.split(['.', '[']).next().unwrap_or_default();

@@ -13,7 +13,8 @@ const GROUP_PREFIX: &str = "group:";
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Identity {
     pub principal: Principal,
-    /// The names of their groups' `[principals]` entries. Other groups are dropped, so that this fits into a cookie.
+    /// The names of their groups' `[principals]` entries. Other groups are dropped, so that this
+    /// fits into a cookie.
     pub(super) groups: BTreeSet<String>,
     pub(super) git_logins: BTreeSet<String>,
 }
@@ -24,7 +25,8 @@ impl Deployment {
         self.login.is_some() && name.starts_with(GROUP_PREFIX)
     }
 
-    /// Reads the claims of a verified token. Returns `None` unless they name a subject of the `[login]` issuer.
+    /// Reads the claims of a verified token. Returns `None` unless they name a subject of the
+    /// `[login]` issuer.
     pub fn identity(&self, claims: &Map<String, Value>) -> Option<Identity> {
         let login = self.login.as_ref().filter(|login| {
             claims.get("iss").and_then(Value::as_str) == Some(login.issuer.as_str())
@@ -36,7 +38,8 @@ impl Deployment {
             .filter(|name| self.principals.contains_key(name));
         let logins: Vec<_> =
             login.git_login_claims.iter().map(|claim| strings(claims.get(claim))).collect();
-        // Use no logins if a claim is missing: with only some of them, an author might not be recognized as one.
+        // Use no logins if a claim is missing: with only some of them, an author might not be
+        // recognized as one.
         let git_logins = if logins.iter().any(Vec::is_empty) {
             BTreeSet::new()
         } else {

@@ -20,7 +20,8 @@ pub const ACCESS_KEY: &str = "AWS_ACCESS_KEY_ID";
 pub enum Input {
     /// A literal value that is not secret.
     Plain(String),
-    /// A secret of Secrets Manager, byte for byte. `plumb serve` trims the whitespace around its file's text.
+    /// A secret of Secrets Manager, byte for byte. `plumb serve` trims the whitespace around its
+    /// file's text.
     Secret {
         /// Its name or ARN.
         secret: String,
@@ -101,8 +102,8 @@ impl DeployedEstate {
         self.check_step_variables()
     }
 
-    /// Checks that each variable has a value for both plan and apply. Ephemeral values are not saved in the plan, so a missing one
-    /// would fail the apply after it was approved.
+    /// Checks that each variable has a value for both plan and apply. Ephemeral values are not
+    /// saved in the plan, so a missing one would fail the apply after it was approved.
     fn check_step_variables(&self) -> Result<(), String> {
         for name in self.step_variables() {
             for (step, access) in [("plan", &self.plan), ("apply", &self.apply)] {

@@ -18,8 +18,8 @@ pub struct LoginTable {
     pub client_secret: Option<String>,
     /// The name of the secret that signs cookies: at least 32 random characters.
     pub session_secret: String,
-    /// The address that browsers use. Required on AWS: the stack's output `Pages`, or a domain in front of it. `plumb serve`
-    /// defaults to its own.
+    /// The address that browsers use. Required on AWS: the stack's output `Pages`, or a domain in
+    /// front of it. `plumb serve` defaults to its own.
     pub address: Option<String>,
     /// Scopes to request in addition to `openid`.
     #[serde(default)]

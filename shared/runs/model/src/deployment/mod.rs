@@ -5,7 +5,8 @@
 //! policies from here and from their own environment. From a commit's `plumb.toml` they take only
 //! the definitions of its estates and the dialect.
 //!
-//! The comments in types that derive `JsonSchema` are for users: they become `docs/reference/deployment-toml.md` and the file's schema.
+//! The comments in types that derive `JsonSchema` are for users: they become
+//! `docs/reference/deployment-toml.md` and the file's schema.
 
 mod chat;
 mod check;
@@ -67,25 +68,28 @@ pub struct Deployment {
     /// Estates, by their names in `plumb.toml`.
     #[schemars(with = "BTreeMap<String, written::WrittenEstate>")]
     pub estates: BTreeMap<String, DeployedEstate>,
-    /// Permissions, by [the name of a principal](docs/reference/settings.md#principals). Everything else is refused.
+    /// Permissions, by [the name of a principal](docs/reference/settings.md#principals). Everything
+    /// else is refused.
     pub principals: BTreeMap<String, PrincipalTable>,
     /// The default approval rules.
     pub approvals: Approvals,
     /// How long plans wait for a decision.
     pub plans: PlansTable,
-    /// The [stages](docs/concepts/rollouts.md#stages) through which a commit is promoted, the earliest first.
+    /// The [stages](docs/concepts/rollouts.md#stages) through which a commit is promoted, the
+    /// earliest first.
     #[schemars(with = "Vec<Stage>")]
     pub stages: Stages,
-    /// The places that `fetch` may [download providers](docs/reference/providers.md#in-a-deployment) from. Without any, runs use
-    /// only what is already in the mirror.
+    /// The places that `fetch` may
+    /// [download providers](docs/reference/providers.md#in-a-deployment) from. Without any, runs
+    /// use only what is already in the mirror.
     #[schemars(with = "Vec<provider_source::SourceTable>")]
     pub provider_sources: Vec<ProviderSource>,
     /// The recipients of [notifications](docs/reference/api.md#notifications).
     pub notifications: Notifications,
     /// Rules that [mute drift findings](docs/reference/drift.md#mute).
     pub drift: DriftTable,
-    /// [How long a provider call may take](docs/reference/durations.md#durations), by resource type or action type: `aws_db_instance
-    /// = "40m"`.
+    /// [How long a provider call may take](docs/reference/durations.md#durations), by resource type
+    /// or action type: `aws_db_instance = "40m"`.
     #[serde(deserialize_with = "durations_by_type")]
     #[schemars(with = "BTreeMap<String, project_settings::Seconds>")]
     pub durations: DurationSettings,
@@ -97,7 +101,8 @@ pub struct Deployment {
     pub commands: BTreeMap<String, CommandTable>,
     /// The commands that check plans, by name.
     pub checks: BTreeMap<String, CommandTable>,
-    /// The caller of the current request, if a token describes them. They have the permissions of their groups.
+    /// The caller of the current request, if a token describes them. They have the permissions of
+    /// their groups.
     #[serde(skip)]
     pub caller: Option<Identity>,
 }
@@ -114,17 +119,21 @@ pub struct RepositoryTable {
     pub token: Option<String>,
     /// A [GitHub App](docs/guides/repositories.md#github) to use instead of a token.
     pub app: Option<GitHubAppTable>,
-    /// The API of a self-hosted server, such as `https://HOST/api/v3`. With `plumb serve`, also a local clone: `file:///PATH`.
+    /// The API of a self-hosted server, such as `https://HOST/api/v3`. With `plumb serve`, also a
+    /// local clone: `file:///PATH`.
     pub api: Option<String>,
     /// The kind of the host. Defaults to GitHub, unless the host's name has the label `gitlab`
     /// or `gitea`.
     pub kind: Option<HostKind>,
-    /// Whether its commits get [one status](docs/reference/repositories.md#statuses) for all estates.
+    /// Whether its commits get [one status](docs/reference/repositories.md#statuses) for all
+    /// estates.
     pub combined_status: bool,
     /// The repositories in this file that may be its
-    /// [submodules](docs/reference/repositories.md#submodules-git-lfs-and-export-ignore), at any depth.
+    /// [submodules](docs/reference/repositories.md#submodules-git-lfs-and-export-ignore), at any
+    /// depth.
     pub submodules: Vec<String>,
-    /// Whether every estate gets only [the files that it uses](docs/reference/repositories.md#large-repositories), even if the
+    /// Whether every estate gets only
+    /// [the files that it uses](docs/reference/repositories.md#large-repositories), even if the
     /// commit is small or the estate runs programs.
     pub partial_checkout: bool,
 }
@@ -149,15 +158,17 @@ pub struct DeployedEstate {
     /// The branch whose pushes are planned and, once approved, applied.
     #[serde(default = "main")]
     pub branch: String,
-    /// Files and directories that [affect the estate](docs/reference/repositories.md#which-estates-a-change-affects), besides those
-    /// that its plans use. Without any, every change does.
+    /// Files and directories that
+    /// [affect the estate](docs/reference/repositories.md#which-estates-a-change-affects), besides
+    /// those that its plans use. Without any, every change does.
     pub paths: Vec<String>,
     /// Approval rules that replace the deployment's.
     pub approvals: Option<Approvals>,
     /// The policy that checks its plans before approval is requested.
     pub policy: Option<PolicyTable>,
-    /// The values that [may differ between plan and apply](docs/concepts/saved-plans.md#accepting-drift) in every run, in the syntax
-    /// of `-accept-drift`.
+    /// The values that
+    /// [may differ between plan and apply](docs/concepts/saved-plans.md#accepting-drift) in every
+    /// run, in the syntax of `-accept-drift`.
     #[schemars(with = "Vec<String>")]
     pub accept_drift: Vec<Waiver>,
     /// Values of root variables, which override those in the repository's files.
@@ -166,7 +177,8 @@ pub struct DeployedEstate {
     pub run_variables: BTreeSet<String>,
     /// Environment variables for providers, provisioners and backends.
     pub environment: BTreeMap<String, Input>,
-    /// The [credentials](docs/guides/credentials.md), environment and variables in `preview`, `plan` and `validate`.
+    /// The [credentials](docs/guides/credentials.md), environment and variables in `preview`,
+    /// `plan` and `validate`.
     pub plan: AccessTable,
     /// The credentials, environment and variables in `apply`.
     pub apply: AccessTable,
@@ -176,19 +188,20 @@ pub struct DeployedEstate {
     pub readers: Vec<String>,
     /// The credentials with which `fetch` downloads modules.
     pub modules: ModulesTable,
-    /// Where to keep a [state mirror](docs/reference/settings.md#state-mirror). A commit cannot set this, because the mirror holds
-    /// every secret in the records.
+    /// Where to keep a [state mirror](docs/reference/settings.md#state-mirror). A commit cannot set
+    /// this, because the mirror holds every secret in the records.
     pub mirror: Option<MirrorTable>,
-    /// When to [check it for drift](docs/guides/drift-checks.md#in-a-deployment), instead of with the stack's scan: `rate(…)` or
-    /// `cron(…)`.
+    /// When to [check it for drift](docs/guides/drift-checks.md#in-a-deployment), instead of with
+    /// the stack's scan: `rate(…)` or `cron(…)`.
     #[schemars(with = "Option<String>")]
     pub schedule: Option<DriftSchedule>,
-    /// Whether drift is [reverted automatically](docs/reference/drift.md#automatic-reverts). It needs `repository`.
+    /// Whether drift is [reverted automatically](docs/reference/drift.md#automatic-reverts). It
+    /// needs `repository`.
     pub auto_revert: bool,
     /// Overrides the [workspace](docs/reference/settings.md#workspaces) in `plumb.toml`.
     pub workspace: Option<String>,
-    /// Whether it is only planned and checked for drift, never applied. Without records, it is [planned from Terraform's
-    /// state](docs/guides/migrate.md#try-it-without-migrating).
+    /// Whether it is only planned and checked for drift, never applied. Without records, it is
+    /// [planned from Terraform's state](docs/guides/migrate.md#try-it-without-migrating).
     pub read_only: bool,
     /// Settings like those of `-backend-config`. Each overrides the same setting in `plumb.toml`.
     pub backend_config: BTreeMap<String, String>,
@@ -264,7 +277,8 @@ impl Deployment {
         let written: toml::Table = toml::from_str(text).map_err(DeploymentError::Invalid)?;
         let mut expanded = written.clone();
         patterns::expand(&mut expanded)?;
-        // Parse the original text if nothing was expanded, because only then do errors have line numbers.
+        // Parse the original text if nothing was expanded, because only then do errors have line
+        // numbers.
         let parsed = if expanded == written { toml::from_str(text) } else { expanded.try_into() };
         let mut deployment: Deployment = parsed.map_err(DeploymentError::Invalid)?;
         deployment.respell_repositories();

@@ -1,7 +1,7 @@
 //! Expands the parts of `deployment.toml` that stand for several estates.
 //!
-//! A pattern only matches estates that this file names. If it matched those of a commit's `plumb.toml`, anyone who can push could
-//! add an estate that gets the pattern's credentials.
+//! A pattern only matches estates that this file names. If it matched those of a commit's
+//! `plumb.toml`, anyone who can push could add an estate that gets the pattern's credentials.
 
 use super::DeploymentError;
 use super::principals::EVERY_ESTATE;
@@ -14,8 +14,8 @@ const DEFAULTS: &str = "estate_defaults";
 const ENVIRONMENTS: &str = "environments";
 const ESTATES: &str = "estates";
 
-/// Rewrites the file so that it has one complete table for each estate, and lists estates by name. What does not fit the schema is
-/// left for the deserializer to report.
+/// Rewrites the file so that it has one complete table for each estate, and lists estates by name.
+/// What does not fit the schema is left for the deserializer to report.
 pub(super) fn expand(file: &mut Table) -> Result<(), DeploymentError> {
     let defaults = file.remove(DEFAULTS);
     let mut none = Table::new();
@@ -65,8 +65,8 @@ fn expand_stage(
     Ok(())
 }
 
-/// Replaces each estate table with `{env}` in its name by one table for each of its `environments`. Returns each new estate's
-/// environment.
+/// Replaces each estate table with `{env}` in its name by one table for each of its `environments`.
+/// Returns each new estate's environment.
 fn expand_environments(estates: &mut Table) -> Result<BTreeMap<String, String>, DeploymentError> {
     let patterns: Vec<String> =
         estates.keys().filter(|name| name.contains(PLACEHOLDER)).cloned().collect();
@@ -102,8 +102,8 @@ fn expand_environments(estates: &mut Table) -> Result<BTreeMap<String, String>, 
     Ok(by_estate)
 }
 
-/// Gives each estate the settings of the `[[estate_defaults]]` that match it. An estate's own settings override the defaults, and
-/// later defaults override earlier ones.
+/// Gives each estate the settings of the `[[estate_defaults]]` that match it. An estate's own
+/// settings override the defaults, and later defaults override earlier ones.
 fn add_defaults(
     estates: &mut Table,
     defaults: Value,
@@ -156,8 +156,8 @@ fn expand_list(table: &mut Value, names: &[String], is_pattern: impl Fn(&str) ->
     *list = expanded.collect::<Vec<_>>();
 }
 
-/// Overrides an estate's settings. Maps are merged by name. Every other value is replaced whole, so that a secret never gets the `key`
-/// of another.
+/// Overrides an estate's settings. Maps are merged by name. Every other value is replaced whole, so
+/// that a secret never gets the `key` of another.
 fn merge_estate(base: &mut Value, other: Value) {
     merge(base, other, &|key| match key {
         "plan" | "apply" | "modules" => 2,

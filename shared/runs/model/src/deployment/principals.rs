@@ -92,7 +92,8 @@ impl fmt::Display for Action {
 enum Role {
     /// `read`, `outputs` and `resources`.
     Reader,
-    /// A reader's actions, and `plan`, `cancel`, `drift`, `target`, `replace`, `refresh`, `variables` and `new_estate`.
+    /// A reader's actions, and `plan`, `cancel`, `drift`, `target`, `replace`, `refresh`,
+    /// `variables` and `new_estate`.
     Developer,
     /// A developer's actions, and `approve`, `apply`, `acknowledge`, `adopt` and `dismiss`.
     Approver,
@@ -190,7 +191,8 @@ impl Deployment {
         principal_entry(&self.principals, principal)
     }
 
-    /// Whether a principal may do something to an estate, by its own entry or that of one of its groups.
+    /// Whether a principal may do something to an estate, by its own entry or that of one of its
+    /// groups.
     pub fn permits(&self, principal: &Principal, action: Action, estate: &EstateName) -> bool {
         let groups = self.identity_of(principal).into_iter().flat_map(|caller| &caller.groups);
         let groups = groups.filter_map(|group| self.principals.get(group));

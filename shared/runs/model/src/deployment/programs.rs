@@ -18,14 +18,15 @@ const DEFAULT_TIME_OUT: Seconds = Seconds(5 * 60);
 #[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ToolTable {
-    /// The `https://` or `file:///` address of a `.zip`, `.tar.gz`, `.tar.xz` or `.tar.bz2` archive, or of a single program, which
-    /// gets the tool's name. At most 256 MiB.
+    /// The `https://` or `file:///` address of a `.zip`, `.tar.gz`, `.tar.xz` or `.tar.bz2`
+    /// archive, or of a single program, which gets the tool's name. At most 256 MiB.
     #[schemars(with = "String")]
     url: ToolLocation,
     /// The checksum of that file.
     #[schemars(with = "String")]
     sha256: Sha256,
-    /// The archive's folder to put on `PATH`. Defaults to its top, or its only folder, and the `bin` in that.
+    /// The archive's folder to put on `PATH`. Defaults to its top, or its only folder, and the
+    /// `bin` in that.
     bin: Option<PathBuf>,
     /// Patterns of the estates that it is for. Defaults to all.
     #[serde(default)]
@@ -90,8 +91,9 @@ impl fmt::Display for Sha256 {
 #[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CommandTable {
-    /// A script for `sh -e`, without `pipefail`. It gets `PLUMB_ESTATE`, `PLUMB_COMMIT`, `PLUMB_CHECKOUT` (the repository's top,
-    /// without `.git`), and the locale, proxy and certificate variables.
+    /// A script for `sh -e`, without `pipefail`. It gets `PLUMB_ESTATE`, `PLUMB_COMMIT`,
+    /// `PLUMB_CHECKOUT` (the repository's top, without `.git`), and the locale, proxy and
+    /// certificate variables.
     pub run: String,
     /// More environment variables.
     #[serde(default)]
@@ -132,14 +134,15 @@ impl CommandTable {
 struct EstatePatterns(Option<Vec<String>>);
 
 impl EstatePatterns {
-    /// Whether the patterns match an estate. They never match a trial's built-in estate, which lacks the files that a
-    /// deployment's programs expect.
+    /// Whether the patterns match an estate. They never match a trial's built-in estate, which
+    /// lacks the files that a deployment's programs expect.
     fn include(&self, estate: &EstateName) -> bool {
         let is_listed = |all: &Vec<String>| all.iter().any(|it| matches(it, estate.as_str()));
         !is_trial(estate) && self.0.as_ref().is_none_or(is_listed)
     }
 
-    /// An error for a pattern that matches no estate. A misspelt pattern would silently turn a check off.
+    /// An error for a pattern that matches no estate. A misspelt pattern would silently turn a
+    /// check off.
     fn problem(&self, deployment: &Deployment) -> Option<String> {
         let is_used = |pattern: &String| deployment.estates.keys().any(|it| matches(pattern, it));
         let unused = self.0.iter().flatten().find(|pattern| !is_used(pattern))?;

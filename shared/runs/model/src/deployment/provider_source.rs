@@ -20,7 +20,8 @@ pub(super) struct SourceTable {
     /// Exceptions to `include`.
     #[serde(default)]
     exclude: Vec<String>,
-    /// A network mirror or `file:///PATH`. Without it, each provider comes from the registry in its address.
+    /// A network mirror or `file:///PATH`. Without it, each provider comes from the registry in its
+    /// address.
     mirror: Option<String>,
 }
 
@@ -28,7 +29,8 @@ impl TryFrom<SourceTable> for ProviderSource {
     type Error = String;
 
     fn try_from(table: SourceTable) -> Result<ProviderSource, String> {
-        // Refuse an empty list, because an installation method without patterns would allow every provider.
+        // Refuse an empty list, because an installation method without patterns would allow every
+        // provider.
         if table.include.is_empty() {
             return Err(
                 "`include` is empty; list the providers to allow, or remove the entry".into()
@@ -42,7 +44,8 @@ impl TryFrom<SourceTable> for ProviderSource {
     }
 }
 
-/// Parses provider patterns. Each must name its registry host, because the default host differs between Terraform and OpenTofu.
+/// Parses provider patterns. Each must name its registry host, because the default host differs
+/// between Terraform and OpenTofu.
 fn patterns(texts: &[String]) -> Result<Vec<ProviderPattern>, String> {
     let pattern = |text: &String| {
         ProviderPattern::parse(text).filter(|_| text.split('/').count() == 3).ok_or_else(|| {

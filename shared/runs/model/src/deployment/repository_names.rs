@@ -1,4 +1,5 @@
-//! Hosts ignore the letter case of repository names. Records are keyed by name, so every spelling becomes that of the repository's table.
+//! Hosts ignore the letter case of repository names. Records are keyed by name, so every spelling
+//! becomes that of the repository's table.
 
 use super::Deployment;
 

@@ -17,7 +17,8 @@ pub struct Stage {
     /// branch.
     #[schemars(with = "Vec<String>")]
     pub estates: BTreeSet<EstateReference>,
-    /// Whether its plans need an approval that is given after the earlier stages have applied the commit.
+    /// Whether its plans need an approval that is given after the earlier stages have applied the
+    /// commit.
     #[serde(default)]
     pub own_approval: bool,
 }
@@ -37,7 +38,8 @@ impl Deployment {
         earlier.filter(|other| repository(other) == repository(estate)).cloned().collect()
     }
 
-    /// Writes each stage's `own_approval` into the approval rules of its estates, so that every reader of those rules follows it.
+    /// Writes each stage's `own_approval` into the approval rules of its estates, so that every
+    /// reader of those rules follows it.
     pub fn require_own_approvals(&mut self) {
         let guarded = self.stages.0.iter().filter(|stage| stage.own_approval);
         for name in guarded.flat_map(|stage| &stage.estates) {

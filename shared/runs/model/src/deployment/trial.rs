@@ -16,7 +16,8 @@ pub fn is_trial(estate: &EstateName) -> bool {
     estate.as_str() == ESTATE
 }
 
-/// The built-in estate's settings. It has no roles, secrets or policy, whatever the deployment's settings are.
+/// The built-in estate's settings. It has no roles, secrets or policy, whatever the deployment's
+/// settings are.
 static SETTINGS: LazyLock<DeployedEstate> = LazyLock::new(|| DeployedEstate {
     approvals: Some(Approvals { required: true, author_may_approve: true, by_review: false }),
     durations: [(RESOURCE_TYPE.to_owned(), Duration::from_secs(1))].into_iter().collect(),
@@ -24,8 +25,8 @@ static SETTINGS: LazyLock<DeployedEstate> = LazyLock::new(|| DeployedEstate {
 });
 
 impl Deployment {
-    /// The settings that the API uses for requests of `plumb doctor -trial`. They contain only the built-in trial estate and this
-    /// principal.
+    /// The settings that the API uses for requests of `plumb doctor -trial`. They contain only the
+    /// built-in trial estate and this principal.
     pub fn of_trial(principal: &Principal) -> Deployment {
         let permissions = PrincipalTable {
             estates: [ESTATE.to_owned()].into(),

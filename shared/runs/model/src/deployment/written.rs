@@ -1,5 +1,5 @@
-//! Describes `deployment.toml` as it is written, for its schema. These types add the keys that `patterns` expands before the file is
-//! deserialized.
+//! Describes `deployment.toml` as it is written, for its schema. These types add the keys that
+//! `patterns` expands before the file is deserialized.
 
 #![allow(dead_code, reason = "only the schemas of these types are used")]
 
@@ -10,7 +10,8 @@ use schemars::JsonSchema;
 #[derive(JsonSchema)]
 #[schemars(deny_unknown_fields)]
 pub struct WrittenDeployment {
-    /// Defaults for several estates. A table also takes any key of an estate, except `environments`. Later tables override earlier ones.
+    /// Defaults for several estates. A table also takes any key of an estate, except
+    /// `environments`. Later tables override earlier ones.
     estate_defaults: Option<Vec<EstateDefaults>>,
     #[schemars(flatten)]
     deployment: Deployment,
@@ -19,8 +20,9 @@ pub struct WrittenDeployment {
 #[derive(JsonSchema)]
 #[schemars(deny_unknown_fields)]
 pub(super) struct WrittenEstate {
-    /// Required if the name contains `{env}`. The table defines [an estate for each](docs/guides/several-accounts.md#3-configure-the-estates),
-    /// and `{env}` is replaced in all of that estate's strings.
+    /// Required if the name contains `{env}`. The table defines
+    /// [an estate for each](docs/guides/several-accounts.md#3-configure-the-estates), and `{env}`
+    /// is replaced in all of that estate's strings.
     environments: Option<Vec<String>>,
     #[schemars(flatten)]
     estate: DeployedEstate,

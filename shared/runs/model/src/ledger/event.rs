@@ -152,8 +152,9 @@ pub enum Outcome {
     NotEnabled,
 }
 
-/// A push that an earlier stage's estate has missed. It needs no override if `files` are the same in
-/// the commits `base` and `head`: that estate has applied it after all, or this one has reverted it.
+/// A push that an earlier stage's estate has missed. It needs no override if `files` are the same
+/// in the commits `base` and `head`: that estate has applied it after all, or this one has reverted
+/// it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Doubt {
     pub base: String,

@@ -1,4 +1,5 @@
-//! Finds the addresses in a run's options that match nothing. The engine ignores them, as Terraform does.
+//! Finds the addresses in a run's options that match nothing. The engine ignores them, as Terraform
+//! does.
 
 use super::RunOptions;
 use engine_model::plan::Plan;

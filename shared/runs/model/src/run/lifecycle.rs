@@ -18,20 +18,21 @@ pub enum Event {
         changes: PlanCounts,
         result: PlanResult,
     },
-    /// The plan has not been rendered, so there is nothing to approve yet. The resulting state is shown, but not
-    /// stored.
+    /// The plan has not been rendered, so there is nothing to approve yet. The resulting state is
+    /// shown, but not stored.
     RenderingMissing,
     /// The execution has been resumed with an approval.
     Approved,
     Validated,
     /// `apply` is about to make its first change. From here on the run cannot be cancelled.
     ApplyBegan,
-    /// `apply` has written nothing, and moves to the long runner. The run can be cancelled while it waits for a build.
+    /// `apply` has written nothing, and moves to the long runner. The run can be cancelled while it
+    /// waits for a build.
     ApplyDeferred,
     CancelledBy(Principal),
     SupersededBy(RunId),
-    /// A run that a person requested has stopped waiting for this one, which is approved but has reported nothing for a
-    /// long time.
+    /// A run that a person requested has stopped waiting for this one, which is approved but has
+    /// reported nothing for a long time.
     PassedBy(RunId),
     /// The state machine reports that the run waits for an approval, or has ended.
     Reported {
@@ -81,7 +82,8 @@ pub struct Transition {
     pub effect: Option<Effect>,
 }
 
-/// Applies an event to a run. A run that has ended never changes, and an event that comes too late changes nothing.
+/// Applies an event to a run. A run that has ended never changes, and an event that comes too late
+/// changes nothing.
 pub fn handle(mut state: StoredRun, event: &Event) -> Transition {
     let mut effect = None;
     match (event, state.status) {
@@ -135,7 +137,8 @@ pub fn handle(mut state: StoredRun, event: &Event) -> Transition {
     Transition { state, effect }
 }
 
-/// The effect that a stored state calls for. Anyone can use it to complete the work of a function that died after its write.
+/// The effect that a stored state calls for. Anyone can use it to complete the work of a function
+/// that died after its write.
 pub fn pending_effect(state: &Run<impl AnyRequest>) -> Option<Effect> {
     wake(state).or_else(|| start(state))
 }

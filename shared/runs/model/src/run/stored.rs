@@ -1,4 +1,5 @@
-//! A run as its state describes it, and the conversions between that and the stored form, [`RunState`].
+//! A run as its state describes it, and the conversions between that and the stored form,
+//! [`RunState`].
 
 use super::{AnyRequest, Run};
 use crate::counts::PlanCounts;
@@ -11,10 +12,12 @@ use crate::state::{FORMAT, NewRun, RunState};
 use crate::status::Status;
 use engine_model::environment::identifiers::WriteId;
 
-/// A run whose origin has not been read. Lists of runs use it, because it costs one read instead of two.
+/// A run whose origin has not been read. Lists of runs use it, because it costs one read instead of
+/// two.
 pub type StoredRun = Run<RequestCopy>;
 
-/// The parts of a request that the run's state repeats. The other fields have values that permit nothing.
+/// The parts of a request that the run's state repeats. The other fields have values that permit
+/// nothing.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RequestCopy(Origin);
 

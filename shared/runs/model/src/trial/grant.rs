@@ -6,8 +6,9 @@ use serde::{Deserialize, Serialize};
 /// How many seconds the permission to run a trial lasts. A trial times out sooner.
 const LIFETIME: i64 = 2 * 60 * 60;
 
-/// Authorizes the requests of `plumb doctor -trial` that carry a secret, of which it holds only the digest. It is stored next to
-/// `deployment.toml`, so anyone who can write it could already give themselves any permission.
+/// Authorizes the requests of `plumb doctor -trial` that carry a secret, of which it holds only the
+/// digest. It is stored next to `deployment.toml`, so anyone who can write it could already give
+/// themselves any permission.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Grant {

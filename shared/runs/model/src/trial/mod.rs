@@ -1,7 +1,8 @@
-//! The trial of `plumb doctor -trial`: runs of a built-in estate that prove a stack where it is deployed.
+//! The trial of `plumb doctor -trial`: runs of a built-in estate that prove a stack where it is
+//! deployed.
 //!
-//! The estate is not in `Deployment::estates`, so no list, page, webhook or scan finds it, and no principal has a permission on it.
-//! The API serves it only to the holder of a [`Grant`].
+//! The estate is not in `Deployment::estates`, so no list, page, webhook or scan finds it, and no
+//! principal has a permission on it. The API serves it only to the holder of a [`Grant`].
 
 mod grant;
 mod probe;
@@ -43,8 +44,9 @@ const STAGE_VARIABLE: &str = "stage";
 pub const FILES: [(&str, &str); 2] =
     [(project_settings::FILE, PROJECT), (CONFIGURATION_FILE, CONFIGURATION)];
 
-/// Whether a plan has only the built-in configuration. No person reads a trial's plan before it is approved, and a provider that has
-/// outlived its invocation of `plan` could sign one with a provisioner.
+/// Whether a plan has only the built-in configuration. No person reads a trial's plan before it is
+/// approved, and a provider that has outlived its invocation of `plan` could sign one with a
+/// provisioner.
 pub fn is_built_in(plan: &SavedPlan) -> bool {
     let files = plan.bundle.files.iter().map(|(path, content)| (&**path, &**content));
     files
@@ -68,7 +70,8 @@ pub enum Stage {
 }
 
 impl Stage {
-    /// The trial stages whose steps record their checks in a [`Probe`], each with its value of the `stage` variable.
+    /// The trial stages whose steps record their checks in a [`Probe`], each with its value of the
+    /// `stage` variable.
     const PROBING: [(Stage, &str); 3] = [
         (Stage::Preview, "preview"),
         (Stage::Create, "create"),

@@ -81,7 +81,8 @@ pub struct RoleAttempt {
 #[serde(rename_all = "snake_case")]
 pub enum Assumption {
     Assumed,
-    /// The step could not assume the role directly, but could through this role, the estate's `plan.role`.
+    /// The step could not assume the role directly, but could through this role, the estate's
+    /// `plan.role`.
     Through(String),
     Denied,
     /// The request failed for this reason, and would fail in a real run too.

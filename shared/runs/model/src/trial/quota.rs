@@ -1,6 +1,7 @@
 //! Decides whether Lambda's quota of concurrent executions suffices.
 
-/// The executions that must be free during a drift scan: the API admits 20 requests a second, and a webhook that is throttled is lost.
+/// The executions that must be free during a drift scan: the API admits 20 requests a second, and a
+/// webhook that is throttled is lost.
 const FOR_REQUESTS: u64 = 20;
 /// The advised reservation for the API. It is also a limit, so it covers the gateway's burst.
 pub const API_RESERVATION: u64 = 50;

@@ -3,8 +3,8 @@
 use super::probe::{Assumption, Place, Probe, Purpose, TrialStep};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The result of checking one role in one setting. The role is set up correctly if `refused`, `admitted` and
-/// `unchecked` are empty.
+/// The result of checking one role in one setting. The role is set up correctly if `refused`,
+/// `admitted` and `unchecked` are empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RoleVerdict {
     pub estates: BTreeSet<String>,
@@ -20,7 +20,8 @@ pub struct RoleVerdict {
     pub unchecked: BTreeMap<Place, String>,
 }
 
-/// The verdicts, by role and setting. Every step must have tried a role in Lambda; the long runner counts if it ran.
+/// The verdicts, by role and setting. Every step must have tried a role in Lambda; the long runner
+/// counts if it ran.
 pub fn judge_roles(probes: &[Probe]) -> BTreeMap<(String, Purpose), RoleVerdict> {
     let mut verdicts = BTreeMap::<_, RoleVerdict>::new();
     let mut tried = BTreeSet::new();

@@ -6,8 +6,8 @@ use providers::cache::CacheStore;
 use records::{ArtifactStore, Key, MemoryArtifacts, PutMode};
 use std::sync::{Arc, LazyLock};
 
-/// Checksums by file identity, which is valid across the whole machine. They stay in memory, where no provider can
-/// write.
+/// Checksums by file identity, which is valid across the whole machine. They stay in memory, where
+/// no provider can write.
 static CHECKSUMS: LazyLock<Arc<MemoryArtifacts>> = LazyLock::new(Arc::default);
 
 /// The checksums of the packages that this process has unpacked or hashed.

@@ -1,4 +1,5 @@
-//! Programs that a step provides itself. Each is a script that starts this executable again, with [`ARGUMENT`].
+//! Programs that a step provides itself. Each is a script that starts this executable again, with
+//! [`ARGUMENT`].
 
 use super::function::FunctionEnvironment;
 use backends::aws::eks_command::GetToken;
@@ -78,7 +79,8 @@ impl Call {
     }
 }
 
-/// Runs the program that the first argument names, as the whole work of a process. `now` is in seconds since the epoch.
+/// Runs the program that the first argument names, as the whole work of a process. `now` is in
+/// seconds since the epoch.
 pub fn run(mut call: Call, now: i64) -> Reply {
     let name = (!call.arguments.is_empty()).then(|| call.arguments.remove(0));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();

@@ -1,7 +1,8 @@
 //! Keeps the files that a configuration writes into its own checkout out of a drift check.
 //!
-//! Every step starts with a new checkout, so the provider reports such a `local_file` as deleted after every apply. Everything that
-//! depends on it would then be planned with unknown values, which hides its drift.
+//! Every step starts with a new checkout, so the provider reports such a `local_file` as deleted
+//! after every apply. Everything that depends on it would then be planned with unknown values,
+//! which hides its drift.
 
 use async_trait::async_trait;
 use project_settings::paths::normalize;
@@ -21,12 +22,13 @@ pub(super) struct Folders {
     pub(super) module: PathBuf,
     /// The directories that only this step uses.
     pub(super) own: [PathBuf; 2],
-    /// The parent of all directories that steps discard. Under `plumb serve`, other steps may be using it.
+    /// The parent of all directories that steps discard. Under `plumb serve`, other steps may be
+    /// using it.
     pub(super) discarded: PathBuf,
 }
 
-/// Makes the `local` provider report the recorded object for each file that steps discard. It also writes the file again, because
-/// data sources and functions may read it.
+/// Makes the `local` provider report the recorded object for each file that steps discard. It also
+/// writes the file again, because data sources and functions may read it.
 pub(super) fn restoring(providers: Arc<dyn Providers>, folders: Folders) -> Arc<dyn Providers> {
     Arc::new(RestoringProviders { providers, folders: Arc::new(folders) })
 }
@@ -84,8 +86,8 @@ impl RestoringProvider {
             provider_meta: request.provider_meta.clone(),
             planned_identity: None,
         };
-        // Errors are ignored: the file's `source` may be gone. That matters only to whatever reads the file, which then
-        // reports its own error.
+        // Errors are ignored: the file's `source` may be gone. That matters only to whatever reads
+        // the file, which then reports its own error.
         self.provider.apply_resource(creation).await.map(drop)
     }
 }

@@ -74,7 +74,8 @@ impl InputText {
 pub enum SessionName {
     /// The name contains the run's ID, for CloudTrail.
     OfRun,
-    /// The fixed name that configurations see while planning. It is used if the apply depends on that name.
+    /// The fixed name that configurations see while planning. It is used if the apply depends on
+    /// that name.
     Fixed,
 }
 
@@ -104,7 +105,8 @@ pub struct EstateInputs {
     /// Values of root variables.
     pub variables: BTreeMap<String, InputText>,
     environment: BTreeMap<String, InputText>,
-    /// The cloud clients that read state files for the estate. They use its role, if it has one, and its AWS and proxy variables.
+    /// The cloud clients that read state files for the estate. They use its role, if it has one,
+    /// and its AWS and proxy variables.
     pub store_environment: Arc<dyn StoreEnvironment>,
     pub(super) estate: Option<EstateName>,
     pub workspace: WorkspaceName,
@@ -213,7 +215,8 @@ impl EstateInputs {
         self.search_path = Some(path.around(own.or(function.inherited_variable("PATH"))));
     }
 
-    /// Adds the environment variables that the deployment does not set. They cannot replace its AWS credentials.
+    /// Adds the environment variables that the deployment does not set. They cannot replace its AWS
+    /// credentials.
     pub fn add_defaults(&mut self, variables: &BTreeMap<String, String>) {
         let has_identity = self.has_own_identity();
         let is_allowed = |name: &str| !has_identity || !OWN_IDENTITY.contains(&name);
@@ -232,7 +235,8 @@ impl EstateInputs {
         self.environment.get(name).map(|text| text.expose().to_owned())
     }
 
-    /// Reads Terraform's backends with the estate's credentials, and the environment of its providers.
+    /// Reads Terraform's backends with the estate's credentials, and the environment of its
+    /// providers.
     pub fn backends(&self, bundle: &OpenBundle) -> BackendReader {
         let variables = self.environment(&self.inherited);
         let texts = variables.iter().filter_map(|(name, text)| name.to_str().zip(text.to_str()));
@@ -265,7 +269,8 @@ impl EstateInputs {
         random: &dyn Random,
     ) -> std::io::Result<()> {
         let Some(role) = &self.role else {
-            // A build has container credentials of its own, which only Google's libraries cannot read.
+            // A build has container credentials of its own, which only Google's libraries cannot
+            // read.
             if matches!(compute, Compute::CodeBuild { .. }) && !self.has_own_identity() {
                 let process = self.store_environment.clone();
                 self.endpoint = Some(CredentialEndpoint::of_process(process, random).await?);
@@ -280,7 +285,8 @@ impl EstateInputs {
         let mut default = |name: &str, text: &str| {
             environment.entry(name.to_owned()).or_insert_with(|| InputText::Plain(text.to_owned()));
         };
-        // The SDKs prefer this machine's default profile to the endpoint. Hide the profile, but keep its region.
+        // The SDKs prefer this machine's default profile to the endpoint. Hide the profile, but
+        // keep its region.
         default("AWS_SHARED_CREDENTIALS_FILE", "/dev/null");
         default("AWS_CONFIG_FILE", "/dev/null");
         if let Some(region) = role.aws(None).await.region() {

@@ -11,8 +11,9 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::sync::Arc;
 
-/// A [`StoreEnvironment`] whose AWS and proxy variables are an estate's. Its other variables are left out, because they hold
-/// credentials that a commit's `terraform_remote_state` may not use with every host.
+/// A [`StoreEnvironment`] whose AWS and proxy variables are an estate's. Its other variables are
+/// left out, because they hold credentials that a commit's `terraform_remote_state` may not use
+/// with every host.
 pub(super) struct EstateStores {
     inner: Arc<dyn StoreEnvironment>,
     variables: BTreeMap<String, String>,

@@ -58,7 +58,8 @@ const EKS_VARIABLE: &str = "PLUMB_RECORDS_IN_EKS";
 /// The resources and settings that the process gives to a function.
 #[derive(Clone)]
 pub struct FunctionEnvironment {
-    /// The environment's variables. Those that start with `PLUMB__` say where the stores are and which key authenticates plans.
+    /// The environment's variables. Those that start with `PLUMB__` say where the stores are and
+    /// which key authenticates plans.
     pub variables: BTreeMap<String, String>,
     /// The environment that providers inherit.
     pub inherited: Vec<(OsString, OsString)>,
@@ -210,7 +211,8 @@ impl OpenBundle {
         normalize(&self.root.join(self.real_directory())) != normalize(&self.directory)
     }
 
-    /// The files that a configuration may read, relative to the root module: the repository and the step's temporary directory.
+    /// The files that a configuration may read, relative to the root module: the repository and the
+    /// step's temporary directory.
     pub fn files(&self) -> Arc<dyn FileSystem> {
         let temporary = StepFolder::in_scratch(self.root.parent().unwrap_or(&self.root));
         let disk = Disk::new(self.directory.clone());
@@ -331,7 +333,8 @@ impl FunctionEnvironment {
     /// # Errors
     /// If they cannot be opened.
     pub async fn stores(&self, estate: &EstateName) -> Result<Stores, FunctionEnvironmentError> {
-        // A trial's records stay in the bucket, because the CLI deletes them and may have no access to the cluster.
+        // A trial's records stay in the bucket, because the CLI deletes them and may have no access
+        // to the cluster.
         let project =
             if is_trial(estate) { self.project_without_cluster() } else { self.project() };
         self.stores_of(&project?, estate).await

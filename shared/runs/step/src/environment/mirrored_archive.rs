@@ -70,7 +70,8 @@ impl ArchiveSource for MirroredArchive<'_> {
     }
 }
 
-/// Recovers the mirror's own error from the installer's, because it decides whether the step is retried.
+/// Recovers the mirror's own error from the installer's, because it decides whether the step is
+/// retried.
 pub(super) fn mirror_error(error: InstallError) -> MirrorError {
     match error {
         InstallError::Files { provider, path, source } => {

@@ -1,4 +1,5 @@
-//! The resources that a step uses: stores, keys, secrets and provider packages, on AWS or under `plumb serve`.
+//! The resources that a step uses: stores, keys, secrets and provider packages, on AWS or under
+//! `plumb serve`.
 
 mod artifact_cache;
 pub mod built_in;

@@ -37,14 +37,16 @@ const PARALLELISM: usize = 10;
 const BAKED_VARIABLE: &str = "PLUMB_BAKED_PROVIDERS";
 
 impl OpenBundle {
-    /// The files of `local` backends. A state file may be outside the repository, and only its outputs can be read.
+    /// The files of `local` backends. A state file may be outside the repository, and only its
+    /// outputs can be read.
     pub fn state_files(&self) -> Arc<dyn FileSystem> {
         Arc::new(Disk::new(self.directory.clone()))
     }
 }
 
 impl FunctionEnvironment {
-    /// The folder of unpacked providers. All steps of `plumb serve` share one, because nothing is evicted there.
+    /// The folder of unpacked providers. All steps of `plumb serve` share one, because nothing is
+    /// evicted there.
     pub fn package_root(&self) -> PathBuf {
         self.scratch_of_all_steps().join("providers")
     }
@@ -58,7 +60,8 @@ impl FunctionEnvironment {
         StepDisk::new(bundle, &self.scratch_of_all_steps())
     }
 
-    /// The context in which a step works on an estate, with the provider packages and the cache access that this use allows.
+    /// The context in which a step works on an estate, with the provider packages and the cache
+    /// access that this use allows.
     pub async fn context_for(
         &self,
         used_for: ProviderUse,
@@ -120,7 +123,8 @@ impl FunctionEnvironment {
         let refreshes = match used_for {
             // The stack always passes its parameter, so only another value shows a choice.
             _ if parallelism != PARALLELISM => RefreshConcurrency::Fixed,
-            // A scan checks several estates at once, often in one account, and no user waits for it.
+            // A scan checks several estates at once, often in one account, and no user waits for
+            // it.
             ProviderUse::Planning(Mode::Drift) => RefreshConcurrency::OnlyFewer,
             _ => RefreshConcurrency::Adaptive,
         };
@@ -220,7 +224,8 @@ impl FunctionEnvironment {
         })
     }
 
-    /// Reads the outputs of other estates and states with the estate's credentials, and notes which estates were read.
+    /// Reads the outputs of other estates and states with the estate's credentials, and notes which
+    /// estates were read.
     pub fn remote_states(
         &self,
         bundle: &OpenBundle,

@@ -1,7 +1,8 @@
 //! Copies of large provider packages that an empty sandbox can unpack in parallel.
 //!
-//! The parts are one object next to the archive, and its key has the digest of their list. The list states which package they hold,
-//! so it is kept in the store of runs, where only `fetch` can write it. Parts without a list count as absent.
+//! The parts are one object next to the archive, and its key has the digest of their list. The list
+//! states which package they hold, so it is kept in the store of runs, where only `fetch` can write
+//! it. Parts without a list count as absent.
 
 use super::mirror_error::MirrorError;
 use super::mirrored_archive::{MirroredArchive, mirror_error};
@@ -59,10 +60,11 @@ impl<'a> StoredParts<'a> {
     }
 }
 
-/// Stores the parts of a large compressed archive that matches the lock, unless it has them. They are staged in the installer's
-/// directory.
+/// Stores the parts of a large compressed archive that matches the lock, unless it has them. They
+/// are staged in the installer's directory.
 ///
-/// A failure is only logged: the step that needs the package then unpacks the archive, or reports what is wrong with it.
+/// A failure is only logged: the step that needs the package then unpacks the archive, or reports
+/// what is wrong with it.
 pub async fn add(
     installer: &StreamingInstaller,
     source: MirroredArchive<'_>,

@@ -1,4 +1,5 @@
-//! Makes the steps of one process take turns at a path, so that `plumb serve` downloads and unpacks a provider only once.
+//! Makes the steps of one process take turns at a path, so that `plumb serve` downloads and unpacks
+//! a provider only once.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -10,13 +10,14 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
-/// Reads the deployment's mirror first and the packages of previews second, and writes only the latter. Runs that can be applied
-/// use the mirror directly, so they never see a package that a pull request asked for.
+/// Reads the deployment's mirror first and the packages of previews second, and writes only the
+/// latter. Runs that can be applied use the mirror directly, so they never see a package that a
+/// pull request asked for.
 struct PreviewMirror(Arc<dyn ArtifactStore>);
 
 impl FunctionEnvironment {
-    /// The store of provider packages for a run of this mode. The run reads from it, and `fetch` adds missing packages
-    /// to it.
+    /// The store of provider packages for a run of this mode. The run reads from it, and `fetch`
+    /// adds missing packages to it.
     pub async fn provider_mirror(
         &self,
         mode: Mode,
@@ -67,7 +68,8 @@ impl ArtifactStore for PreviewMirror {
             let key = Key::new(key.as_str().strip_prefix(&previews).unwrap_or_default())?;
             entries.push(ArtifactEntry { key, size });
         }
-        // The sort is stable, so for a duplicate key the main mirror's entry is the one that is kept.
+        // The sort is stable, so for a duplicate key the main mirror's entry is the one that is
+        // kept.
         entries.sort_by(|a, b| a.key.cmp(&b.key));
         entries.dedup_by(|a, b| a.key == b.key);
         Ok(entries)

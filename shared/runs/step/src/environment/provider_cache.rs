@@ -1,4 +1,5 @@
-//! The provider cache of a deployment: schemas in the mirror, and checksums in this process's memory.
+//! The provider cache of a deployment: schemas in the mirror, and checksums in this process's
+//! memory.
 
 use super::artifact_cache::{ArtifactCache, checksum_store};
 use super::function::{FunctionEnvironment, FunctionEnvironmentError};

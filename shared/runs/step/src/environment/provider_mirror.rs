@@ -1,4 +1,5 @@
-//! Provider packages for functions: fetched from the deployment's mirror by lock file, verified, and kept while there is room.
+//! Provider packages for functions: fetched from the deployment's mirror by lock file, verified,
+//! and kept while there is room.
 
 use super::artifact_cache::checksum_store;
 pub use super::mirror_error::MirrorError;
@@ -33,8 +34,9 @@ type Checksums = BTreeSet<PackageHash>;
 
 /// The checksums of unpacked packages, by the lock that their archive has matched.
 ///
-/// A lock file from another platform has only the archive checksum (`zh:`) for this one, but an unpacked package is
-/// verified by its files (`h1:`). The checksums stay in memory, where no provider can write.
+/// A lock file from another platform has only the archive checksum (`zh:`) for this one, but an
+/// unpacked package is verified by its files (`h1:`). The checksums stay in memory, where no
+/// provider can write.
 #[derive(Clone, Debug, Default)]
 pub struct UnpackedChecksums(Arc<Mutex<BTreeMap<(String, Checksums), Checksums>>>);
 
@@ -92,8 +94,8 @@ pub fn installer(directory: PathBuf) -> StreamingInstaller {
     StreamingInstaller { directory, platform, limits, checksums: checksum_store() }
 }
 
-/// Installs every locked package in the folder, and returns their locations. `lists` is the store of runs, which has the lists of
-/// [parts](super::package_parts).
+/// Installs every locked package in the folder, and returns their locations. `lists` is the store
+/// of runs, which has the lists of [parts](super::package_parts).
 ///
 /// # Errors
 /// If a package is missing, does not fit, or does not match its lock.
@@ -121,7 +123,8 @@ pub async fn install(
     let mut missing = Vec::new();
     let mut present = Vec::new();
     for ((provider, lock), extended) in locks.0.iter().zip(packages.locks.0.values()) {
-        // A lock without checksums matches no package. That is an error only if the provider is started.
+        // A lock without checksums matches no package. That is an error only if the provider is
+        // started.
         if lock.hashes.is_empty() || provider.is_builtin() {
             continue;
         }
@@ -136,7 +139,8 @@ pub async fn install(
     }
     let kept = size(&packages.directory).map_err(|source| files(&packages.directory, source))?;
     if kept.saturating_add(unpacked_size(&missing)) > folder.room {
-        // The folder is about to be emptied, so the packages that are already present have to be installed again.
+        // The folder is about to be emptied, so the packages that are already present have to be
+        // installed again.
         for (provider, lock) in present {
             missing.push(Download::open(&installer, mirror, lists, provider, lock).await?);
         }

@@ -1,4 +1,5 @@
-//! Downloads provider packages from the sources that a deployment allows. A package is verified, and never unpacked or run.
+//! Downloads provider packages from the sources that a deployment allows. A package is verified,
+//! and never unpacked or run.
 
 mod packing;
 
@@ -53,8 +54,8 @@ impl ProviderSources {
         self.installer.newest(provider, constraints).await.map_err(classify)
     }
 
-    /// The archive of a locked version, verified against its source's signature or checksums and against the lock.
-    /// It is staged in a temporary folder under `scratch`.
+    /// The archive of a locked version, verified against its source's signature or checksums and
+    /// against the lock. It is staged in a temporary folder under `scratch`.
     pub async fn download(
         &self,
         scratch: &Path,

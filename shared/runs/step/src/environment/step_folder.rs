@@ -6,8 +6,8 @@ use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-/// The variable with the address of Lambda's runtime API. Child processes must not get it: that API hands out the
-/// function's next invocations and accepts its responses.
+/// The variable with the address of Lambda's runtime API. Child processes must not get it: that API
+/// hands out the function's next invocations and accepts its responses.
 const RUNTIME_API: &str = "AWS_LAMBDA_RUNTIME_API";
 
 /// The only directory besides the source archive that file functions may read.
@@ -57,7 +57,8 @@ impl StepFolder {
     }
 }
 
-/// Programs such as Go leave read-only directories, whose entries cannot be removed. Symbolic links are not followed.
+/// Programs such as Go leave read-only directories, whose entries cannot be removed. Symbolic links
+/// are not followed.
 fn make_writable(root: &Path) -> io::Result<()> {
     let mut pending = vec![root.to_owned()];
     while let Some(directory) = pending.pop() {

@@ -149,7 +149,8 @@ async fn download(
     unpacking.await.map_err(|error| ToolError::new(tool, error.to_string()))?
 }
 
-/// Creates `folder` whole or not at all. Links are kept, because programs such as `npm` find their files through them.
+/// Creates `folder` whole or not at all. Links are kept, because programs such as `npm` find their
+/// files through them.
 fn unpack(name: &str, archive: &[u8], folder: &Path) -> io::Result<()> {
     let root = folder.parent().unwrap_or(folder);
     fs::create_dir_all(root)?;

@@ -34,7 +34,8 @@ pub(super) const CALLER_SOURCES: [CallerSource; 4] =
 /// A data source that reports who reads it.
 pub(super) struct CallerSource {
     pub(super) ty: &'static str,
-    /// The attributes that differ between two callers in one account. For AWS, also those of the caller's session context.
+    /// The attributes that differ between two callers in one account. For AWS, also those of the
+    /// caller's session context.
     pub(super) attributes: &'static [&'static str],
     /// The environment variables that select the caller, in order of precedence.
     variables: &'static [&'static str],
@@ -43,7 +44,8 @@ pub(super) struct CallerSource {
 }
 
 impl CallerSource {
-    /// The environment variable that selects the caller, if the estate gives it another value in the apply.
+    /// The environment variable that selects the caller, if the estate gives it another value in
+    /// the apply.
     pub(super) fn differing_variable(&self, estate: &DeployedEstate) -> Option<&'static str> {
         let values = self.variables.iter().map(|name| {
             let value = |own| Option::or(own, estate.environment.get(*name));

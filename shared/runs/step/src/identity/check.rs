@@ -1,4 +1,5 @@
-//! Reports how a plan uses the caller's identity, and refuses the uses that cannot be known before the apply.
+//! Reports how a plan uses the caller's identity, and refuses the uses that cannot be known before
+//! the apply.
 
 use super::caller_sources::{AWS, CALLER_SOURCES, CallerSource};
 use super::provider_block::{self, Credentials};
@@ -16,8 +17,8 @@ use std::collections::{BTreeMap, BTreeSet};
 const MAX_NAMED: usize = 3;
 
 impl Identities {
-    /// A warning if the applying role reaches a change, and an error for each part of the applying identity that reaches a change
-    /// and is not known.
+    /// A warning if the applying role reaches a change, and an error for each part of the applying
+    /// identity that reaches a change and is not known.
     pub fn check(&self, saved: &SavedPlan, configuration: &Configuration) -> Diagnostics {
         let usage = Usage::of(saved);
         let mut diagnostics = Diagnostics::new();

@@ -1,10 +1,12 @@
 //! Plans for the identity that will apply.
 //!
-//! A deployment plans and applies under different roles, and a configuration can read its caller's identity. The steps before the
-//! apply therefore report a session of the applying role as the caller. [`Identities::check`] reports how a plan uses that caller,
-//! and refuses the parts that cannot be known yet.
+//! A deployment plans and applies under different roles, and a configuration can read its caller's
+//! identity. The steps before the apply therefore report a session of the applying role as the
+//! caller. [`Identities::check`] reports how a plan uses that caller, and refuses the parts that
+//! cannot be known yet.
 //!
-//! The apply reports its real caller, so its checks refuse a change that a placeholder has reached unnoticed.
+//! The apply reports its real caller, so its checks refuse a change that a placeholder has reached
+//! unnoticed.
 
 mod caller_sources;
 mod check;
@@ -24,7 +26,8 @@ use substitution::SubstitutingProviders;
 
 /// The ARN of the role of this function.
 const FUNCTION_ROLE_VARIABLE: &str = "PLUMB_FUNCTION_ROLE_ARN";
-/// The session name that configurations see. Real names differ between runs, and would show as drift.
+/// The session name that configurations see. Real names differ between runs, and would show as
+/// drift.
 pub(crate) const FIXED_SESSION: &str = "plumbline-fixed-session";
 /// Replaces the unique ID of the applying role, which is not part of its ARN.
 const UNKNOWN_ROLE_ID: &str = "UNKNOWN-APPLY-ROLE-ID";
@@ -34,9 +37,11 @@ const SESSION_CONTEXT: &str = "aws_iam_session_context";
 /// The identities that an estate's providers have before the apply and in it.
 #[derive(Clone, Debug)]
 pub struct Identities {
-    /// `None` if the deployment does not name the AWS roles, as with `plumb serve` and an estate without roles.
+    /// `None` if the deployment does not name the AWS roles, as with `plumb serve` and an estate
+    /// without roles.
     roles: Option<Roles>,
-    /// For each type of data source that reports another caller in the apply, the environment variable that causes this.
+    /// For each type of data source that reports another caller in the apply, the environment
+    /// variable that causes this.
     differing_callers: BTreeMap<&'static str, &'static str>,
 }
 
@@ -84,7 +89,8 @@ impl Identities {
         Identities { roles, differing_callers }
     }
 
-    /// Wraps the providers of a step before the apply, so that they report the applying role as their caller.
+    /// Wraps the providers of a step before the apply, so that they report the applying role as
+    /// their caller.
     pub fn substitute(&self, providers: Arc<dyn Providers>) -> Arc<dyn Providers> {
         match self.roles.clone() {
             Some(roles) => Arc::new(SubstitutingProviders { providers, roles }),

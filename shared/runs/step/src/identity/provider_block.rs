@@ -6,7 +6,8 @@ use language::syntax::ast::{Body, Expression, TraversalStep};
 use std::collections::HashSet;
 use values::address::{ProviderConfigAddress, ResourceMode};
 
-/// The arguments in a block such as `assume_role` that decide which role is assumed. `for_each` is that of a `dynamic` block.
+/// The arguments in a block such as `assume_role` that decide which role is assumed. `for_each` is
+/// that of a `dynamic` block.
 const ROLE_ARGUMENTS: [&str; 2] = ["role_arn", "for_each"];
 
 /// Where a provider gets its credentials.
@@ -80,8 +81,8 @@ fn depends_on_applying<'c>(
     false
 }
 
-/// The expressions behind a reference, and their module. `terraform.applying` is ephemeral, so it cannot flow through managed
-/// resources or data sources.
+/// The expressions behind a reference, and their module. `terraform.applying` is ephemeral, so it
+/// cannot flow through managed resources or data sources.
 fn definition<'c>(
     configuration: &'c Configuration,
     node: &'c ModuleNode,

@@ -1,4 +1,5 @@
-//! Makes the AWS provider report the applying role as its caller. Its credentials stay those of the step.
+//! Makes the AWS provider report the applying role as its caller. Its credentials stay those of the
+//! step.
 
 use super::{CALLER_IDENTITY, FIXED_SESSION, Roles, SESSION_CONTEXT, UNKNOWN_ROLE_ID};
 use async_trait::async_trait;
@@ -43,7 +44,8 @@ impl Providers for SubstitutingProviders {
 struct SubstitutingProvider {
     provider: Arc<dyn Provider>,
     roles: Roles,
-    /// Whether the provider block names a role. That role is then the caller in the apply too, even if it is the planning role.
+    /// Whether the provider block names a role. That role is then the caller in the apply too, even
+    /// if it is the planning role.
     assumes_role: AtomicBool,
 }
 
@@ -73,8 +75,9 @@ impl SubstitutingProvider {
         Some(with_attributes(caller, &attributes))
     }
 
-    /// The provider looks the role up by name in its own account. The planning role may be in another account, or may not be
-    /// allowed to read the applying role. The deployment's settings then supply everything but the unique ID.
+    /// The provider looks the role up by name in its own account. The planning role may be in
+    /// another account, or may not be allowed to read the applying role. The deployment's settings
+    /// then supply everything but the unique ID.
     async fn read_session_context(&self, request: ReadDataSourceRequest) -> ReadResult {
         let Roles { planning, applying, .. } = &self.roles;
         let session = applying.session_arn(FIXED_SESSION);
@@ -136,7 +139,8 @@ impl Provider for SubstitutingProvider {
     }
 }
 
-/// Whether a provider configuration has a role to assume. The provider ignores a block without `role_arn`.
+/// Whether a provider configuration has a role to assume. The provider ignores a block without
+/// `role_arn`.
 fn names_role(config: &Value) -> bool {
     let lists = ["assume_role", "assume_role_with_web_identity"].map(|name| config.attribute(name));
     let mut blocks = lists.iter().flatten().filter_map(Value::as_slice).flatten();
@@ -147,7 +151,8 @@ pub(super) fn text<'v>(object: &'v Value, attribute: &str) -> Option<&'v str> {
     object.as_map()?.get(attribute)?.as_str()
 }
 
-/// Replaces the attributes that the object has, so that it keeps its type in every version of the provider.
+/// Replaces the attributes that the object has, so that it keeps its type in every version of the
+/// provider.
 fn with_attributes(object: &Value, attributes: &[(&str, &str)]) -> Value {
     let mut all = object.as_map().cloned().unwrap_or_default();
     for (name, text) in attributes {

@@ -1,7 +1,8 @@
 //! Finds the parts of the caller's identity that reach a plan's changes.
 //!
-//! The read set names the attributes that changes read, but an expression may discard them, as `coalesce` does. It names none for a
-//! data source that is read whole, as in `data.aws_caller_identity.this[*].account_id`. So the planned values count as well.
+//! The read set names the attributes that changes read, but an expression may discard them, as
+//! `coalesce` does. It names none for a data source that is read whole, as in
+//! `data.aws_caller_identity.this[*].account_id`. So the planned values count as well.
 
 use super::caller_sources::CALLER_SOURCES;
 use super::substitution::text;
@@ -128,7 +129,8 @@ impl<'p> Usage<'p> {
         }
     }
 
-    /// The uses of attributes with real values. One reaches a change if the change contains its value.
+    /// The uses of attributes with real values. One reaches a change if the change contains its
+    /// value.
     pub(super) fn of_values(&self, reads: &[&IdentityRead<'p>], attributes: &[&str]) -> Uses {
         Uses {
             reaching: select(reads, attributes, |read, attribute| {
@@ -139,7 +141,8 @@ impl<'p> Usage<'p> {
         }
     }
 
-    /// The uses of attributes that contain a placeholder. One also counts as reaching a change if an unknown value may hide it.
+    /// The uses of attributes that contain a placeholder. One also counts as reaching a change if
+    /// an unknown value may hide it.
     pub(super) fn of_placeholder(
         &self,
         reads: &[&IdentityRead<'p>],
@@ -178,8 +181,8 @@ impl<'p> Usage<'p> {
         *searches.entry(text).or_insert_with(|| !text.is_empty() && strings.contains(text))
     }
 
-    /// The planned values of the changes and the arguments of actions, except for the identity's own data sources; or the
-    /// changed outputs.
+    /// The planned values of the changes and the arguments of actions, except for the identity's
+    /// own data sources; or the changed outputs.
     fn changed_values(&self) -> impl Iterator<Item = &'p Value> {
         let changes = &self.saved.plan.changes;
         let resources = changes.resources.iter();
@@ -194,8 +197,8 @@ impl<'p> Usage<'p> {
     }
 }
 
-/// Whether the apply's session must really have the name that the configuration sees: a change reads the name, or an object
-/// has it, such as a key whose policy admits only that session.
+/// Whether the apply's session must really have the name that the configuration sees: a change
+/// reads the name, or an object has it, such as a key whose policy admits only that session.
 pub fn needs_fixed_session(saved: &SavedPlan) -> bool {
     let reads_name = |read: &IdentityRead<'_>| {
         let is_substituted = read.text("arn").is_none_or(|arn| arn.ends_with(FIXED_SESSION));

@@ -33,7 +33,8 @@ pub(super) struct Reader<'a> {
     unit: &'a Path,
     environment: &'a Environment,
     files: ConfinedDisk,
-    /// The results of `read_terragrunt_config`. One is unknown while it is evaluated, which ends a cycle.
+    /// The results of `read_terragrunt_config`. One is unknown while it is evaluated, which ends a
+    /// cycle.
     pub(super) read: RefCell<BTreeMap<PathBuf, Value>>,
     pub(super) errors: RefCell<Diagnostics>,
     pub(super) sources: Sources,
@@ -121,7 +122,8 @@ fn blocks<'b>(body: &'b Body, kind: &'static str) -> impl Iterator<Item = &'b Bl
     body.blocks.iter().filter(move |block| &*block.type_name == kind)
 }
 
-/// Adds settings that override earlier ones. A block with a label replaces only the block with the same label.
+/// Adds settings that override earlier ones. A block with a label replaces only the block with the
+/// same label.
 fn merge(merged: &mut Object, later: Object, depth: usize) {
     for (name, value) in later {
         let is_combined = match depth {
@@ -227,7 +229,8 @@ impl<'a> File<'a> {
         }
     }
 
-    /// Keeps only the errors of Terragrunt's own functions. Others may come from a difference between this reader and Terragrunt.
+    /// Keeps only the errors of Terragrunt's own functions. Others may come from a difference
+    /// between this reader and Terragrunt.
     fn evaluate(&self, expression: &Expression) -> Value {
         let mut evaluation = Evaluation::new(self);
         let value = evaluation.expression(expression);

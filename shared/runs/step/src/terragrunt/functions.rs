@@ -1,4 +1,5 @@
-//! The functions of Terragrunt that need no program and no network. All others return unknown values.
+//! The functions of Terragrunt that need no program and no network. All others return unknown
+//! values.
 
 use super::FILE;
 use super::environment::Environment;

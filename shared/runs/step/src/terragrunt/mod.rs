@@ -1,4 +1,5 @@
-//! Reads a Terragrunt unit without running Terragrunt or any other program. What only they could compute is unknown.
+//! Reads a Terragrunt unit without running Terragrunt or any other program. What only they could
+//! compute is unknown.
 
 mod environment;
 mod file;
@@ -22,14 +23,16 @@ pub const FILE: &str = "terragrunt.hcl";
 pub const PINNED_ARCHIVE: &str = ".plumb-source.tar.gz";
 /// The file next to it with the `ref` that was fetched.
 pub const PINNED_REF: &str = ".plumb-source.ref";
-/// Stands for each unknown part of a `source`, or of the `contents` of a generated file. It is valid inside and outside of quotes.
+/// Stands for each unknown part of a `source`, or of the `contents` of a generated file. It is
+/// valid inside and outside of quotes.
 pub const UNKNOWN: &str = "PLUMB_UNKNOWN";
 
 /// A unit's configuration, merged with the files that it includes. All paths are absolute.
 pub struct Unit {
     pub root: PathBuf,
     pub directory: PathBuf,
-    /// Its attributes and blocks. The blocks of a type that has labels form an object. Unknown if the unit's file cannot be parsed.
+    /// Its attributes and blocks. The blocks of a type that has labels form an object. Unknown if
+    /// the unit's file cannot be parsed.
     settings: Value,
     /// The files that it includes. `None` stands for one that is unknown or cannot be parsed.
     pub includes: Vec<Option<PathBuf>>,

@@ -38,7 +38,8 @@ pub enum GitRepository {
 }
 
 impl UnitSource {
-    /// Reads the source of the unit in `directory`, in the repository at `root`. `None` if more than its `ref` is unknown.
+    /// Reads the source of the unit in `directory`, in the repository at `root`. `None` if more
+    /// than its `ref` is unknown.
     pub fn parse(text: &str, directory: &Path, root: &Path) -> Option<UnitSource> {
         let (location, query) = text.split_once('?').unwrap_or((text, ""));
         if location.contains(UNKNOWN) {

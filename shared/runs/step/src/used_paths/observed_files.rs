@@ -27,7 +27,8 @@ impl FileSystem for ObservedFiles {
 
     fn kind(&self, path: &Path) -> io::Result<FileKind> {
         let kind = self.files.kind(path);
-        // A pattern only passes through a directory. What it then looks for there is recorded separately.
+        // A pattern only passes through a directory. What it then looks for there is recorded
+        // separately.
         if !matches!(kind, Ok(FileKind::Directory)) {
             self.recorder.add(path);
         }

@@ -1,5 +1,5 @@
-//! Records the paths in the arguments that a plan does not show: those of providers, data sources, ephemeral resources, functions
-//! and actions, and those of resources that a provider has refused.
+//! Records the paths in the arguments that a plan does not show: those of providers, data sources,
+//! ephemeral resources, functions and actions, and those of resources that a provider has refused.
 
 use super::recorder::Recorder;
 use async_trait::async_trait;

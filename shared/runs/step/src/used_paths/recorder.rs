@@ -1,4 +1,5 @@
-//! Collects paths, which may be absolute or relative to the root module, as paths of the repository.
+//! Collects paths, which may be absolute or relative to the root module, as paths of the
+//! repository.
 
 use super::settings_files;
 use crate::environment::function::{OpenBundle, real_path_in};
@@ -53,8 +54,8 @@ impl Recorder {
         }
     }
 
-    /// Adds the paths that the strings in a value name. A provider may read any of them. A string that is unknown names the
-    /// directory that it is known to begin with.
+    /// Adds the paths that the strings in a value name. A provider may read any of them. A string
+    /// that is unknown names the directory that it is known to begin with.
     pub(super) fn add_arguments(&self, value: &Value) {
         let prefix = value.refinement().and_then(|known| known.string_prefix.as_deref());
         match value.as_str().or_else(|| Some(prefix?.rsplit_once('/')?.0)) {
@@ -78,7 +79,8 @@ impl Recorder {
         if !text.contains('\n') {
             self.add(&without_pattern(text));
         }
-        // A command line or JSON can name paths too. Its words count only if they exist, and `cd ..` uses no file.
+        // A command line or JSON can name paths too. Its words count only if they exist, and
+        // `cd ..` uses no file.
         let words = text.split(|it: char| it.is_whitespace() || "\"',;=".contains(it));
         for word in words.filter(|word| may_leave(word)) {
             let path = self.resolve_parents(&without_pattern(word));

@@ -8,7 +8,8 @@ use values::Value;
 /// The text in place of a sensitive value.
 pub const MASK: &str = "(sensitive value)";
 const TOO_LARGE: &str = "(too large to show)";
-/// The size limit for one object's attribute values, in bytes. The smallest attributes are kept first.
+/// The size limit for one object's attribute values, in bytes. The smallest attributes are kept
+/// first.
 const ROOM: usize = 16 << 10;
 /// Deeper values are left out, so that the document stays within the limit of the JSON parser.
 const DEEPEST: usize = 32;
@@ -59,8 +60,8 @@ fn json(value: &Value, secrets: &SecretDetector, depth: usize) -> Json {
     }
 }
 
-/// Masks every attribute value that is masked in `earlier`, a previous copy of the same object. The step that wrote that copy may
-/// have known more secrets.
+/// Masks every attribute value that is masked in `earlier`, a previous copy of the same object. The
+/// step that wrote that copy may have known more secrets.
 pub(super) fn keep_masks(attributes: &mut Attributes, earlier: &Attributes) {
     let pairs = attributes.iter_mut().filter_map(|(name, it)| Some((it, earlier.get(name)?)));
     let mut open: Vec<(&mut Json, &Json)> = pairs.collect();

@@ -1,6 +1,7 @@
 //! Finds out which estates' catalogs contain a name, without reading the catalogs.
 //!
-//! One cache holds short digests of the names in every catalog. A listing shows which of its entries are outdated.
+//! One cache holds short digests of the names in every catalog. A listing shows which of its
+//! entries are outdated.
 
 use super::documents::read_names;
 use super::identity::ObjectIdentity;
@@ -15,7 +16,8 @@ use run_model::reference::EstateReference;
 use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
-/// The length of a name's digest ([`Term`]) in characters, which is 36 bits. A collision costs one needless read.
+/// The length of a name's digest ([`Term`]) in characters, which is 36 bits. A collision costs one
+/// needless read.
 const LENGTH: usize = 6;
 
 /// The digest of a word, of a whole name or of an object's identity.
@@ -29,8 +31,8 @@ impl Term {
         Term(digest)
     }
 
-    /// The search term that flags an estate in which some resource name is masked. It cannot collide with the term of a word or a
-    /// name.
+    /// The search term that flags an estate in which some resource name is masked. It cannot
+    /// collide with the term of a word or a name.
     pub(super) fn masked() -> Term {
         Term::of("?")
     }
@@ -70,12 +72,14 @@ pub(super) struct Directory {
     terms: BTreeMap<EstateReference, String>,
     /// The number of estates that have not published a list of their resources.
     pub(super) unpublished: usize,
-    /// The number of estates that were left out because the limit on store requests or time was reached.
+    /// The number of estates that were left out because the limit on store requests or time was
+    /// reached.
     pub(super) loading: usize,
 }
 
 impl Directory {
-    /// Reads the search terms of `estates`. Takes two requests, plus one for each outdated cache entry and one to save the cache.
+    /// Reads the search terms of `estates`. Takes two requests, plus one for each outdated cache
+    /// entry and one to save the cache.
     pub(super) async fn read(
         states: &RunStates,
         estates: &[EstateReference],

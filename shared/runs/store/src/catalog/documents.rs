@@ -1,4 +1,5 @@
-//! The documents of a catalog: a manifest, the names of all resources, and the shards that hold the rest.
+//! The documents of a catalog: a manifest, the names of all resources, and the shards that hold the
+//! rest.
 
 use super::resource::{Names, Resource};
 use crate::document::{Document, IfDamaged};
@@ -13,7 +14,8 @@ use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use std::num::NonZeroU8;
 
-/// An unchanged document is written again after this many seconds, because objects in the store of runs expire.
+/// An unchanged document is written again after this many seconds, because objects in the store of
+/// runs expire.
 const REFRESH: i64 = 30 * 24 * 60 * 60;
 
 /// Resources by address.
@@ -69,7 +71,8 @@ pub struct Manifest {
 }
 
 impl Manifest {
-    /// Reads the manifest of an estate's catalog (its searchable list of resources). `None` until a run has published one.
+    /// Reads the manifest of an estate's catalog (its searchable list of resources). `None` until a
+    /// run has published one.
     pub async fn read(
         states: &RunStates,
         estate: &EstateReference,

@@ -11,7 +11,8 @@ pub struct RecordEvent {
     /// When it entered the history, in seconds since the epoch.
     pub time: i64,
     pub kind: RecordEventKind,
-    /// The names of the changed attributes. Other parts of the record, such as `(status)`, are in parentheses.
+    /// The names of the changed attributes. Other parts of the record, such as `(status)`, are in
+    /// parentheses.
     pub attributes: Vec<String>,
     /// The run that wrote the record. Null if that is not known.
     pub run: Option<String>,
@@ -28,11 +29,13 @@ pub enum RecordEventKind {
     Present,
     /// The object was created, imported or moved here.
     Added,
-    /// The object was updated or replaced, or an apply from the CLI has recorded a change that it found.
+    /// The object was updated or replaced, or an apply from the CLI has recorded a change that it
+    /// found.
     Changed,
     /// The object was destroyed, forgotten or moved away.
     Removed,
-    /// The run has only recorded values that its refresh found. They were changed outside, or by the provider.
+    /// The run has only recorded values that its refresh found. They were changed outside, or by
+    /// the provider.
     FoundChanged,
     /// The run has only recorded that the object no longer exists.
     FoundDeleted,
@@ -75,7 +78,8 @@ pub(super) fn by_address(log: &HistoryOutline) -> BTreeMap<String, Vec<RecordEve
             let mut event =
                 RecordEvent { time, kind, attributes, run: None, principal: None, commit: None };
             match (change.by, &point.principal) {
-                // The record existed before the history began, so do not attribute it to the history's first run.
+                // The record existed before the history began, so do not attribute it to the
+                // history's first run.
                 _ if kind == RecordEventKind::Present => {}
                 (Some(by), _) => {
                     event.run = Some(by.run.to_string());

@@ -1,7 +1,8 @@
 //! The catalog of an estate: each managed resource with its names, masked attributes and history.
 //!
-//! `api` and `report` cannot read records, so `plan` and `apply` publish a catalog. Its readers treat it as untrusted text, and
-//! decide nothing by it. A `directory` of all catalogs tells a `search` which of them to read.
+//! `api` and `report` cannot read records, so `plan` and `apply` publish a catalog. Its readers
+//! treat it as untrusted text, and decide nothing by it. A `directory` of all catalogs tells a
+//! `search` which of them to read.
 //!
 //! All of these records can be deleted. An estate's next run publishes its catalog again.
 

@@ -1,6 +1,7 @@
 //! Separates the changes that a run has made from those that its refresh has only found.
 //!
-//! The history of the records does not tell them apart. The run's plan does, so the catalog keeps the result for later runs.
+//! The history of the records does not tell them apart. The run's plan does, so the catalog keeps
+//! the result for later runs.
 
 use super::history::{RecordEvent, RecordEventKind};
 use engine_model::environment::identifiers::RunId;
@@ -42,8 +43,8 @@ impl<'a> OutsideChanges<'a> {
         OutsideChanges { run, found: found.collect() }
     }
 
-    /// Splits one address's `events` (oldest first) into changes that a run made and changes that it only found. `published` has the
-    /// address's events from the stored catalog.
+    /// Splits one address's `events` (oldest first) into changes that a run made and changes that
+    /// it only found. `published` has the address's events from the stored catalog.
     pub(super) fn separate(
         &self,
         address: &str,

@@ -1,7 +1,8 @@
 //! The imports in the recent plans of all commits.
 //!
-//! When an object moves between estates, the plan that removes it needs to know of the plan that imports it. The two may belong to
-//! different commits, such as a pull request and its merge, so this document covers all commits.
+//! When an object moves between estates, the plan that removes it needs to know of the plan that
+//! imports it. The two may belong to different commits, such as a pull request and its merge, so
+//! this document covers all commits.
 
 use super::identity::ObjectIdentity;
 use crate::document::{Document, IfDamaged};
@@ -34,8 +35,9 @@ impl Document for PlannedImports {
 }
 
 impl PlannedImports {
-    /// Returns the imports after adding those of an estate's plan of `commit`, and dropping its earlier imports of the objects
-    /// that it `removes`. It takes one request, and a second if that changes anything.
+    /// Returns the imports after adding those of an estate's plan of `commit`, and dropping its
+    /// earlier imports of the objects that it `removes`. It takes one request, and a second if that
+    /// changes anything.
     pub async fn exchange(
         states: &RunStates,
         estate: &EstateReference,

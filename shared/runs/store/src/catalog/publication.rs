@@ -85,8 +85,9 @@ impl Publication<'_> {
         Stamped { stamp, content }.write(states, &keys::catalog_manifest(estate)?).await
     }
 
-    /// Builds the catalog's resources (current ones, then removed ones) and the list of all names. A resource whose address contains
-    /// a secret appears only in the names, masked. `earlier` has the resources of the stored catalog, by address.
+    /// Builds the catalog's resources (current ones, then removed ones) and the list of all names.
+    /// A resource whose address contains a secret appears only in the names, masked. `earlier` has
+    /// the resources of the stored catalog, by address.
     fn resources(&self, mut earlier: BTreeMap<&str, &Resource>) -> (Vec<Resource>, Vec<Names>) {
         let values = self.marked_values();
         let mut redactor = self.redactor.clone();
@@ -104,8 +105,8 @@ impl Publication<'_> {
             let earlier = earlier.remove(address.to_string().as_str());
             resources.push(self.recorded(address, status, values.get(address), earlier, &secrets));
         }
-        // Take removed resources only from the stored catalog. Their secrets are no longer known, so only the names that were published
-        // before are safe to show.
+        // Take removed resources only from the stored catalog. Their secrets are no longer known,
+        // so only the names that were published before are safe to show.
         let gone = earlier.into_values().filter(|it| events.contains_key(&it.names.address));
         resources.extend(gone.map(removed));
         for resource in &mut resources {
@@ -128,7 +129,8 @@ impl Publication<'_> {
         (shown, names)
     }
 
-    /// The current objects that the plan has schemas for, with their secret values marked sensitive.
+    /// The current objects that the plan has schemas for, with their secret values marked
+    /// sensitive.
     fn marked_values(&self) -> BTreeMap<ResourceInstance, Value> {
         let upstream = UpstreamSecrets::of(self.plan);
         // The configuration may call a value sensitive before an apply has recorded that.
@@ -180,8 +182,8 @@ impl Publication<'_> {
         resource.names.arn = shown_text(&attributes, "arn").map(str::to_owned);
         resource.names.masked =
             NAMES.iter().any(|name| attributes.get(*name).is_some_and(|it| it == MASK));
-        // A name that is masked only because it contains a secret still identifies the object, as when an SSM parameter
-        // holds the account's ID. Its digest is never shown on a page.
+        // A name that is masked only because it contains a secret still identifies the object, as
+        // when an SSM parameter holds the account's ID. Its digest is never shown on a page.
         let is_sensitive = |name: &&str| {
             let attribute = value.as_map().and_then(|all| all.get(*name));
             value.marks().is_secret() || attribute.is_some_and(|it| it.marks().is_secret())
@@ -204,7 +206,8 @@ fn removed(last: &Resource) -> Resource {
     }
 }
 
-/// The number of shards. It never shrinks: no step can delete a shard, so an unused one would keep its old values.
+/// The number of shards. It never shrinks: no step can delete a shard, so an unused one would keep
+/// its old values.
 fn shard_count(resources: usize, stored: u8) -> NonZeroU8 {
     let needed = resources.div_ceil(SHARD_SIZE).next_power_of_two().min(MAX_SHARDS);
     let needed = u8::try_from(needed).unwrap_or(u8::MAX);

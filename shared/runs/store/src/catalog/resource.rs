@@ -39,7 +39,8 @@ pub struct Resource {
     pub status: ResourceStatus,
     /// The revision of the record that the attributes are from.
     pub(super) revision: Option<String>,
-    /// `None` if there is no current object, or no run had the schema that tells which of its attributes are sensitive.
+    /// `None` if there is no current object, or no run had the schema that tells which of its
+    /// attributes are sensitive.
     pub attributes: Option<Attributes>,
     /// The latest changes of its record, newest first.
     pub history: Vec<RecordEvent>,

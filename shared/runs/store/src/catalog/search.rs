@@ -14,7 +14,8 @@ use std::collections::BTreeSet;
 /// The most estates whose resource lists (catalogs) one search reads.
 const MAX_CANDIDATES: usize = 50;
 
-/// An address, an ID or an ARN, or some words that follow each other in one. Case and punctuation do not matter.
+/// An address, an ID or an ARN, or some words that follow each other in one. Case and punctuation
+/// do not matter.
 #[derive(Clone, Debug)]
 pub struct Query(Words);
 
@@ -56,7 +57,8 @@ pub struct Found {
 }
 
 impl RunStates {
-    /// The resources of these estates that match: those with exactly this name first, and recorded ones before removed ones.
+    /// The resources of these estates that match: those with exactly this name first, and recorded
+    /// ones before removed ones.
     pub async fn search(
         &self,
         estates: &[EstateReference],

@@ -1,6 +1,8 @@
-//! The objects that the plans of one commit import and remove, so that each plan can be compared with the others.
+//! The objects that the plans of one commit import and remove, so that each plan can be compared
+//! with the others.
 //!
-//! A run writes its own objects before it reads those of other estates. Of two runs, at least one therefore sees the other.
+//! A run writes its own objects before it reads those of other estates. Of two runs, at least one
+//! therefore sees the other.
 
 use super::identity::ObjectIdentity;
 use crate::document::{Document, IfDamaged};
@@ -33,7 +35,8 @@ impl Document for Removals {
     const IF_DAMAGED: IfDamaged = IfDamaged::Replace;
 }
 
-/// The imports and removals of one commit. Imports are rare and share a document. Removals have one for each estate.
+/// The imports and removals of one commit. Imports are rare and share a document. Removals have one
+/// for each estate.
 pub struct Transfers<'a> {
     states: &'a RunStates,
     /// The digest of the repository and the commit.

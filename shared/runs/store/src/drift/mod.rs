@@ -1,4 +1,5 @@
-//! The findings of each estate's drift checks, kept from one check to the next so that only changes are announced.
+//! The findings of each estate's drift checks, kept from one check to the next so that only changes
+//! are announced.
 
 mod plan_basis;
 mod record;
@@ -79,7 +80,8 @@ impl RunStates {
         Ok(record.await?.findings().find(|it| is_named(it)).cloned())
     }
 
-    /// Records which findings an applied plan reverted, so that they count as new if they are found again.
+    /// Records which findings an applied plan reverted, so that they count as new if they are found
+    /// again.
     pub async fn note_applied(
         &self,
         estate: &EstateReference,

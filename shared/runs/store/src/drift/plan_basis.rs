@@ -1,6 +1,8 @@
-//! The instances that a run's plan depends on, kept so that findings can be compared with it without opening the plan.
+//! The instances that a run's plan depends on, kept so that findings can be compared with it
+//! without opening the plan.
 //!
-//! `report` writes this record next to the run's rendering. It decides only what is shown and what is checked.
+//! `report` writes this record next to the run's rendering. It decides only what is shown and what
+//! is checked.
 
 use crate::document::Document;
 use crate::keys;
@@ -32,8 +34,8 @@ pub struct PlanBasis {
 impl Document for PlanBasis {}
 
 impl PlanBasis {
-    /// Collects the instances that a plan reads and writes. The plan must be masked like a drift check's plan, so that a finding
-    /// gets the same ID in both.
+    /// Collects the instances that a plan reads and writes. The plan must be masked like a drift
+    /// check's plan, so that a finding gets the same ID in both.
     pub fn of(masked: &SavedPlan) -> PlanBasis {
         PlanBasis {
             created: masked.created,
@@ -61,21 +63,23 @@ impl PlanBasis {
     }
 }
 
-/// Whether a finding is an outside change that may invalidate the plan. Muting or acknowledging it does not make the
-/// plan valid again. A change of an unset attribute usually does not invalidate one.
+/// Whether a finding is an outside change that may invalidate the plan. Muting or acknowledging it
+/// does not make the plan valid again. A change of an unset attribute usually does not invalidate
+/// one.
 pub fn is_outside_change_since(finding: &Finding, time: i64) -> bool {
     matches!(finding.kind, FindingKind::Changed | FindingKind::Deleted)
         && !finding.is_unconfigured()
         && finding.since >= time
 }
 
-/// The instances that a waiting run's plan reads or writes, and that have drifted since it was made.
+/// The instances that a waiting run's plan reads or writes, and that have drifted since it was
+/// made.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DriftSincePlan(BTreeSet<String>);
 
 impl DriftSincePlan {
-    /// The warning for approvers. It quotes only addresses from the authenticated plan, so it is safe to show after
-    /// that plan.
+    /// The warning for approvers. It quotes only addresses from the authenticated plan, so it is
+    /// safe to show after that plan.
     pub fn warning(&self) -> String {
         let mut names: Vec<String> = self.0.iter().take(NAMED).cloned().collect();
         names.extend((self.0.len() > NAMED).then(|| format!("and {} more", self.0.len() - NAMED)));
@@ -88,7 +92,8 @@ impl DriftSincePlan {
 }
 
 impl RunStates {
-    /// Stores which instances a run's plan reads and writes. If that is already stored, nothing changes.
+    /// Stores which instances a run's plan reads and writes. If that is already stored, nothing
+    /// changes.
     pub async fn record_plan_basis(
         &self,
         estate: &EstateReference,
@@ -103,7 +108,8 @@ impl RunStates {
         }
     }
 
-    /// The instances that a run's plan reads and writes. `None` if the run has no signed plan, or if an earlier version rendered it.
+    /// The instances that a run's plan reads and writes. `None` if the run has no signed plan, or
+    /// if an earlier version rendered it.
     pub async fn plan_basis(
         &self,
         estate: &EstateReference,
@@ -112,7 +118,8 @@ impl RunStates {
         self.document(&keys::plan_basis(estate, run)?).await
     }
 
-    /// Compares a run with its estate's findings, if it waits for approval. This takes at most two requests.
+    /// Compares a run with its estate's findings, if it waits for approval. This takes at most two
+    /// requests.
     pub async fn drift_since_plan(
         &self,
         state: &Run,

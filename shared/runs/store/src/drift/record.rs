@@ -13,7 +13,8 @@ use views::run_report::DiffRow;
 const MAX_FINDINGS: usize = 5_000;
 /// The most bytes of diff rows and HCL that one check keeps.
 const ROWS_ROOM: usize = 512 << 10;
-/// The number of checks whose new and resolved findings are kept, for notifications that are sent late or repeated.
+/// The number of checks whose new and resolved findings are kept, for notifications that are sent
+/// late or repeated.
 const RECENT_CHECKS: usize = 32;
 
 /// What one drift check found.
@@ -97,9 +98,11 @@ struct Entry {
     finding: Finding,
     /// The start time of the last check that found it.
     seen: i64,
-    /// Whether a notification has reported this value, and the finding has not been muted or acknowledged since.
+    /// Whether a notification has reported this value, and the finding has not been muted or
+    /// acknowledged since.
     announced: bool,
-    /// When an apply reverted it. If a check finds the same value afterwards, the change was made again.
+    /// When an apply reverted it. If a check finds the same value afterwards, the change was made
+    /// again.
     reverted: Option<i64>,
 }
 
@@ -122,7 +125,8 @@ impl FindingsRecord {
         self.entries.iter().map(|entry| &entry.finding)
     }
 
-    /// The findings that fit into about `room` bytes, most urgent first. Their diff rows are kept only as far as space remains.
+    /// The findings that fit into about `room` bytes, most urgent first. Their diff rows are kept
+    /// only as far as space remains.
     pub fn findings_within(findings: &[Finding], mut room: usize) -> Vec<Finding> {
         let mut kept: Vec<&Finding> = findings.iter().collect();
         kept.sort_by_key(|finding| !finding.needs_attention());
@@ -138,9 +142,11 @@ impl FindingsRecord {
         kept
     }
 
-    /// Merges a check into the findings. `refresh` applies mute rules and expiry. Adding a run again changes nothing.
+    /// Merges a check into the findings. `refresh` applies mute rules and expiry. Adding a run
+    /// again changes nothing.
     ///
-    /// Of two checks that overlap, the one that began later wins. A long check may end with values that it read minutes ago.
+    /// Of two checks that overlap, the one that began later wins. A long check may end with values
+    /// that it read minutes ago.
     pub fn add(&mut self, run: &RunId, check: &Check, refresh: impl Fn(&mut Finding)) {
         let began = check.began();
         if began < self.checked || self.recent.iter().any(|recent| recent.run == *run) {
@@ -159,7 +165,8 @@ impl FindingsRecord {
             if is_left_to_run && !earlier.get(&found.id).is_some_and(is_open) {
                 continue;
             }
-            // Reset these fields: the plan function cannot know them, and must not be able to forge them.
+            // Reset these fields: the plan function cannot know them, and must not be able to forge
+            // them.
             let finding = Finding {
                 acknowledgement: None,
                 attribution: None,
@@ -188,8 +195,8 @@ impl FindingsRecord {
                     }
                 }
                 Some(other) if !found.kind.needs_attention() => recent.resolve(other),
-                // The outside change was accepted into the records, but the configuration is not updated yet. Keep the earlier finding's
-                // suggested configuration.
+                // The outside change was accepted into the records, but the configuration is not
+                // updated yet. Keep the earlier finding's suggested configuration.
                 Some(other)
                     if found.kind == FindingKind::Pending
                         && other.finding.kind != FindingKind::Pending

@@ -1,7 +1,7 @@
 //! Decides whether a plan does nothing but restore recorded values.
 //!
-//! Each value that the plan sets must be the one in the instance's record. A change of the branch, a variable or a dependency makes
-//! the two differ, even if it is to the attribute that drifted.
+//! Each value that the plan sets must be the one in the instance's record. A change of the branch,
+//! a variable or a dependency makes the two differ, even if it is to the attribute that drifted.
 
 use engine_model::plan::PlanMode;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
@@ -12,7 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use values::{Path, PathStep};
 use views::findings::{changed_paths, overlaps};
 
-/// The reasons why a plan is more than a revert, each as a sentence. They name instances and top-level attributes, and no values.
+/// The reasons why a plan is more than a revert, each as a sentence. They name instances and
+/// top-level attributes, and no values.
 pub fn objections(saved: &SavedPlan) -> Vec<String> {
     let plan = &saved.plan;
     let changes = &saved.plan.changes;
@@ -30,7 +31,8 @@ pub fn objections(saved: &SavedPlan) -> Vec<String> {
             _ if is_moved => "moves",
             Action::NoOp => continue,
             Action::Update => {
-                // An update needs no check for provisioners, because they run only when an object is created or destroyed.
+                // An update needs no check for provisioners, because they run only when an object
+                // is created or destroyed.
                 let drift = drift.get(address).copied();
                 found.extend(update_objection(change, drift, &source.configuration));
                 continue;

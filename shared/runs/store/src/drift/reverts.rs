@@ -1,6 +1,7 @@
 //! Chooses the findings that an estate reverts automatically, and limits how often it does.
 //!
-//! Findings only decide which run starts. Whether that run needs an approval depends on its plan: see [`super::revert_plan`].
+//! Findings only decide which run starts. Whether that run needs an approval depends on its plan:
+//! see [`super::revert_plan`].
 
 use engine_model::environment::identifiers::RunId;
 use run_model::ids::derived_id;
@@ -40,13 +41,15 @@ impl Reverts {
         self.0.iter().find(|revert| revert.run == *run).map(|revert| &revert.targets)
     }
 
-    /// Whether the finding has reached its limit of automatic reverts in the last day, not counting `run`.
+    /// Whether the finding has reached its limit of automatic reverts in the last day, not counting
+    /// `run`.
     pub fn is_exhausted(&self, finding: &Finding, run: &RunId, now: i64) -> bool {
         let others = self.0.iter().filter(|revert| revert.run != *run && now - revert.at < WINDOW);
         others.filter(|revert| revert.findings.contains(&finding.id)).count() >= LIMIT
     }
 
-    /// Chooses which of a check's new findings to revert, and records the choice in each finding. Choosing again changes nothing.
+    /// Chooses which of a check's new findings to revert, and records the choice in each finding.
+    /// Choosing again changes nothing.
     pub(super) fn choose<'f>(
         &mut self,
         check: &RunId,
@@ -61,7 +64,8 @@ impl Reverts {
         let mut targets = BTreeSet::new();
         let mut findings = BTreeSet::new();
         let mut room = TARGETS_ROOM;
-        // Never revert a deletion: the object would come back empty, and someone may have deleted it on purpose.
+        // Never revert a deletion: the object would come back empty, and someone may have deleted
+        // it on purpose.
         for finding in new.filter(|it| it.kind == FindingKind::Changed && !it.is_unconfigured()) {
             if self.is_exhausted(finding, &run, now) {
                 finding.automatic_revert = Some(AutomaticRevert::LimitReached { limit: LIMIT });
@@ -83,7 +87,8 @@ impl Reverts {
         }
     }
 
-    /// Counts a revert for all findings that its plan reverts, including those that no check had reported.
+    /// Counts a revert for all findings that its plan reverts, including those that no check had
+    /// reported.
     pub(super) fn count(&mut self, run: &RunId, reverted: &[Finding]) {
         for revert in self.0.iter_mut().filter(|revert| revert.run == *run) {
             revert.findings.extend(reverted.iter().map(|finding| finding.id.clone()));

@@ -14,8 +14,9 @@ use run_model::trigger::DriftTrigger;
 use std::collections::BTreeSet;
 
 impl RunStates {
-    /// Records a check of the head of an estate's branch, unless `run` exists. The caller starts its execution. It checks the whole
-    /// estate if there are no `targets`, or more than a run can have. `None` if the estate has no repository.
+    /// Records a check of the head of an estate's branch, unless `run` exists. The caller starts
+    /// its execution. It checks the whole estate if there are no `targets`, or more than a run can
+    /// have. `None` if the estate has no repository.
     pub async fn begin_check(
         &self,
         deployment: &Deployment,
@@ -33,7 +34,8 @@ impl RunStates {
         Ok(Some(self.begin_run(origin).await?.0))
     }
 
-    /// Builds the request ([`Origin`]) for a run of the head of an estate's branch. `None` if the estate has no repository.
+    /// Builds the request ([`Origin`]) for a run of the head of an estate's branch. `None` if the
+    /// estate has no repository.
     pub fn origin_on_branch(
         &self,
         deployment: &Deployment,

@@ -1,4 +1,5 @@
-//! Finds the calls that can have caused a finding: those that acted on its instance after the last check that did not find it.
+//! Finds the calls that can have caused a finding: those that acted on its instance after the last
+//! check that did not find it.
 
 use super::history::CheckTime;
 use super::marks::Marks;
@@ -10,12 +11,13 @@ use std::collections::BTreeSet;
 use values::address::ResourceInstance;
 use views::findings::{Attribution, Finding, FindingKind};
 
-/// The AWS API calls that CloudTrail has reported for an estate's instances by the time a drift check ends.
+/// The AWS API calls that CloudTrail has reported for an estate's instances by the time a drift
+/// check ends.
 pub struct Calls(Marks);
 
 impl Calls {
-    /// Records that a drift check has read instances that CloudTrail events named, and returns the estate's known calls. Repeating
-    /// it changes nothing.
+    /// Records that a drift check has read instances that CloudTrail events named, and returns the
+    /// estate's known calls. Repeating it changes nothing.
     pub async fn for_check(
         states: &RunStates,
         run: &RunReference,
@@ -39,7 +41,8 @@ impl Calls {
         Ok(Calls(marks.unwrap_or_default()))
     }
 
-    /// The call that most likely caused a finding, with the number of other candidates. `finding.since` must be final.
+    /// The call that most likely caused a finding, with the number of other candidates.
+    /// `finding.since` must be final.
     pub fn attribution(&self, finding: &Finding) -> Option<Attribution> {
         let mark = self.0.instances.get(&finding.address);
         let mark = mark.filter(|_| finding.kind != FindingKind::Pending)?;
@@ -47,7 +50,8 @@ impl Calls {
         let attribute = finding.attribute.as_deref().and_then(|it| it.split('.').next());
         let (tagging, others): (Vec<_>, Vec<_>) =
             mark.history.candidates(finding.since).partition(|call| call.changes_tags());
-        // Some services change tags together with other attributes, but no tagging call changes anything else.
+        // Some services change tags together with other attributes, but no tagging call changes
+        // anything else.
         let is_tag = is_tag(&instance.resource.ty, attribute);
         let candidates = if is_tag && !tagging.is_empty() { tagging } else { others };
         let words = instance.resource.ty.split('_').chain(attribute.unwrap_or("").split('_'));

@@ -1,4 +1,5 @@
-//! Reads one API call from a CloudTrail record. Parameters may be secret, so only their digests leave this file.
+//! Reads one API call from a CloudTrail record. Parameters may be secret, so only their digests
+//! leave this file.
 
 use super::identifier::{Digest, Identifier, Scope};
 use super::own_sessions::Session;
@@ -6,7 +7,8 @@ use jiff::Timestamp;
 use serde_json::Value;
 use std::collections::{BTreeMap, VecDeque};
 
-/// The most strings of a request, and of a response, that are looked up. `CreateTags` accepts 1 000 resources.
+/// The most strings of a request, and of a response, that are looked up. `CreateTags` accepts 1 000
+/// resources.
 const MAX_STRINGS: usize = 2_000;
 /// The most top-level strings of a request that are also looked up in pairs.
 const MAX_PAIRED: usize = 16;
@@ -55,8 +57,8 @@ const WRAPPERS: [&str; 3] = ["instancesSet", "items", "resourcesSet"];
 /// How a call refers to an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Reference {
-    /// The call names the object in its response or in a nested parameter, or the object belongs to another service.
-    /// The call has probably not changed the object.
+    /// The call names the object in its response or in a nested parameter, or the object belongs to
+    /// another service. The call has probably not changed the object.
     Mention,
     /// The call acts on the object, or on the object's parent.
     Subject,
@@ -162,7 +164,8 @@ fn references(record: &Value, scope: Scope<'_>) -> BTreeMap<Digest, Reference> {
     references
 }
 
-/// The digests that an index may have for an object that two of a request's top-level strings name together.
+/// The digests that an index may have for an object that two of a request's top-level strings name
+/// together.
 fn pair_digests(request: &[(&str, Reference)], scope: Scope<'_>) -> impl Iterator<Item = Digest> {
     let top_level = request.iter().filter(|(_, position)| *position == Reference::Subject);
     let names: Vec<_> = top_level.map(|(text, _)| *text).take(MAX_PAIRED).collect();
@@ -197,7 +200,8 @@ fn digests(
     }
 }
 
-/// Collects the strings in a JSON value. Top-level strings are tagged with `position`, and those in nested objects as mere mentions.
+/// Collects the strings in a JSON value. Top-level strings are tagged with `position`, and those in
+/// nested objects as mere mentions.
 fn collect_strings<'v>(
     value: &'v Value,
     position: Reference,

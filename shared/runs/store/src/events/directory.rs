@@ -1,4 +1,5 @@
-//! One record with the identifier digests of all estates. An event that concerns no estate reads nothing else.
+//! One record with the identifier digests of all estates. An event that concerns no estate reads
+//! nothing else.
 
 use super::identifier::Digest;
 use super::index::ResourceIndex;
@@ -41,8 +42,8 @@ impl Directory {
         found.map(|(estate, _)| estate.clone()).collect()
     }
 
-    /// Copies an estate's index into the directory, and drops the estates that the deployment no longer has. A missing directory
-    /// is rebuilt from all indexes.
+    /// Copies an estate's index into the directory, and drops the estates that the deployment no
+    /// longer has. A missing directory is rebuilt from all indexes.
     pub async fn update(
         states: &RunStates,
         deployment: &Deployment,

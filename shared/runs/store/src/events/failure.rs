@@ -1,8 +1,9 @@
-//! Remembers that an estate's event-triggered drift checks are failing, so that this is announced once and their instances are still
-//! checked.
+//! Remembers that an estate's event-triggered drift checks are failing, so that this is announced
+//! once and their instances are still checked.
 //!
-//! The instances of a failed check are not added to later checks, because an instance that always fails would hide the drift of all
-//! others. They get a separate check after the next successful one.
+//! The instances of a failed check are not added to later checks, because an instance that always
+//! fails would hide the drift of all others. They get a separate check after the next successful
+//! one.
 
 use super::marks::{Failure, Marks};
 use super::pacing::Targets;
@@ -13,12 +14,14 @@ use run_model::run::Run;
 use run_model::status::Status;
 use std::collections::BTreeSet;
 
-/// The least time between two attempts to check the instances of failed drift checks again, in seconds.
+/// The least time between two attempts to check the instances of failed drift checks again, in
+/// seconds.
 const RETRY_GAP: i64 = 60 * 60;
 
 impl Marks {
-    /// Called after a successful drift check. Clears the recorded failure if every affected instance has been read since. Otherwise
-    /// queues a check of the unread ones, at most once an hour.
+    /// Called after a successful drift check. Clears the recorded failure if every affected
+    /// instance has been read since. Otherwise queues a check of the unread ones, at most once an
+    /// hour.
     pub fn recover(&mut self, now: i64) {
         let Some(failure) = &mut self.failure else { return };
         let unread = self.instances.iter().filter(|(_, mark)| {
@@ -34,7 +37,8 @@ impl Marks {
     }
 }
 
-/// Whether a run is a failed event-triggered check that is not followed by a check of the whole estate.
+/// Whether a run is a failed event-triggered check that is not followed by a check of the whole
+/// estate.
 fn is_final_failure(state: &Run) -> bool {
     state.kind() == RunKind::EventCheck
         && match state.status() {

@@ -8,7 +8,8 @@ const MAX_CALLS: usize = 6;
 const MAX_CHECKS: usize = 4;
 /// A read may miss a change that was made up to this many seconds before it.
 const CONSISTENCY_DELAY: i64 = 5;
-/// EventBridge gives up on an event after a day. An older call was replayed, and the checks since then may be unknown.
+/// EventBridge gives up on an event after a day. An older call was replayed, and the checks since
+/// then may be unknown.
 const LONGEST_DELIVERY: i64 = 24 * 60 * 60;
 
 /// The recent calls on one instance, and the recent checks that read it. Both are sorted by time.
@@ -47,7 +48,8 @@ impl RecordedCall {
         [":Tag", ":Untag", "Tags", "Tagging"].iter().any(|word| self.name.contains(word))
     }
 
-    /// How many of these words are in the call's name. `PutBucketVersioning` has two of `aws_s3_bucket_versioning`.
+    /// How many of these words are in the call's name. `PutBucketVersioning` has two of
+    /// `aws_s3_bucket_versioning`.
     pub(crate) fn shared_words(&self, words: &BTreeSet<&str>) -> usize {
         let name = self.name.to_ascii_lowercase();
         words.iter().filter(|word| name.contains(**word)).count()
@@ -95,7 +97,8 @@ impl History {
         self.checks.iter().any(|check| check.began > time)
     }
 
-    /// Whether the call is so old that a drift check which has been dropped from this history may have seen its effect.
+    /// Whether the call is so old that a drift check which has been dropped from this history may
+    /// have seen its effect.
     fn predates_checks(&self, call: &RecordedCall) -> bool {
         self.checks.len() == MAX_CHECKS && self.checks[0].has_seen(call)
     }

@@ -1,4 +1,5 @@
-//! The ways in which AWS names an object, reduced to short digests that records and events can be compared by.
+//! The ways in which AWS names an object, reduced to short digests that records and events can be
+//! compared by.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -46,8 +47,8 @@ impl<'a> Scope<'a> {
         Digest::of(&[self.service, self.account, self.region, &name.to_ascii_lowercase()])
     }
 
-    /// The digest of two names that identify an object together, such as a cluster and its node group. Their order does not matter,
-    /// because a call's parameters have none.
+    /// The digest of two names that identify an object together, such as a cluster and its node
+    /// group. Their order does not matter, because a call's parameters have none.
     pub(super) fn pair_digest(self, first: &str, second: &str) -> Digest {
         let mut names = [first, second].map(str::to_ascii_lowercase);
         names.sort_unstable();
@@ -89,14 +90,16 @@ impl<'a> Arn<'a> {
         Digest::of(&["arn", service, account, region, self.resource])
     }
 
-    /// The parts of the path after the type, such as `c`, `workers` and `1` in `nodegroup/c/workers/1`.
+    /// The parts of the path after the type, such as `c`, `workers` and `1` in
+    /// `nodegroup/c/workers/1`.
     pub(super) fn segments(self) -> impl Iterator<Item = &'a str> {
         // The key of an S3 object must not be taken for the name of a bucket.
         let path = (self.scope.service != "s3").then_some(self.resource.trim_start_matches('/'));
         path.into_iter().flat_map(|path| path.split(['/', ':']).skip(1))
     }
 
-    /// The name in `NAME`, `TYPE/NAME` or `TYPE:NAME`. The last part of a longer path is unique only within its parent.
+    /// The name in `NAME`, `TYPE/NAME` or `TYPE:NAME`. The last part of a longer path is unique
+    /// only within its parent.
     pub(super) fn name(self) -> Option<&'a str> {
         match self.resource.split_once(['/', ':']) {
             None => Some(self.resource),
@@ -120,7 +123,8 @@ impl<'a> Identifier<'a> {
         if text.is_empty() || text.len() > LONGEST {
             return None;
         }
-        // A queue's URL has several possible hosts, and Route 53 accepts a zone with or without its path.
+        // A queue's URL has several possible hosts, and Route 53 accepts a zone with or without its
+        // path.
         let is_path = ["https://", "http://", "/hostedzone/"].iter().any(|it| text.starts_with(it));
         Some(match Arn::parse(text) {
             Some(arn) => Identifier::Arn(arn),
@@ -130,7 +134,8 @@ impl<'a> Identifier<'a> {
         })
     }
 
-    /// The digest of this identifier. `scope` is used only for a plain name, because ARNs and generated IDs are unique without it.
+    /// The digest of this identifier. `scope` is used only for a plain name, because ARNs and
+    /// generated IDs are unique without it.
     pub(super) fn digest(self, scope: Scope<'_>) -> Digest {
         match self {
             Identifier::Arn(arn) => arn.digest(),

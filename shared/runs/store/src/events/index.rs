@@ -1,5 +1,5 @@
-//! An estate's index from digests of AWS identifiers to addresses. `api` cannot read resource records, so the steps that can read
-//! them publish this index.
+//! An estate's index from digests of AWS identifiers to addresses. `api` cannot read resource
+//! records, so the steps that can read them publish this index.
 
 use super::identifier::{Digest, Identifier};
 use super::resource_identifiers::ResourceIdentifiers;
@@ -32,8 +32,8 @@ pub struct ResourceIndex {
     addresses: Vec<String>,
     /// Positions in `addresses`.
     digests: BTreeMap<Digest, Vec<usize>>,
-    /// For each instance that belongs to a parent object, such as a role's inline policy, the digest of its own name. Keyed by
-    /// address.
+    /// For each instance that belongs to a parent object, such as a role's inline policy, the
+    /// digest of its own name. Keyed by address.
     pub part_names: BTreeMap<String, Digest>,
 }
 
@@ -42,7 +42,8 @@ impl Document for ResourceIndex {
 }
 
 impl ResourceIndex {
-    /// Indexes a state that was read at the time `now`. Sensitive values, and those that `redactor` hides, are left out.
+    /// Indexes a state that was read at the time `now`. Sensitive values, and those that `redactor`
+    /// hides, are left out.
     pub fn of(state: &State, redactor: &Redactor, now: i64) -> ResourceIndex {
         let mut resources = Vec::new();
         let mut accounts: BTreeMap<_, BTreeSet<String>> = BTreeMap::new();
@@ -64,8 +65,8 @@ impl ResourceIndex {
         let mut digests = BTreeMap::<_, Vec<_>>::new();
         let mut part_names = BTreeMap::new();
         for (address, provider, identifiers) in resources {
-            // A resource without an ARN is assumed to be in the same account as its provider's other resources, if
-            // those are all in one.
+            // A resource without an ARN is assumed to be in the same account as its provider's
+            // other resources, if those are all in one.
             let account = accounts.get(provider).filter(|all| all.len() == 1);
             let account = account.and_then(BTreeSet::first).map_or("", String::as_str);
             for digest in identifiers.digests(account) {

@@ -1,4 +1,5 @@
-//! The instances of one estate that CloudTrail events have named, each with its recent AWS API calls.
+//! The instances of one estate that CloudTrail events have named, each with its recent AWS API
+//! calls.
 
 use super::call::{Call, Reference};
 use super::history::History;
@@ -31,7 +32,8 @@ pub struct Marks {
     pub instances: BTreeMap<String, Mark>,
     /// The arrival time of the newest event whose instance has been dropped from `instances`.
     pub(super) dropped: Option<i64>,
-    /// The recent drift checks of the whole estate. An instance that an event names for the first time starts with this history.
+    /// The recent drift checks of the whole estate. An instance that an event names for the first
+    /// time starts with this history.
     pub(super) whole_checks: History,
     /// The digests of recent events, oldest first, to recognise repeated deliveries.
     events: Vec<Digest>,
@@ -106,8 +108,8 @@ impl Marks {
     }
 }
 
-/// A period in which event-triggered checks fail. It lasts until the instances of all failed checks have been read.
-/// Times are in seconds since the epoch.
+/// A period in which event-triggered checks fail. It lasts until the instances of all failed checks
+/// have been read. Times are in seconds since the epoch.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Failure {
     /// The check whose failure is announced.

@@ -1,10 +1,11 @@
 //! Turns CloudTrail events into targeted drift checks, and says which call caused a finding.
 //!
-//! Steps that can read records publish an `index` of each estate's identifiers, and `report` merges the indexes into one
-//! `directory`. The `intake` looks up each `call` there and adds it to the estate's `marks`. These list the instances that events
-//! have named. The first event opens a `window`, a short wait after which one check reads all instances named meanwhile. When the
-//! check ends, `attribution` matches its findings to the recorded calls. If it fails, the `failure` is remembered until those
-//! instances have been read.
+//! Steps that can read records publish an `index` of each estate's identifiers, and `report` merges
+//! the indexes into one `directory`. The `intake` looks up each `call` there and adds it to the
+//! estate's `marks`. These list the instances that events have named. The first event opens a
+//! `window`, a short wait after which one check reads all instances named meanwhile. When the check
+//! ends, `attribution` matches its findings to the recorded calls. If it fails, the `failure` is
+//! remembered until those instances have been read.
 //!
 //! All of these records can be deleted or lost. Scheduled checks find what events miss.
 

@@ -1,4 +1,5 @@
-//! Recognises the calls of the deployment's own applies. Anyone can choose a session's name, so its role decides.
+//! Recognises the calls of the deployment's own applies. Anyone can choose a session's name, so its
+//! role decides.
 
 use run_model::deployment::Deployment;
 use run_model::protection::ROLES_VARIABLE;
@@ -33,7 +34,8 @@ impl Session {
         protected.chain(apply).any(|arn| self.has_role(arn))
     }
 
-    /// Whether a run opened it for an estate. People may use the same role under another session name.
+    /// Whether a run opened it for an estate. People may use the same role under another session
+    /// name.
     pub fn is_of_estate(&self, deployment: &Deployment) -> bool {
         let mut roles = deployment.estates.values().filter_map(|it| it.apply.role.as_deref());
         self.is_named_like_a_run && roles.any(|arn| self.has_role(arn))

@@ -1,4 +1,5 @@
-//! Decides when an estate's next event-triggered drift check may start, and which instances it reads.
+//! Decides when an estate's next event-triggered drift check may start, and which instances it
+//! reads.
 
 use engine_model::environment::identifiers::RunId;
 use serde::{Deserialize, Serialize};
@@ -9,15 +10,15 @@ use std::collections::BTreeSet;
 const COLLECTING: i64 = 10;
 /// The least time from the start of one check to the start of the next.
 const GAP: i64 = 20;
-/// A check that covers at least this many events counts as a burst. During a burst, the delay between checks doubles up to
-/// `LONGEST_GAP`.
+/// A check that covers at least this many events counts as a burst. During a burst, the delay
+/// between checks doubles up to `LONGEST_GAP`.
 const BURST: usize = 10;
 const LONGEST_GAP: i64 = 300;
 /// The most instances that an estate's checks read in a minute, on average.
 const READS_PER_MINUTE: usize = 300;
 
-/// The longest that collected events wait for a running check or apply. The limit is needed because that run's execution may have
-/// died.
+/// The longest that collected events wait for a running check or apply. The limit is needed because
+/// that run's execution may have died.
 pub const LONGEST_WAIT: i64 = 60 * 60;
 
 /// The instances to check.
@@ -72,7 +73,8 @@ impl Pacing {
         after_check.max(window.opened + COLLECTING)
     }
 
-    /// The minimum delay between the check that is about to start for `events` events and the next check, in seconds.
+    /// The minimum delay between the check that is about to start for `events` events and the next
+    /// check, in seconds.
     pub fn next_gap(&self, window: &Window, events: usize) -> i64 {
         let previous = self.check.as_ref().filter(|it| window.opened < it.started + it.gap);
         if events < BURST {

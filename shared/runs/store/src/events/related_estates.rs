@@ -1,5 +1,5 @@
-//! Finds the estates that may manage a child of a remote object, such as a security group's rule, so that a drift check need not
-//! read all estates.
+//! Finds the estates that may manage a child of a remote object, such as a security group's rule,
+//! so that a drift check need not read all estates.
 
 use super::directory::Directory;
 use super::identifier::{Arn, Digest, Identifier, Scope};
@@ -7,8 +7,8 @@ use crate::states::{RunStateError, RunStates};
 use handlers::drift::Question;
 use run_model::reference::EstateReference;
 
-/// The estates whose index contains one of the drifted objects in `questions`, or an identifier that appears in the drift. This
-/// takes one request.
+/// The estates whose index contains one of the drifted objects in `questions`, or an identifier
+/// that appears in the drift. This takes one request.
 pub async fn estates_related_to(
     states: &RunStates,
     questions: &[&Question],

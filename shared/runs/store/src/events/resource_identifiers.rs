@@ -1,4 +1,5 @@
-//! Finds the identifiers by which an event can refer to a resource: its own, and those of its parent object.
+//! Finds the identifiers by which an event can refer to a resource: its own, and those of its
+//! parent object.
 
 use super::identifier::{Arn, Digest, Identifier, Scope};
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,8 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 const OWN: [&str; 4] = ["arn", "id", "name", "identifier"];
 /// The attributes of a provider's identity that say where a resource is, and not which one it is.
 const LOCATION: [&str; 2] = ["account_id", "region"];
-/// The attributes by which a resource without an ARN names its parent. Only the first one that is set counts, because any other
-/// is a mere reference, such as the policy in a role's attachment or the instance in a route.
+/// The attributes by which a resource without an ARN names its parent. Only the first one that is
+/// set counts, because any other is a mere reference, such as the policy in a role's attachment or
+/// the instance in a route.
 const PARENTS: [&str; 30] = [
     "security_group_id",
     "route_table_id",
@@ -41,8 +43,8 @@ const PARENTS: [&str; 30] = [
     "instance_id",
     "domain_name",
 ];
-/// Types that are changed through their parent although they have an `arn`. The `arn` of an event target is not even
-/// its own.
+/// Types that are changed through their parent although they have an `arn`. The `arn` of an event
+/// target is not even its own.
 const CHILDREN_WITH_ARN: [&str; 3] = [
     "aws_vpc_security_group_ingress_rule",
     "aws_vpc_security_group_egress_rule",
@@ -72,8 +74,9 @@ pub(super) struct ResourceIdentifiers<'a> {
 }
 
 impl<'a> ResourceIdentifiers<'a> {
-    /// `attributes` are the resource's string attributes that are not sensitive. `identity` has only the names of its identity
-    /// attributes, because identity values do not say whether they are sensitive.
+    /// `attributes` are the resource's string attributes that are not sensitive. `identity` has
+    /// only the names of its identity attributes, because identity values do not say whether they
+    /// are sensitive.
     pub(super) fn new(
         ty: &'a str,
         attributes: BTreeMap<String, String>,
@@ -88,16 +91,16 @@ impl<'a> ResourceIdentifiers<'a> {
         Some(self.arn()?.scope.account).filter(|account| !account.is_empty())
     }
 
-    /// The digests of all identifiers by which an event can name the resource. `account` is its provider's account, or empty if
-    /// unknown.
+    /// The digests of all identifiers by which an event can name the resource. `account` is its
+    /// provider's account, or empty if unknown.
     pub(super) fn digests(&self, account: &str) -> BTreeSet<Digest> {
         let scope = self.arn().map_or_else(|| self.scope_without_arn(account), |arn| arn.scope);
         let mut digests = self.usual_digests(account);
         for names in [self.names_in_identity(), self.names_in_arn()] {
             match names.as_slice() {
                 [name] => digests.extend(Identifier::parse(name).map(|it| it.digest(scope))),
-                // Use the name together with its parent's, because it is not unique alone: every API may have a stage
-                // called prod.
+                // Use the name together with its parent's, because it is not unique alone: every
+                // API may have a stage called prod.
                 [.., parent, name] => digests.extend([scope.pair_digest(parent, name)]),
                 [] => {}
             }
@@ -105,15 +108,16 @@ impl<'a> ResourceIdentifiers<'a> {
         digests
     }
 
-    /// The values of the provider's resource identity. One with more than two values has no order, so no pair of them
-    /// is known to identify the resource.
+    /// The values of the provider's resource identity. One with more than two values has no order,
+    /// so no pair of them is known to identify the resource.
     fn names_in_identity(&self) -> Vec<&str> {
         let values = self.identity.iter().map(|name| self.attributes.get(name).map(String::as_str));
         let values: Option<Vec<_>> = values.collect();
         values.filter(|values| values.len() <= 2).unwrap_or_default()
     }
 
-    /// The parts of the resource's ARN that are also its attributes, outermost first. Most types have no identity schema.
+    /// The parts of the resource's ARN that are also its attributes, outermost first. Most types
+    /// have no identity schema.
     fn names_in_arn(&self) -> Vec<&str> {
         let segments = self.arn().into_iter().flat_map(Arn::segments);
         segments.filter(|segment| self.attributes.values().any(|value| value == segment)).collect()
@@ -129,7 +133,8 @@ impl<'a> ResourceIdentifiers<'a> {
         let Some(parent) = PARENTS.into_iter().find_map(|name| self.identifier(name)) else {
             return own.map(|identifier| identifier.digest(scope)).collect();
         };
-        // A child resource's name is unique only within its parent, so use only its generated IDs and its parent's identifier.
+        // A child resource's name is unique only within its parent, so use only its generated IDs
+        // and its parent's identifier.
         let ids = own.filter(|identifier| matches!(identifier, Identifier::Id(_)));
         let mut digests: BTreeSet<_> = ids.chain([parent]).map(|it| it.digest(scope)).collect();
         if let Identifier::Arn(arn) = parent {
@@ -138,7 +143,8 @@ impl<'a> ResourceIdentifiers<'a> {
         digests
     }
 
-    /// The digest of the name that distinguishes a child resource, such as an inline policy, from the other children of its parent.
+    /// The digest of the name that distinguishes a child resource, such as an inline policy, from
+    /// the other children of its parent.
     pub(super) fn part_name(&self, account: &str) -> Option<Digest> {
         let is_part =
             self.arn().is_none() && PARENTS.iter().any(|it| self.identifier(it).is_some());

@@ -1,4 +1,5 @@
-//! The instances that a plan with `-refresh=changed` has to read because CloudTrail events have named them.
+//! The instances that a plan with `-refresh=changed` has to read because CloudTrail events have
+//! named them.
 
 use super::marks::Marks;
 use crate::document;
@@ -10,17 +11,18 @@ use handlers::refresh::SuspectedDrift;
 use records::{RecordStore, RefusalCause, StoreError};
 use run_model::reference::EstateReference;
 
-/// The instances that a run has to refresh because CloudTrail events have named them. If that list cannot be read, all instances are
-/// refreshed.
+/// The instances that a run has to refresh because CloudTrail events have named them. If that list
+/// cannot be read, all instances are refreshed.
 pub async fn suspected_drift(states: &RunStates, estate: &EstateReference) -> SuspectedDrift {
     marked(states.store(), estate).await.unwrap_or_else(|_| everything(states.clock().seconds()))
 }
 
-/// The instances that a plan has to refresh, if it starts at `now` outside a deployment, in a store that a deployment
-/// may use too. It creates nothing.
+/// The instances that a plan has to refresh, if it starts at `now` outside a deployment, in a store
+/// that a deployment may use too. It creates nothing.
 ///
-/// No instance is suspected if access to the list of instances named by events is denied. A role that may read only records and
-/// artifacts gets that error even if the bucket has no deployment. After any other error, every instance is suspected.
+/// No instance is suspected if access to the list of instances named by events is denied. A role
+/// that may read only records and artifacts gets that error even if the bucket has no deployment.
+/// After any other error, every instance is suspected.
 pub async fn suspected_drift_in(
     stores: &DeploymentStores<'_>,
     estate: &EstateReference,

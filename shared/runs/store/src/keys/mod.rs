@@ -1,7 +1,7 @@
 //! Every key in a deployment's bucket, with who may read and write it and when it expires.
 //!
-//! `table.rs` lists them. The service builds its keys with the functions that the table defines, and `run_stack` generates the
-//! permissions and lifecycle rules of `template.yaml` from [`TABLE`].
+//! `table.rs` lists them. The service builds its keys with the functions that the table defines,
+//! and `run_stack` generates the permissions and lifecycle rules of `template.yaml` from [`TABLE`].
 
 use engine_model::environment::identifiers::RunId;
 use engine_model::record_format::key::encode;
@@ -53,7 +53,8 @@ pub struct Row {
     /// Each kind of access, with the roles that have it.
     pub access: &'static [(&'static str, &'static [&'static str])],
     pub expiry: Option<Expiry>,
-    /// The keys and prefixes that the service builds. They are relative to their store, which is the pattern's first segment.
+    /// The keys and prefixes that the service builds. They are relative to their store, which is
+    /// the pattern's first segment.
     pub formats: &'static [&'static str],
 }
 

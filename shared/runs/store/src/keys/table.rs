@@ -1,7 +1,8 @@
 //! The table of keys. After a change, regenerate `template.yaml` as CONTRIBUTING.md describes.
 //!
-//! A row is an IAM pattern, the roles that have access to it, its expiry, and the keys below it. Rows add up: `api` reads a run's
-//! state because it reads `runs/*`. A role is the name of a function, or `machine` for the state machine.
+//! A row is an IAM pattern, the roles that have access to it, its expiry, and the keys below it.
+//! Rows add up: `api` reads a run's state because it reads `runs/*`. A role is the name of a
+//! function, or `machine` for the state machine.
 //!
 //! | Access | Meaning |
 //! |---|---|
@@ -16,8 +17,9 @@
 //! which of the two may use it: see [`run_model::protection::KEYS_DENIED_TO_STANDARD`]. In a key
 //! that workers use, no folder or `.json` name other than the estate's may contain `.`, `_` or `-`.
 //!
-//! The parts of a key are encoded, except those of type `&dyn Display`. No encoded name starts with `~`, so such a folder is never
-//! an estate's. A key that ends in an estate's name has a suffix, or an estate named `state` would match `runs/*/state`.
+//! The parts of a key are encoded, except those of type `&dyn Display`. No encoded name starts with
+//! `~`, so such a folder is never an estate's. A key that ends in an estate's name has a suffix, or
+//! an estate named `state` would match `runs/*/state`.
 
 use super::{Row, Segment, rule};
 use engine_model::environment::identifiers::RunId;
@@ -83,7 +85,8 @@ table! {
     "artifacts/~rendered/*" read [api report] write [report] {
         fn rendered_plans() -> String = "~rendered";
     }
-    // With * instead of {digest}, these two would match the plans of an estate that is named bundles or notes.
+    // With * instead of {digest}, these two would match the plans of an estate that is named
+    // bundles or notes.
     "artifacts/bundles/{digest}" read [fetch preview plan validate apply] write [fetch] {
         fn source_archives() -> String = "bundles";
     }
@@ -92,7 +95,8 @@ table! {
         fn notes() -> String = "notes";
     }
     "artifacts/*/plans/*" read [plan validate apply report] write [plan] {
-        /// The plan's masks and written files have this key with the suffixes `.masks` and `.files`.
+        /// The plan's masks and written files have this key with the suffixes `.masks` and
+        /// `.files`.
         fn saved_plan(estate: &Estate, id: &str) -> Key = "{estate}/plans/{id}";
         fn plan_usage(estate: &Estate, run: &RunId) -> Key = "{estate}/plans/usage/{run}";
         fn early_plan_results(estate: &Estate) -> String = "{estate}/plans/early";
@@ -137,7 +141,8 @@ table! {
         fn ref_lookup(id: &str) -> Key = "~commits/refs/{id}.json";
         fn links(id: &str) -> Key = "~commits/links/{id}.json";
     }
-    // These vouch for objects below providers/, so they are out of reach of anyone who may upload packages.
+    // These vouch for objects below providers/, so they are out of reach of anyone who may upload
+    // packages.
     "runs/~parts/*" read [fetch preview plan validate apply] write [fetch] open_to [protected] {
         fn part_list(digest: &str) -> Key = "~parts/{digest}.json";
     }
@@ -156,7 +161,8 @@ table! {
         fn journal(estate: &Estate, month: &dyn Display) -> Key = "~journal/{estate}/{month}.json";
     }
 
-    // No function that runs providers may write below ~ledger, because approvals depend on these records.
+    // No function that runs providers may write below ~ledger, because approvals depend on these
+    // records.
     "runs/~ledger/estates/*" read [fetch] write [api fetch report] {
         fn ledgers() -> String = "~ledger/estates/";
         fn ledger(estate: &Estate) -> Key = "~ledger/estates/{estate}.json";
@@ -195,7 +201,8 @@ table! {
         fn waiting_runs(upstream: &RunId) -> String = "~order/waiting/{upstream}/";
         fn waiting_run(upstream: &RunId, run: &RunId) -> Key = "~order/waiting/{upstream}/{run}.json";
     }
-    // Earlier releases recorded here that an estate was destroyed, and `fetch` may be the first to upgrade its ledger.
+    // Earlier releases recorded here that an estate was destroyed, and `fetch` may be the first to
+    // upgrade its ledger.
     "runs/~order/estates/*" read [fetch] {
         fn estate_order(estate: &Estate) -> Key = "~order/estates/{estate}.json";
     }
@@ -227,7 +234,8 @@ table! {
         fn announced_runs(id: &RunId) -> Key = "~outbox/announced/{id}.json";
         fn all_announced_runs() -> String = "~outbox/announced/";
     }
-    // What statuses, comments and chat messages should show. A subject is the digest of a commit, a pull request or a channel.
+    // What statuses, comments and chat messages should show. A subject is the digest of a commit, a
+    // pull request or a channel.
     "runs/~hosts/*" write [report] {
         fn deployment_id() -> Key = "~hosts/deployment.json";
         /// A copy of what the host has said about a merged pull request.

@@ -17,8 +17,8 @@ pub struct Edit<'e> {
 }
 
 impl RunStates {
-    /// The estates that an edit may affect. At most `most_reads` records of each kind are read whose
-    /// cached copies are outdated. An estate whose records are not read counts as affected.
+    /// The estates that an edit may affect. At most `most_reads` records of each kind are read
+    /// whose cached copies are outdated. An estate whose records are not read counts as affected.
     pub async fn affected_estates(
         &self,
         deployment: &Deployment,

@@ -1,7 +1,8 @@
 //! The commit that has last changed an estate's files, for a run whose own commit is a later one.
 //!
-//! A merge queue lands several pull requests in one push, and all runs of that push have its last commit. Comments, comment
-//! commands and reviews belong to the pull request that has changed the estate.
+//! A merge queue lands several pull requests in one push, and all runs of that push have its last
+//! commit. Comments, comment commands and reviews belong to the pull request that has changed the
+//! estate.
 
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
@@ -14,7 +15,8 @@ fn key_of(estate: &str, commit: &Commit) -> Result<Key, StoreError> {
 }
 
 impl RunStates {
-    /// Records that the estate's files are the same in `commit` as in its ancestor `edit`, which has changed them.
+    /// Records that the estate's files are the same in `commit` as in its ancestor `edit`, which
+    /// has changed them.
     pub async fn record_last_edit(
         &self,
         estate: &str,
@@ -28,7 +30,8 @@ impl RunStates {
         self.change_document(&key_of(estate, commit)?, record).await.map(drop)
     }
 
-    /// The ancestor of `commit` that last changed the estate's files, if one is recorded. Otherwise `commit` itself.
+    /// The ancestor of `commit` that last changed the estate's files, if one is recorded. Otherwise
+    /// `commit` itself.
     pub async fn last_edit(&self, estate: &str, commit: &Commit) -> Result<Commit, RunStateError> {
         if commit.pull_request.is_some() {
             return Ok(commit.clone());

@@ -1,6 +1,7 @@
 //! Stores each estate's [`Ledger`], and the related records of branches and pull requests.
 //!
-//! Only `api`, `fetch` and `report` can write them. They run no providers, so approvals may depend on these records.
+//! Only `api`, `fetch` and `report` can write them. They run no providers, so approvals may depend
+//! on these records.
 
 pub mod affected;
 pub mod branch;
@@ -66,8 +67,8 @@ impl RunStates {
         Ok(self.read_ledger(estate).await?.map(|(stored, _)| stored.ledger))
     }
 
-    /// The [abridged](Ledger::abridged) ledgers of many estates, with a few requests. An estate that
-    /// has none gets an empty one.
+    /// The [abridged](Ledger::abridged) ledgers of many estates, with a few requests. An estate
+    /// that has none gets an empty one.
     pub async fn ledgers(
         &self,
         estates: &[EstateReference],
@@ -89,7 +90,8 @@ impl RunStates {
         Ok(Some(found.into_iter().map(|(estate, stored)| (estate, stored.ledger)).collect()))
     }
 
-    /// Like [`Self::ledgers`], for all that are stored. Rewrites the old ones, so that none expires.
+    /// Like [`Self::ledgers`], for all that are stored. Rewrites the old ones, so that none
+    /// expires.
     pub async fn renew_ledgers(&self) -> Result<BTreeMap<EstateReference, Ledger>, RunStateError> {
         let all = self.some_ledgers(&self.estates_with_ledgers().await?, usize::MAX).await?;
         let now = self.clock().seconds();
@@ -120,7 +122,8 @@ impl RunStates {
         cache::read_some(self, source, estates, read).await
     }
 
-    /// The estates that have a ledger, including those that the deployment no longer has. Costs one listing.
+    /// The estates that have a ledger, including those that the deployment no longer has. Costs one
+    /// listing.
     pub async fn estates_with_ledgers(&self) -> Result<Vec<EstateReference>, RunStateError> {
         let prefix = keys::ledgers();
         let estate = |key: &str| match decode(key.strip_prefix(&prefix)?.strip_suffix(".json")?)? {
@@ -131,7 +134,8 @@ impl RunStates {
         Ok(entries.iter().filter_map(|entry| estate(entry.key.as_str())).collect())
     }
 
-    /// The ledger of a run's estate. If there is none yet, it is derived from the runs of an earlier release.
+    /// The ledger of a run's estate. If there is none yet, it is derived from the runs of an
+    /// earlier release.
     pub async fn ledger(&self, run: &Run) -> Result<Ledger, RunStateError> {
         match self.stored_ledger(&run.estate).await? {
             Some(ledger) => Ok(ledger),
@@ -139,7 +143,8 @@ impl RunStates {
         }
     }
 
-    /// Changes the ledger of a run's estate, and returns it with the result of `change`, which may be called several times.
+    /// Changes the ledger of a run's estate, and returns it with the result of `change`, which may
+    /// be called several times.
     pub async fn change_ledger<T>(
         &self,
         run: &Run,
@@ -244,7 +249,8 @@ impl RunStates {
         Ok(states)
     }
 
-    /// Stops the obsolete runs of a ledger, except those that are already approved. Returns the effects that wake those that wait.
+    /// Stops the obsolete runs of a ledger, except those that are already approved. Returns the
+    /// effects that wake those that wait.
     pub async fn supersede_obsolete(
         &self,
         estate: &EstateReference,

@@ -19,7 +19,8 @@ const MAX_PROPOSED: usize = 100;
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Previews {
     previews: Option<Previewed>,
-    /// The last pull request that has begun a preview although it is not known to affect the estate.
+    /// The last pull request that has begun a preview although it is not known to affect the
+    /// estate.
     proposal: Option<Proposal>,
 }
 
@@ -77,7 +78,8 @@ impl RunStates {
     ) -> Result<(), RunStateError> {
         match self.stored_ledger(estate).await? {
             Some(ledger) if ledger.has_had_run() => return Ok(()),
-            // The ledger of an earlier release keeps its paths under this key until it is rewritten.
+            // The ledger of an earlier release keeps its paths under this key until it is
+            // rewritten.
             Some(_) => drop(self.change_ledger_of(estate, None, |_| ()).await?),
             None => {}
         }

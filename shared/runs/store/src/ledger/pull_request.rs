@@ -1,4 +1,5 @@
-//! The commits that webhooks have named for each pull request. Pull requests from forks have no record.
+//! The commits that webhooks have named for each pull request. Pull requests from forks have no
+//! record.
 
 use crate::document::Document;
 use crate::keys;
@@ -17,8 +18,8 @@ fn id_of(repository: &str, number: u64) -> RunId {
 }
 
 impl RunStates {
-    /// Records a commit and the one that it has replaced, if they belong to a pull request. Returns how often the same push has
-    /// happened before.
+    /// Records a commit and the one that it has replaced, if they belong to a pull request. Returns
+    /// how often the same push has happened before.
     pub async fn record_pull_request(
         &self,
         commit: &Commit,

@@ -1,4 +1,5 @@
-//! Ends the runs of estates that were removed from the deployment. No one could approve or cancel them.
+//! Ends the runs of estates that were removed from the deployment. No one could approve or cancel
+//! them.
 
 use crate::states::{RunStateError, RunStates};
 use engine_model::environment::identifiers::Principal;
@@ -11,8 +12,8 @@ use run_model::trial::is_trial;
 const CANCELLED_BY: &str = "the removal of its estate";
 
 impl RunStates {
-    /// Cancels the runs of those of `estates` that the deployment no longer has, except an apply that has begun. Returns the effects that
-    /// wake those that wait.
+    /// Cancels the runs of those of `estates` that the deployment no longer has, except an apply
+    /// that has begun. Returns the effects that wake those that wait.
     pub async fn cancel_runs_of_removed(
         &self,
         deployment: &Deployment,

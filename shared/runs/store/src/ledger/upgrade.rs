@@ -1,4 +1,5 @@
-//! Derives from old runs what earlier releases did not store in a ledger. No other decision searches old runs.
+//! Derives from old runs what earlier releases did not store in a ledger. No other decision
+//! searches old runs.
 
 use super::ending;
 use crate::states::{RunStateError, RunStates};
@@ -14,7 +15,8 @@ use run_model::run_facts::{RunFacts, Scope};
 use run_model::source::Commit;
 use run_model::status::Status;
 
-/// The most runs of an estate that are read. If none of them has applied a commit, the applied commit is unknown.
+/// The most runs of an estate that are read. If none of them has applied a commit, the applied
+/// commit is unknown.
 const SEARCHED: usize = 300;
 
 /// Whether a run of the whole estate has applied its plan, or failed with one.
@@ -32,7 +34,8 @@ fn time_of_plan(run: &StoredRun) -> i64 {
 }
 
 impl RunStates {
-    /// Builds an estate's ledger by replaying its runs since its last applied push. This starts no run.
+    /// Builds an estate's ledger by replaying its runs since its last applied push. This starts no
+    /// run.
     pub(super) async fn ledger_from_runs(
         &self,
         estate: &EstateReference,
@@ -112,8 +115,8 @@ impl RunStates {
         };
         let is_last = |state: &StoredRun| commit_of(state.unverified_request()).is_some();
         match self.newest_runs_until(estate, SEARCHED / 3, is_last).await?.pop() {
-            // Verify the state against the run's `Origin`: functions that run providers can forge a state, but cannot write an
-            // `Origin`.
+            // Verify the state against the run's `Origin`: functions that run providers can forge a
+            // state, but cannot write an `Origin`.
             Some(last) => Ok(commit_of(&self.verify(last).await?.request)),
             None => Ok(None),
         }

@@ -3,7 +3,8 @@
 use engine_model::environment::clock::Clock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// A limit on store requests and time. Reads that have started are finished, so the limit can be exceeded slightly.
+/// A limit on store requests and time. Reads that have started are finished, so the limit can be
+/// exceeded slightly.
 pub struct ReadBudget<'a> {
     clock: &'a dyn Clock,
     deadline: i64,
@@ -12,7 +13,8 @@ pub struct ReadBudget<'a> {
 }
 
 impl<'a> ReadBudget<'a> {
-    /// For an API request, which has 29 seconds. It is enough to read the summaries of 1 000 estates.
+    /// For an API request, which has 29 seconds. It is enough to read the summaries of 1 000
+    /// estates.
     pub fn for_request(clock: &'a dyn Clock) -> ReadBudget<'a> {
         ReadBudget::new(clock, 1_200, 12)
     }
@@ -22,7 +24,8 @@ impl<'a> ReadBudget<'a> {
         ReadBudget::new(clock, 10_000, 20)
     }
 
-    /// The budget for finding interrupted runs. The API request has already created runs for many estates, and has little time left.
+    /// The budget for finding interrupted runs. The API request has already created runs for many
+    /// estates, and has little time left.
     pub(super) fn for_recovery(clock: &'a dyn Clock) -> ReadBudget<'a> {
         ReadBudget::new(clock, 200, 2)
     }

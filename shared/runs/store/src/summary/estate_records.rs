@@ -1,7 +1,8 @@
 //! Keeps the summary record of each estate in step with its run states.
 //!
-//! A summary is written after the state, and failing to write it never fails a run. A lost write is made up for by the repeated
-//! step, by the run's next status, by the end of a drift scan, or by a reader that checks unfinished runs.
+//! A summary is written after the state, and failing to write it never fails a run. A lost write is
+//! made up for by the repeated step, by the run's next status, by the end of a drift scan, or by a
+//! reader that checks unfinished runs.
 
 use super::{EstateSummary, stored};
 use crate::keys;
@@ -15,7 +16,8 @@ use serde::{Deserialize, Serialize};
 
 /// The number of runs from which a missing summary is rebuilt.
 const REBUILT_FROM: usize = 60;
-/// The most compare-and-swap attempts. Few are needed, because only the runs of one estate write its summary.
+/// The most compare-and-swap attempts. Few are needed, because only the runs of one estate write
+/// its summary.
 const ATTEMPTS: usize = 8;
 
 /// A summary and the version of its record, which is absent for an estate without runs.
@@ -29,8 +31,8 @@ impl RunStates {
     /// Indexes a run whose first state was just written.
     pub(crate) async fn index_new_run(&self, state: &StoredRun) {
         let _ = self.index_run_id(state).await;
-        // Summarise only runs that a principal requested. A webhook may start a run for every estate, and most of those end at once;
-        // the rest are summarised after `fetch`.
+        // Summarise only runs that a principal requested. A webhook may start a run for every
+        // estate, and most of those end at once; the rest are summarised after `fetch`.
         if !state.unverified_request().kind().is_check()
             && matches!(state.unverified_request().author, Author::Principal(_))
         {
@@ -38,8 +40,8 @@ impl RunStates {
         }
     }
 
-    /// Updates the summary after a write to a run's state. Functions that run providers cannot write summaries, so this skips the
-    /// statuses that they set; readers find those in the states.
+    /// Updates the summary after a write to a run's state. Functions that run providers cannot
+    /// write summaries, so this skips the statuses that they set; readers find those in the states.
     pub(crate) async fn index_change(&self, before: Status, state: &StoredRun) {
         let is_listed = match state.status() {
             Status::Fetched | Status::Approved => state.status() != before,
@@ -66,7 +68,8 @@ impl RunStates {
         Ok(self.update_summary(estate, add).await?.0.summary)
     }
 
-    /// Applies `change` to an estate's summary, which is first rebuilt if it is missing. Also returns the number of requests.
+    /// Applies `change` to an estate's summary, which is first rebuilt if it is missing. Also
+    /// returns the number of requests.
     pub(super) async fn update_summary(
         &self,
         estate: &EstateReference,
@@ -96,8 +99,8 @@ impl RunStates {
         }
     }
 
-    /// Builds and stores the summary of an estate that has none yet. Also returns the number of store requests made. Nothing is written
-    /// if the estate has no runs.
+    /// Builds and stores the summary of an estate that has none yet. Also returns the number of
+    /// store requests made. Nothing is written if the estate has no runs.
     pub(super) async fn first_summary(
         &self,
         estate: &EstateReference,
@@ -109,8 +112,8 @@ impl RunStates {
             requests += 1;
             match stored::write(self.store(), &keys::summary(estate)?, &summary, &version).await {
                 Ok(written) => version = written,
-                // Another writer created the record first. The absent version is returned, so the next reader finds its cached copy
-                // outdated and reads the record.
+                // Another writer created the record first. The absent version is returned, so the
+                // next reader finds its cached copy outdated and reads the record.
                 Err(StoreError::Conflict { .. }) => {}
                 Err(error) => return Err(error.into()),
             }

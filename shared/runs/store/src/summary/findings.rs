@@ -1,4 +1,5 @@
-//! The findings of all estates, for the report on all of them. One listing shows which records differ from a cache.
+//! The findings of all estates, for the report on all of them. One listing shows which records
+//! differ from a cache.
 
 use super::budget::ReadBudget;
 use super::stored;
@@ -20,7 +21,8 @@ const LEAST_ROOM: usize = 1 << 10;
 type Cache = BTreeMap<EstateReference, (Version, Vec<Finding>)>;
 
 impl RunStates {
-    /// The most urgent findings of each estate. An estate is missing if the budget ran out before its record was read.
+    /// The most urgent findings of each estate. An estate is missing if the budget ran out before
+    /// its record was read.
     pub async fn findings_of_all(
         &self,
         estates: &[EstateReference],

@@ -1,8 +1,9 @@
 //! Summaries of runs, so that a page about all estates does not have to read their runs.
 //!
-//! Each estate has one summary record, which follows its run states. Readers keep copies of all summaries in one cache record, and
-//! check the copies against one listing. Everything here is derived from run states, is rebuilt if it is missing, and is for display
-//! only: no permission or approval may depend on it.
+//! Each estate has one summary record, which follows its run states. Readers keep copies of all
+//! summaries in one cache record, and check the copies against one listing. Everything here is
+//! derived from run states, is rebuilt if it is missing, and is for display only: no permission or
+//! approval may depend on it.
 
 mod budget;
 mod estate_records;
@@ -153,8 +154,8 @@ impl RunSummary {
             && now.saturating_sub(self.updated) < expiry.seconds() + OVERDUE
     }
 
-    /// The sort key that selects an estate's last run: the greatest wins. A pull request's run never hides a run of the
-    /// branch, which may have failed.
+    /// The sort key that selects an estate's last run: the greatest wins. A pull request's run
+    /// never hides a run of the branch, which may have failed.
     fn recency(&self) -> (bool, i64, i64, &RunId) {
         let of_pull_request = self.mode == Mode::Plan && matches!(self.author, Author::Login(_));
         (!of_pull_request, self.requested, self.updated, &self.run)
@@ -173,8 +174,8 @@ pub struct EstateSummary {
     /// Runs that have not ended, other than drift checks. Waiting runs come first, then the newest.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unfinished: Vec<RunSummary>,
-    /// Drift checks that have ended, newest first. Their links are not filled in, and their object count is 1 if they
-    /// found drift.
+    /// Drift checks that have ended, newest first. Their links are not filled in, and their object
+    /// count is 1 if they found drift.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub checks: Vec<DriftLook>,
 }
@@ -209,8 +210,8 @@ impl EstateSummary {
     fn add_check(&mut self, state: &StoredRun) {
         let mut check = sweep::look(state, Vec::new(), None).0;
         if matches!(state.unverified_request().kind(), RunKind::EventCheck | RunKind::RepairCheck) {
-            // A targeted check says nothing about the whole estate, unless it has resolved the last findings of the
-            // previous check.
+            // A targeted check says nothing about the whole estate, unless it has resolved the last
+            // findings of the previous check.
             let had_drifted = |last: &DriftLook| last.outcome == DriftOutcome::Drifted;
             if check.outcome != DriftOutcome::Clean || !self.checks.first().is_some_and(had_drifted)
             {

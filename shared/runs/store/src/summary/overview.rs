@@ -1,7 +1,8 @@
 //! Reads the summaries of many estates with a few requests.
 //!
-//! One cache record holds a copy of every summary, with the version of its record. One listing shows which copies are outdated, and
-//! only those are read. Runs never write the cache, and a reader that loses the race to write it does not try again.
+//! One cache record holds a copy of every summary, with the version of its record. One listing
+//! shows which copies are outdated, and only those are read. Runs never write the cache, and a
+//! reader that loses the race to write it does not try again.
 
 use super::budget::ReadBudget;
 use super::estate_records::VersionedSummary;
@@ -25,8 +26,8 @@ type Cache = BTreeMap<EstateReference, VersionedSummary>;
 #[derive(Debug)]
 pub struct Overview {
     pub estates: BTreeMap<EstateReference, EstateSummary>,
-    /// The number of estates that are missing because the limit on store requests or time was reached. The next reader continues with
-    /// them.
+    /// The number of estates that are missing because the limit on store requests or time was
+    /// reached. The next reader continues with them.
     pub loading: usize,
 }
 
@@ -93,8 +94,8 @@ impl RunStates {
         Ok(overview.estates.remove(estate).unwrap_or_default())
     }
 
-    /// Checks a few unfinished runs against their states, and corrects their summaries. The sample is random, so that repeated
-    /// requests reach every run.
+    /// Checks a few unfinished runs against their states, and corrects their summaries. The sample
+    /// is random, so that repeated requests reach every run.
     pub async fn verify_unfinished(
         &self,
         overview: &mut Overview,
@@ -124,7 +125,8 @@ impl RunStates {
         Ok(())
     }
 
-    /// Compares the summaries in `runs` with the runs' stored states. If any is outdated, returns the estate's corrected summary.
+    /// Compares the summaries in `runs` with the runs' stored states. If any is outdated, returns
+    /// the estate's corrected summary.
     async fn corrected(
         &self,
         estate: &EstateReference,

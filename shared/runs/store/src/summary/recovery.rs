@@ -1,7 +1,9 @@
-//! Chooses the estates in which to look for interrupted requests, if there are too many to check all.
+//! Chooses the estates in which to look for interrupted requests, if there are too many to check
+//! all.
 //!
-//! Estate summaries do not show every interrupted request: they omit runs from webhooks and scans until these are fetched, and
-//! writes to them can be lost. Summaries therefore only set the priority, and every estate gets a turn.
+//! Estate summaries do not show every interrupted request: they omit runs from webhooks and scans
+//! until these are fetched, and writes to them can be lost. Summaries therefore only set the
+//! priority, and every estate gets a turn.
 
 use super::budget::ReadBudget;
 use super::{EstateSummary, stored};
@@ -18,8 +20,8 @@ const ESTATES_PER_REQUEST: usize = 100;
 type Turns = BTreeMap<EstateReference, u64>;
 
 impl RunStates {
-    /// Chooses at most 100 of `estates` to search for interrupted runs: up to 50 whose summaries suggest such a run, and then those that
-    /// were searched least recently.
+    /// Chooses at most 100 of `estates` to search for interrupted runs: up to 50 whose summaries
+    /// suggest such a run, and then those that were searched least recently.
     pub async fn estates_to_recover(
         &self,
         mut estates: Vec<EstateReference>,
@@ -37,15 +39,17 @@ impl RunStates {
         let mut chosen = Vec::new();
         let mut others = Vec::new();
         for estate in estates {
-            // Give priority to estates whose summary shows a run that may need recovery, but to at most half of the limit: an outdated
-            // summary could show such a run forever, and keep the other estates from being checked.
+            // Give priority to estates whose summary shows a run that may need recovery, but to at
+            // most half of the limit: an outdated summary could show such a run forever, and keep
+            // the other estates from being checked.
             let goes_first = chosen.len() < ESTATES_PER_REQUEST / 2
                 && summaries.get(&estate).is_some_and(may_need_recovery);
             if goes_first { &mut chosen } else { &mut others }.push(estate);
         }
         chosen.extend(others.into_iter().take(ESTATES_PER_REQUEST - chosen.len()));
 
-        // The turn is recorded first, so that an estate that always fails cannot hold up the others.
+        // The turn is recorded first, so that an estate that always fails cannot hold up the
+        // others.
         let turn = turns.values().max().map_or(0, |last| last.saturating_add(1));
         turns.extend(chosen.iter().map(|estate| (estate.clone(), turn)));
         let _ = stored::write(self.store(), &key, &turns, &version).await;

@@ -12,7 +12,8 @@ struct Body<T> {
     content: T,
 }
 
-/// A record's content and version. A record that cannot be decoded has no content, so that it is rebuilt.
+/// A record's content and version. A record that cannot be decoded has no content, so that it is
+/// rebuilt.
 pub async fn read<T: DeserializeOwned>(
     store: &dyn RecordStore,
     key: &Key,
@@ -29,7 +30,8 @@ pub async fn write<T: Serialize + Sync>(
     content: &T,
     expected: &Version,
 ) -> Result<Version, StoreError> {
-    // Summaries hold only strings, numbers and maps with string keys, which always have a JSON form.
+    // Summaries hold only strings, numbers and maps with string keys, which always have a JSON
+    // form.
     let body = serde_json::to_vec(&Body { format: FORMAT, content }).unwrap_or_default();
     store.put_if_version(key, body.into(), expected).await
 }

@@ -1,5 +1,5 @@
-//! The events in a commit's progress record ([`Tally`](super::Tally)). Each is an object whose key holds all its facts, so that one
-//! listing reads them all.
+//! The events in a commit's progress record ([`Tally`](super::Tally)). Each is an object whose key
+//! holds all its facts, so that one listing reads them all.
 
 use engine_model::environment::identifiers::RunId;
 use engine_model::record_format::key::{Decoded, decode, encode};
@@ -13,7 +13,8 @@ const DIGEST: usize = 12;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum EventKind {
-    /// The run counts towards the commit's progress: another run has started it, or it is about to plan early.
+    /// The run counts towards the commit's progress: another run has started it, or it is about to
+    /// plan early.
     Joined,
     /// The run waits for another run.
     Held,

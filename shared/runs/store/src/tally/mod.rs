@@ -1,8 +1,8 @@
-//! The tally of a commit is its progress record: which estates the commit affects, and how far their runs have come. Statuses,
-//! comments and chat messages for all estates are derived from it.
+//! The tally of a commit is its progress record: which estates the commit affects, and how far
+//! their runs have come. Statuses, comments and chat messages for all estates are derived from it.
 //!
-//! The estates are stored before any of their runs. After that, objects are only added, so runs that end at the same time do not
-//! contend, and the last one to add its event sees all the others.
+//! The estates are stored before any of their runs. After that, objects are only added, so runs
+//! that end at the same time do not contend, and the last one to add its event sees all the others.
 
 mod event;
 mod phase;
@@ -52,8 +52,8 @@ impl TallyId {
         }
     }
 
-    /// The progress records that a run counts towards: that of the rollout that caused it, and that of its own commit. A run with
-    /// plan options, or one started for drift, counts towards none.
+    /// The progress records that a run counts towards: that of the rollout that caused it, and that
+    /// of its own commit. A run with plan options, or one started for drift, counts towards none.
     pub fn all_of(request: &Origin) -> Vec<TallyId> {
         let is_whole = request.options.is_empty() && !request.kind().has_chosen_targets();
         match (request.mode, &request.source) {
@@ -80,7 +80,8 @@ impl TallyId {
 pub struct Members {
     pub commit: Commit,
     estates: BTreeMap<String, Option<Expected>>,
-    /// The estates that get no run because the commit does not affect them, each with the time when that was found.
+    /// The estates that get no run because the commit does not affect them, each with the time when
+    /// that was found.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     unaffected: BTreeMap<String, i64>,
 }
@@ -247,8 +248,8 @@ impl RunStates {
 
     async fn tally_of(&self, id: &TallyId, entries: &[Entry]) -> Result<Tally, RunStateError> {
         let prefix = keys::tally_entries(id.as_str());
-        // Read the list of estates after the events. Estates are written first, so this order never yields an event without its
-        // estate.
+        // Read the list of estates after the events. Estates are written first, so this order never
+        // yields an event without its estate.
         let members = self.tally_members(id).await?;
         let names = entries.iter().filter_map(|entry| entry.key.as_str().strip_prefix(&prefix));
         let events: Vec<Event> = names.clone().filter_map(Event::parse).collect();
@@ -289,8 +290,8 @@ impl RunStates {
         self.add_to_tally(id, &note.name(), Bytes::new()).await
     }
 
-    /// Adds a follow-up run to the progress records of its rollout and commit. This happens before the run that caused it is closed,
-    /// so the rollout never looks complete too early.
+    /// Adds a follow-up run to the progress records of its rollout and commit. This happens before
+    /// the run that caused it is closed, so the rollout never looks complete too early.
     pub(crate) async fn join_tallies(&self, state: &StoredRun) -> Result<(), RunStateError> {
         if state.unverified_request().cause.is_some() {
             for id in TallyId::all_of(state.unverified_request()) {

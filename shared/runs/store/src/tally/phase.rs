@@ -6,8 +6,8 @@ use engine_model::environment::identifiers::RunId;
 use engine_model::record_format::key::encode;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The progress of an estate's newest run. Of two runs that were requested in one second, the one with the later phase counts,
-/// so that a tie never looks like success.
+/// The progress of an estate's newest run. Of two runs that were requested in one second, the one
+/// with the later phase counts, so that a tie never looks like success.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Phase {
     Untouched,
@@ -31,7 +31,8 @@ impl Phase {
     }
 }
 
-/// How informative a run is about its estate's progress. The newest run with the greatest weight is the one shown.
+/// How informative a run is about its estate's progress. The newest run with the greatest weight is
+/// the one shown.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Weight {
     None,
@@ -57,8 +58,9 @@ pub(super) fn of_estates(
     for (run, events) in &runs {
         let Some(first) = events.first() else { continue };
         let phase = of_run(events, &ended, is_preview);
-        // Prefer the estate's other runs to one whose push did not affect the estate, and to one that was declined, cancelled or
-        // superseded (unless it is a follow-up run). Neither shows how far the estate has come.
+        // Prefer the estate's other runs to one whose push did not affect the estate, and to one
+        // that was declined, cancelled or superseded (unless it is a follow-up run). Neither shows
+        // how far the estate has come.
         let is_withdrawn =
             !first.is_follow_up && events.iter().any(|it| it.kind == EventKind::Stopped);
         let weight = match phase {
@@ -93,7 +95,8 @@ pub(super) fn of_estates(
     newest
 }
 
-/// The phase of one run, from its events. `ended` has the digests of the IDs of the commit's runs that have ended.
+/// The phase of one run, from its events. `ended` has the digests of the IDs of the commit's runs
+/// that have ended.
 fn of_run(events: &[&Event], ended: &BTreeSet<String>, is_preview: bool) -> Phase {
     let has = |kind| events.iter().any(|event| event.kind == kind);
     let is_closed = is_preview || has(EventKind::Closed);

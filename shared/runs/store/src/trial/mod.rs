@@ -1,4 +1,5 @@
-//! The objects of a [trial](run_model::trial): its grant, what its steps report, and the removal of everything that it has stored.
+//! The objects of a [trial](run_model::trial): its grant, what its steps report, and the removal of
+//! everything that it has stored.
 
 mod removal;
 
@@ -10,7 +11,8 @@ use records::{ArtifactStore, Key, PutMode, StoreError};
 use run_model::artifact::digest;
 use run_model::trial::{Grant, Place, Probe, TrialStep};
 
-/// The current permission to run `plumb doctor -trial`, from the store of settings. `None` if it is missing or cannot be decoded.
+/// The current permission to run `plumb doctor -trial`, from the store of settings. `None` if it is
+/// missing or cannot be decoded.
 pub async fn grant(settings: &dyn ArtifactStore) -> Result<Option<Grant>, StoreError> {
     let content = settings.get(&keys::trial_grant()?).await?;
     Ok(content.and_then(|content| serde_json::from_slice(&content).ok()))
@@ -27,7 +29,8 @@ pub async fn delete_grant(settings: &dyn ArtifactStore) -> Result<(), StoreError
     settings.delete(&keys::trial_grant()?).await
 }
 
-/// The key of a run's artifact that is found by name. It looks like a digest, so the functions' policies allow it as they are.
+/// The key of a run's artifact that is found by name. It looks like a digest, so the functions'
+/// policies allow it as they are.
 fn key(folder: &str, run: &RunId, name: &str) -> Result<Key, StoreError> {
     Key::new(format!("{folder}/{}", digest(format!("{run} {name}").as_bytes())))
 }
@@ -56,7 +59,8 @@ pub async fn put_probe(
     artifacts.put(&probe_key(run, probe.place)?, content.into(), PutMode::Overwrite).await
 }
 
-/// Reads the results of a trial step's checks. `None` if the step has stored none that this release can decode.
+/// Reads the results of a trial step's checks. `None` if the step has stored none that this release
+/// can decode.
 pub async fn probe(
     artifacts: &dyn ArtifactStore,
     run: &RunId,
@@ -67,7 +71,8 @@ pub async fn probe(
     Ok(probe.filter(|probe| probe.place == place))
 }
 
-/// Records that a run's execution will neither read nor write again. Its status becomes final earlier than that.
+/// Records that a run's execution will neither read nor write again. Its status becomes final
+/// earlier than that.
 pub async fn mark_finished(artifacts: &dyn ArtifactStore, run: &RunId) -> Result<(), StoreError> {
     artifacts
         .put(&key(&keys::notes(), run, "finished")?, run.to_string().into(), PutMode::Overwrite)

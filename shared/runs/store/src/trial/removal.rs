@@ -1,4 +1,5 @@
-//! Deletes everything that `plumb doctor -trial` has stored. The CLI does this, because no function may delete runs or artifacts.
+//! Deletes everything that `plumb doctor -trial` has stored. The CLI does this, because no function
+//! may delete runs or artifacts.
 
 use crate::keys;
 use crate::marked_artifacts::TRIAL_MARK;
@@ -31,8 +32,8 @@ impl TrialStores {
     /// Returns the number of deleted objects. Repeating it completes an interrupted removal.
     pub async fn remove(&self) -> Result<usize, StoreError> {
         let estate = estate();
-        // Run states go first, because no step works without one. Their request records (origins) go last, because a repeated
-        // removal finds the runs by them.
+        // Run states go first, because no step works without one. Their request records (origins)
+        // go last, because a repeated removal finds the runs by them.
         let folders = [keys::runs_of, keys::renderings_of, keys::catalog_of, keys::journals_of];
         let mut prefixes = Vec::from(folders.map(|folder| folder(&estate)));
         for document in [

@@ -128,7 +128,8 @@ async fn no_form_where_nobody_could_decide_or_nothing_is_shown() {
     assert!(!has_form(scene.answer(&kept).await));
     kept.query.insert("estate".into(), "platform".into());
     assert_eq!(scene.answer(&kept).await.content_type, "application/json", "and reads refusals");
-    // The page has no approval form if the rendered plan has expired, or if the run's stored output describes another plan.
+    // The page has no approval form if the rendered plan has expired, or if the run's stored output
+    // describes another plan.
     let scene = super::scene().await;
     let run = started(&scene).await;
     scene.wait(&run, "network").await;

@@ -1,9 +1,11 @@
-//! The OpenAPI description has exactly the API's routes, and the schemas of the types that it responds with.
+//! The OpenAPI description has exactly the API's routes, and the schemas of the types that it
+//! responds with.
 
 use run_api::intake::Receipt;
 use run_api::responses::*;
 use run_api::{ApiRequest, ApiResponse, ROUTES, Route};
 use schemars::generate::SchemaSettings;
+use schemars::transform::RecursiveTransform;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -59,7 +61,8 @@ fn bodies() -> Vec<Body> {
     ]
 }
 
-/// Checks that a JSON response is exactly a value of the type that the description names. Every test of the API calls this.
+/// Checks that a JSON response is exactly a value of the type that the description names. Every
+/// test of the API calls this.
 pub(crate) fn check_response(request: &ApiRequest, response: &ApiResponse) {
     if response.content_type != "application/json" {
         return;
@@ -85,9 +88,17 @@ pub(crate) fn check_response(request: &ApiRequest, response: &ApiResponse) {
     assert_eq!((body.round_trip)(&response.body).expect(&what), sent, "{what}");
 }
 
+/// Keeps a description the same wherever its doc comment breaks its lines.
+fn join_lines(schema: &mut Schema) {
+    if let Some(Value::String(description)) = schema.get_mut("description") {
+        *description = description.replace('\n', " ");
+    }
+}
+
 #[test]
 fn the_schemas_of_responses_are_those_of_their_types() {
-    let mut generator = SchemaSettings::draft2020_12().for_serialize().into_generator();
+    let settings = SchemaSettings::draft2020_12().for_serialize();
+    let mut generator = settings.with_transform(RecursiveTransform(join_lines)).into_generator();
     for body in bodies() {
         (body.define)(&mut generator);
     }

@@ -75,7 +75,8 @@ impl Scene {
         self.checked_for(0, findings, scope).await
     }
 
-    /// Stores a drift check as the `plan` step would. The check began this many seconds before it ended.
+    /// Stores a drift check as the `plan` step would. The check began this many seconds before it
+    /// ended.
     async fn checked_for(
         &self,
         seconds: i64,
@@ -109,7 +110,8 @@ impl Scene {
         run
     }
 
-    /// Reports a check twice, as after a crash. Returns its status and its transitions, as `+ADDRESS` and `-ADDRESS`.
+    /// Reports a check twice, as after a crash. Returns its status and its transitions, as
+    /// `+ADDRESS` and `-ADDRESS`.
     async fn reported(&self, run: &RunReference) -> (Status, String) {
         for _ in 0..2 {
             let run = run.clone();

@@ -399,7 +399,8 @@ async fn a_scan_of_a_thousand_estates_reads_the_runs_of_a_hundred() {
 #[tokio::test]
 async fn a_run_that_no_summary_shows_is_recovered_when_its_estate_has_its_turn() {
     let fleet = fleet(250).await;
-    // These estates' summaries will always show a stopped run. They must not keep the other estates from being read.
+    // These estates' summaries will always show a stopped run. They must not keep the other estates
+    // from being read.
     for estate in &fleet.estates[..120] {
         let stop = |state: &mut RunState| {
             state.status = Status::WaitingForApproval;
@@ -418,7 +419,8 @@ async fn a_run_that_no_summary_shows_is_recovered_when_its_estate_has_its_turn()
 
 #[tokio::test]
 async fn a_webhook_for_a_thousand_estates_starts_one_execution_and_reads_few_records() {
-    // The first push creates the branch. Only the last lists its files, but it is not known what the estates use.
+    // The first push creates the branch. Only the last lists its files, but it is not known what
+    // the estates use.
     for (before, commits) in [("0", json!([])), ("a", json!([])), ("a", json!([{"added": ["x"]}]))]
     {
         let fleet = fleet(1_000).await;

@@ -269,8 +269,8 @@ impl Scene {
         states.change(&reference(estate), &RunId::from_stored(run), wait).await.unwrap();
     }
 
-    /// Stores the plan with the ID `plan` for the run's page, both as the rendered plan and as a step's
-    /// output. The waiting run expects the plan `p1`.
+    /// Stores the plan with the ID `plan` for the run's page, both as the rendered plan and as a
+    /// step's output. The waiting run expects the plan `p1`.
     async fn tell(&self, run: &str, estate: &str, plan: &str) {
         let part = plan_part(plan);
         let estate = reference(estate);

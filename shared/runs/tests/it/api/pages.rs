@@ -42,7 +42,8 @@ async fn a_run_waits_for_users_who_may_approve_it_and_are_not_its_authors() {
         assert!(page.body.find("id=\"h-mine\"") < page.body.find("id=\"h-estates\""));
         assert!(!page.body.contains("token-of"));
     }
-    // A run that still waits after two days is no longer listed: its execution was lost, or it would have timed out.
+    // A run that still waits after two days is no longer listed: its execution was lost, or it
+    // would have timed out.
     scene.clock.advance(2 * 24 * 60 * 60);
     assert!(!section(&scene.page(GRACE, "/", None).await, "mine").contains(&link));
 }

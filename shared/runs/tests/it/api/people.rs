@@ -307,7 +307,8 @@ async fn a_sweep_keeps_its_list_whoever_comes_to_it_later() {
     let id = RunId::from_stored(started.strip_prefix("start ").unwrap());
     let listed = states.sweep(&id).await.unwrap();
     assert_eq!(listed.iter().map(|run| run.run.clone()).collect::<Vec<_>>(), some);
-    // Repeat the scan with other estates, as happens if the settings change before the event is delivered again.
+    // Repeat the scan with other estates, as happens if the settings change before the event is
+    // delivered again.
     let again = states.begin_sweep(&id, listed[..1].to_vec()).await.unwrap();
     assert_eq!(again, listed);
     // A scan of other estates at the same time is a separate scan.

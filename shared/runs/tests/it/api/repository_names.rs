@@ -1,4 +1,5 @@
-//! Hosts ignore the letter case of repository names, so `deployment.toml` may spell them differently than a webhook.
+//! Hosts ignore the letter case of repository names, so `deployment.toml` may spell them
+//! differently than a webhook.
 
 use super::webhooks::{github, gitlab_delivery, runs};
 use super::{SECRET, scene};

@@ -1,4 +1,5 @@
-//! Interrupts requests after each of their writes and calls, and checks that later requests complete their work.
+//! Interrupts requests after each of their writes and calls, and checks that later requests
+//! complete their work.
 
 use super::comments::{asking_for_plans, planned};
 use super::webhooks::{delivery_of_push, runs};
@@ -41,7 +42,8 @@ impl Life {
         Arc::new(Life { left: AtomicU64::new(events), suffix, over: Notify::new() })
     }
 
-    /// Whether the process has crashed after this event. Concurrent writes that finish later get no response either.
+    /// Whether the process has crashed after this event. Concurrent writes that finish later get no
+    /// response either.
     fn ends(&self, key: &str) -> bool {
         let counts = u64::from(key.ends_with(self.suffix));
         let left = self.left.load(Ordering::SeqCst).saturating_sub(counts);
@@ -78,7 +80,8 @@ impl Executions for Mortal<'_> {
     }
 }
 
-/// Runs `work` in a process that crashes at write or call number `events`. Returns `None` unless it finishes first.
+/// Runs `work` in a process that crashes at write or call number `events`. Returns `None` unless it
+/// finishes first.
 async fn survives<T>(
     scene: &Scene,
     events: u64,
@@ -132,8 +135,8 @@ async fn writes_states(scene: &Scene, states: u64, request: &ApiRequest) -> Opti
         .await
 }
 
-/// Runs a scenario with a crash after its first write or call, then after the second and so on, and finally without a crash. Each round
-/// starts afresh, and `after` checks its result.
+/// Runs a scenario with a crash after its first write or call, then after the second and so on, and
+/// finally without a crash. Each round starts afresh, and `after` checks its result.
 async fn torn_off_everywhere<F, A>(begin: impl Fn(u64) -> F, after: impl Fn(Scene, u64) -> A)
 where
     F: Future<Output = (Scene, bool)>,
@@ -334,7 +337,8 @@ async fn a_drift_scan_that_never_began_ends_a_day_later() {
     const DAY: i64 = 24 * 60 * 60;
     let scene = scene().await;
     let work = async |api: Api<'_>| api.start_drift_scan("2026-01-01T06:00:00Z", None).await;
-    // The process dies after the states of all three estates. The scan has not started, and the event is not repeated.
+    // The process dies after the states of all three estates. The scan has not started, and the
+    // event is not repeated.
     assert!(outlives(&scene, Life::of(3, "/state"), work).await.is_none());
     let status = async || {
         scene.get(Some(ADA), "/runs", Some("network")).await;
@@ -350,7 +354,8 @@ async fn a_drift_scan_that_never_began_ends_a_day_later() {
 
 #[tokio::test]
 async fn a_run_that_was_stopped_ends_whoever_finishes_it() {
-    // The cancel request writes the state, writes the summary if the run waits, and calls the state machine once.
+    // The cancel request writes the state, writes the summary if the run waits, and calls the state
+    // machine once.
     let survives_at = |waits| if waits { 4 } else { 3 };
     let cases = |waits| (1..=survives_at(waits)).map(move |events| (waits, events));
     for (waits, events) in cases(false).chain(cases(true)) {

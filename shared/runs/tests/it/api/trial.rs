@@ -1,4 +1,5 @@
-//! The API starts the test runs of `plumb doctor -trial` only for the holder of a stored secret (the grant), which permits nothing else.
+//! The API starts the test runs of `plumb doctor -trial` only for the holder of a stored secret
+//! (the grant), which permits nothing else.
 
 use super::{GRACE, Scene, body, scene};
 use run_api::{ApiRequest, ApiResponse};

@@ -148,7 +148,8 @@ async fn a_forged_delivery_starts_nothing() {
         let response = scene.answer(&delivery("push", text, signature.clone())).await;
         assert_eq!(response.status, 401, "{signature:?}: {response:?}");
     }
-    // Without a configured secret, every webhook is refused, even one that is signed with an empty key.
+    // Without a configured secret, every webhook is refused, even one that is signed with an empty
+    // key.
     let mut open = push(&"a".repeat(40), &["network/main.tf"]);
     open["repository"] =
         json!({"full_name": "acme/open", "html_url": "https://github.com/acme/open"});

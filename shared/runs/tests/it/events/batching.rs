@@ -184,7 +184,8 @@ async fn an_event_is_checked_once_whenever_a_function_dies() {
             }
         };
         let survived = tokio::select! { () = work => true, () = life.over.notified() => false };
-        // The queue delivers a batch again until it is received, and the state machine retries its tasks.
+        // The queue delivers a batch again until it is received, and the state machine retries its
+        // tasks.
         if !is_received {
             world.send(&events).await;
         }

@@ -1,4 +1,5 @@
-//! Failed drift checks that CloudTrail events started: who is notified, and what happens to the events.
+//! Failed drift checks that CloudTrail events started: who is notified, and what happens to the
+//! events.
 
 use super::notifications::messages;
 use super::{ALICE, World, group};
@@ -8,7 +9,8 @@ use serde_json::{Value, json};
 use views::findings::{Finding, FindingKind};
 
 impl World {
-    /// Fails the next check, and returns the messages about it. It is reported twice, as after a crash.
+    /// Fails the next check, and returns the messages about it. It is reported twice, as after a
+    /// crash.
     async fn fail_next(&self) -> Vec<Value> {
         let check = self.next_check().await.unwrap();
         for _ in 0..2 {
@@ -17,8 +19,8 @@ impl World {
         messages(self, &check).await
     }
 
-    /// Fails a targeted drift check, which is not announced, and then the check of the whole estate. Returns
-    /// the messages about the latter.
+    /// Fails a targeted drift check, which is not announced, and then the check of the whole
+    /// estate. Returns the messages about the latter.
     async fn fail_both(&self) -> Vec<Value> {
         assert_eq!(self.fail_next().await, [] as [Value; 0]);
         self.fail_next().await

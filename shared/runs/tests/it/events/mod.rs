@@ -1,4 +1,5 @@
-//! CloudTrail events, from their delivery to attributed findings. The tests play the state machine and the plan step.
+//! CloudTrail events, from their delivery to attributed findings. The tests play the state machine
+//! and the plan step.
 
 mod attribution;
 mod batching;
@@ -60,7 +61,8 @@ actions = ["drift"]
 #[derive(Default)]
 struct Machine {
     names: Mutex<BTreeSet<String>>,
-    /// The executions that are collecting events for a drift check, by name, each with the time of its next poll.
+    /// The executions that are collecting events for a drift check, by name, each with the time of
+    /// its next poll.
     windows: Mutex<BTreeMap<String, (WindowReference, i64)>>,
     runs: Mutex<Vec<RunReference>>,
 }
@@ -144,8 +146,9 @@ impl World {
         world
     }
 
-    /// Simulates the end of an apply that left these resources. In a resource's JSON, `sensitive` names an attribute to
-    /// mark as sensitive, and `identity` is the resource identity from the provider.
+    /// Simulates the end of an apply that left these resources. In a resource's JSON, `sensitive`
+    /// names an attribute to mark as sensitive, and `identity` is the resource identity from the
+    /// provider.
     async fn applied(&self, name: &str, resources: &[(String, Value)]) {
         let resource = |(address, attributes): &(String, Value)| {
             let (rest, name) = address.rsplit_once('.').unwrap();
@@ -221,7 +224,8 @@ impl World {
         receive(&self.scene.environment, &self.states, &self.machine, events).await.unwrap()
     }
 
-    /// Polls the event-collecting executions that are due, and returns the drift checks that have started since the last call.
+    /// Polls the event-collecting executions that are due, and returns the drift checks that have
+    /// started since the last call.
     async fn poll(&self) -> Vec<RunState> {
         let deployment = self.scene.environment.deployment().await.unwrap();
         let windows = Windows::new(&self.states, &deployment, &self.machine);

@@ -1,4 +1,5 @@
-//! The webhook's notifications about drift checks that are not part of a scan, and about automatic reverts.
+//! The webhook's notifications about drift checks that are not part of a scan, and about automatic
+//! reverts.
 
 use super::{DEPLOYMENT, World, group, put_settings};
 use crate::as_run;

@@ -1,4 +1,5 @@
-//! The real steps' part in handling events: they publish the resource index, and read marked instances.
+//! The real steps' part in handling events: they publish the resource index, and read marked
+//! instances.
 
 use super::{World, group};
 use crate::steps::success;

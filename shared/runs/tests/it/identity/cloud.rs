@@ -1,4 +1,5 @@
-//! A provider in this process, with the data sources that report the caller in AWS, Azure and Google Cloud.
+//! A provider in this process, with the data sources that report the caller in AWS, Azure and
+//! Google Cloud.
 
 use async_trait::async_trait;
 use providers::builtin::BuiltinProvider;

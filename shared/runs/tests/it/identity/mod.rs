@@ -1,4 +1,5 @@
-//! A configuration that reads its caller's identity gets the identity that will apply, or is stopped before the approval.
+//! A configuration that reads its caller's identity gets the identity that will apply, or is
+//! stopped before the approval.
 
 mod cloud;
 
@@ -145,8 +146,8 @@ impl Case {
         (outcome.saved, diagnostics)
     }
 
-    /// Validates and applies a plan, each in another session. Returns the name of the apply's session, or `None` if its checks
-    /// refuse the plan.
+    /// Validates and applies a plan, each in another session. Returns the name of the apply's
+    /// session, or `None` if its checks refuse the plan.
     async fn apply(&self, saved: &SavedPlan) -> Option<&'static str> {
         let key = HmacKey::new([7; 32]);
         let bytes = saved.encode(&key).await.unwrap().bytes;

@@ -7,7 +7,8 @@ use serde_json::Value;
 
 /// The schema, with descriptions in Markdown.
 pub(super) fn of<T: JsonSchema>(title: &str) -> Value {
-    // Editors support draft 7 best. Its transforms would only wrap each described `$ref` in an `allOf`.
+    // Editors support draft 7 best. Its transforms would only wrap each described `$ref` in an
+    // `allOf`.
     let mut settings = SchemaSettings::draft07();
     settings.transforms.clear();
     let mut schema = settings.into_generator().into_root_schema_for::<T>();
@@ -17,7 +18,8 @@ pub(super) fn of<T: JsonSchema>(title: &str) -> Value {
     schema.to_value()
 }
 
-/// The text of the schema's file. An editor cannot follow links to the docs, so only their text stays.
+/// The text of the schema's file. An editor cannot follow links to the docs, so only their text
+/// stays.
 pub(super) fn published(schema: &Value) -> String {
     let mut schema = Schema::try_from(schema.clone()).unwrap();
     rewrite_descriptions(&mut schema, without_links);

@@ -1,4 +1,5 @@
-//! Renders the schema of a settings file as Markdown: a section for each top-level key, and one for each type that has a `title`.
+//! Renders the schema of a settings file as Markdown: a section for each top-level key, and one for
+//! each type that has a `title`.
 
 use super::{list, table};
 use serde_json::Value;
@@ -57,7 +58,8 @@ impl<'a> Page<'a> {
         schema["$ref"].as_str().map_or(schema, |target| self.0.pointer(&target[1..]).unwrap())
     }
 
-    /// The type of a list's or a map's elements, and what stands for one in a key. Any other type is its own element.
+    /// The type of a list's or a map's elements, and what stands for one in a key. Any other type
+    /// is its own element.
     fn element(&self, field: &'a Value) -> (&'static str, &'a Value) {
         let ty = self.resolve(field);
         match (&ty["items"], &ty["additionalProperties"]) {
@@ -94,7 +96,8 @@ impl<'a> Page<'a> {
         table(["Value", "Meaning"], values) + &key_table("Key", keys.collect())
     }
 
-    /// The keys of a table, the required ones first, with those of nested tables that have no section of their own.
+    /// The keys of a table, the required ones first, with those of nested tables that have no
+    /// section of their own.
     fn rows(&self, prefix: &str, table: &'a Value) -> Vec<Row> {
         let table = self.resolve(table);
         let required_at = |key: &str| list(&table["required"]).iter().position(|it| it == key);

@@ -35,7 +35,8 @@ const HOSTILE: &str =
     "<!channel> <https://evil.example|click> [click](https://evil.example) *x* &\nRun";
 
 impl Rig {
-    /// Reports a run by this author. Returns the failures, and the messages that are left to the state machine.
+    /// Reports a run by this author. Returns the failures, and the messages that are left to the
+    /// state machine.
     async fn announce(
         &self,
         estate: &str,
@@ -57,7 +58,8 @@ impl Rig {
         (failures, outbox.response(None).delivery)
     }
 
-    /// Reports a drift check with these findings. Returns the texts of the Slack message, if there is one.
+    /// Reports a drift check with these findings. Returns the texts of the Slack message, if there
+    /// is one.
     async fn check_drift(&self, findings: &[Finding]) -> Vec<String> {
         let environment = &self.scene.environment;
         let run = self.begin("network", Mode::Drift, self.commit('a', None), None).await;
@@ -112,7 +114,8 @@ async fn a_finding_is_announced_when_it_is_new_and_when_it_is_resolved() {
     let rig = rig_with(GITHUB, CHANNELS).await;
     let port = [Finding {
         rows: vec![DiffRow::note("canary")],
-        // Only CloudTrail events may say who caused a finding. An attribution from the function that planned must be ignored.
+        // Only CloudTrail events may say who caused a finding. An attribution from the function
+        // that planned must be ignored.
         attribution: Some(Attribution { principal: "canary".into(), ..Attribution::default() }),
         ..Finding::new(FindingKind::Changed, "aws_security_group.web", Some("ingress"), 0)
     }];
@@ -222,7 +225,8 @@ async fn only_the_channels_that_refused_are_tried_again() {
     rig.host.once("network-failures", response(200, &[], &throttled));
     let start = rig.clock.seconds() + 1;
     let delivery = rig.announce("network", Mode::Deploy, Status::Failed, "ada").await.1.unwrap();
-    // The channels are notified concurrently, so the one-second pause for Teams may come before Slack's retry is scheduled.
+    // The channels are notified concurrently, so the one-second pause for Teams may come before
+    // Slack's retry is scheduled.
     assert!([30, 31].map(|wait| moment(start + wait)).contains(&delivery.at), "{}", delivery.at);
     assert_eq!(Vec::from_iter(rig.host.take_chats().into_keys()), ["network-failures"]);
     assert_eq!(rig.deliver(&delivery).await.unwrap(), None);

@@ -47,7 +47,8 @@ impl Rig {
         self.host.page(&format!("blobs/{id}/raw"), Response::new(target.to_owned().into()));
     }
 
-    /// Serves commit `a`, whose files exceed the size limit once a hundred links to 3 MiB are resolved.
+    /// Serves commit `a`, whose files exceed the size limit once a hundred links to 3 MiB are
+    /// resolved.
     fn large_archive(&self, files: &[(&str, &str)]) {
         let video = "x".repeat(3 << 20);
         self.archive('a', &[files, &[("web/video", &video)]].concat());

@@ -44,7 +44,8 @@ impl Rig {
         (notifier.unwrap(), Report::new(&state, format!("text of {} {status}", run.run), None))
     }
 
-    /// One invocation of `report`: its failure, and the message that it leaves to the state machine.
+    /// One invocation of `report`: its failure, and the message that it leaves to the state
+    /// machine.
     async fn notify(
         &self,
         run: &RunReference,

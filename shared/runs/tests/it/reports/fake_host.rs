@@ -1,4 +1,5 @@
-//! A GitHub or GitLab API and chat webhooks in memory. It keeps what it is sent and serves scripted responses.
+//! A GitHub or GitLab API and chat webhooks in memory. It keeps what it is sent and serves scripted
+//! responses.
 
 use async_trait::async_trait;
 use bytes::Bytes;

@@ -1,4 +1,5 @@
-//! The decisions that depend on an estate's ledger: which runs a push supersedes, which commit it is compared with, and rollbacks.
+//! The decisions that depend on an estate's ledger: which runs a push supersedes, which commit it
+//! is compared with, and rollbacks.
 
 use super::rig::{FILES, GITHUB, Rig, rig, rig_with, sha};
 use crate::steps::success;

@@ -1,6 +1,7 @@
 //! The authors of a pull request at GitHub that has merge commits, or very many commits.
 //!
-//! Ada's commit `a` is in the pull request, `b` is on the base branch, and Grace has merged them into `c`.
+//! Ada's commit `a` is in the pull request, `b` is on the base branch, and Grace has merged them
+//! into `c`.
 
 use super::fake_host::FakeHost;
 use super::rig::{GITHUB, sha};
@@ -37,7 +38,8 @@ fn with_pull_request(commits: usize) -> Arc<FakeHost> {
     host
 }
 
-/// Serves what each side has changed, and how the merge differs from the branch and from Ada's commit.
+/// Serves what each side has changed, and how the merge differs from the branch and from Ada's
+/// commit.
 fn compare(
     host: &FakeHost,
     [by_ada, on_branch, from_branch, from_ada]: [Files<'_>; 4],

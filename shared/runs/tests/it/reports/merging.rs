@@ -1,4 +1,5 @@
-//! A pull request that is behind its branch is planned as merged. The branch is at `b`, the pull request at `c`, and their merge is `d`.
+//! A pull request that is behind its branch is planned as merged. The branch is at `b`, the pull
+//! request at `c`, and their merge is `d`.
 
 use super::fake_host::response;
 use super::rig::{FILES, GITHUB, GITLAB, Rig, rig, rig_with, sha};
@@ -38,7 +39,8 @@ impl Rig {
     async fn preview(&mut self, estate: &str) -> Report {
         let run = self.begin(estate, Mode::Plan, self.commit('c', Some(7)), None).await;
         let run = success(self.fetch(&run).await.unwrap());
-        // `SkippingClock` ends every sleep immediately, so the step's deadline would pass at once. Use the underlying clock instead.
+        // `SkippingClock` ends every sleep immediately, so the step's deadline would pass at once.
+        // Use the underlying clock instead.
         let skipping = std::mem::replace(&mut self.scene.environment.clock, self.clock.clone());
         self.scene.preview_and_render(&run).await;
         self.scene.environment.clock = skipping;

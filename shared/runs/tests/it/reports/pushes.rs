@@ -1,4 +1,5 @@
-//! What `fetch` asks the host about a push: the files that it changed, and its place in the branch's history.
+//! What `fetch` asks the host about a push: the files that it changed, and its place in the
+//! branch's history.
 
 use super::fake_host::response;
 use super::rig::{FILES, GITHUB, GITLAB, rig, sha};

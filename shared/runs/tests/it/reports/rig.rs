@@ -47,7 +47,8 @@ pub(super) async fn rig_with(repository: &'static str, more: &str) -> Rig {
     rig_with_repository(repository, "", more).await
 }
 
-/// A test deployment with `keys` added to its repository's table, and `more` appended to its `deployment.toml`.
+/// A test deployment with `keys` added to its repository's table, and `more` appended to its
+/// `deployment.toml`.
 pub(super) async fn rig_with_repository(repository: &'static str, keys: &str, more: &str) -> Rig {
     let kind = if repository == GITLAB { "kind = 'gitlab'" } else { "" };
     let estate =
@@ -104,7 +105,8 @@ impl Rig {
             .await
     }
 
-    /// Moves the branch to a commit, and fetches the run of that push. Its plan is taken to read no files.
+    /// Moves the branch to a commit, and fetches the run of that push. Its plan is taken to read no
+    /// files.
     pub(super) async fn fetched_push(
         &self,
         estate: &str,
@@ -139,7 +141,8 @@ impl Rig {
         self.host.json("repository/branches/main", &json!({"commit": {"id": sha(digit)}}));
     }
 
-    /// Serves the comparison of two commits. Each change is an old and a new path. Without changes, `head` is an ancestor of `base`.
+    /// Serves the comparison of two commits. Each change is an old and a new path. Without changes,
+    /// `head` is an ancestor of `base`.
     pub(super) fn compare(&self, base: char, head: char, changes: &[(&str, &str)]) {
         let base = sha(base);
         let head = sha(head);

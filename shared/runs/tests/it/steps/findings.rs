@@ -1,4 +1,5 @@
-//! What a drift check finds pending on the branch. `tests/e2e/aws-drift` covers changes that are made outside.
+//! What a drift check finds pending on the branch. `tests/e2e/aws-drift` covers changes that are
+//! made outside.
 
 mod estate;
 mod repairs;

@@ -1,4 +1,5 @@
-//! A repository behind the part of GitHub's API that `fetch` uses. Its branch `main` is at the commit `1a2b`.
+//! A repository behind the part of GitHub's API that `fetch` uses. Its branch `main` is at the
+//! commit `1a2b`.
 
 use async_trait::async_trait;
 use modules::bundle::BundleFiles;

@@ -18,8 +18,8 @@ use std::time::Duration;
 use test_environment::AwsAt;
 use test_servers::{Page, Site};
 
-/// A deployment with these settings for its estate, and a fake AWS in which every secret and parameter has the value
-/// `secret`.
+/// A deployment with these settings for its estate, and a fake AWS in which every secret and
+/// parameter has the value `secret`.
 fn given(entries: &str, secret: &str) -> (Scene, Site) {
     let aws = Site::start_plain();
     let answer = json!({"SecretString": secret, "Parameter": {"Value": secret}});
@@ -175,7 +175,8 @@ async fn fetch_module(scene: &Scene, site: &Site, source: &str, reach: Reach) ->
         .unwrap()
 }
 
-/// The credentials that a server receives while a module is fetched. The server refuses all of them.
+/// The credentials that a server receives while a module is fetched. The server refuses all of
+/// them.
 async fn shown(entries: &str, site: &Site, source: &str) -> Vec<String> {
     site.put("/", Page::status(401).with_header("www-authenticate", "Basic realm=\"a\""));
     let (mut scene, _aws) = given(entries, "canary-token\n");

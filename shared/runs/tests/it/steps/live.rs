@@ -45,7 +45,8 @@ impl Clock for QuickClock {
     }
 }
 
-/// A fixture that can run provisioners, and a counter of the pauses between batches of progress that have begun.
+/// A fixture that can run provisioners, and a counter of the pauses between batches of progress
+/// that have begun.
 fn live_scene() -> (Scene, Arc<AtomicUsize>) {
     // Without an estimate, a provisioner needs the long runner.
     let deployment = format!("{DEPLOYMENT}[durations]\nterraform_data = \"10s\"\n");
@@ -176,7 +177,8 @@ async fn a_secret_that_is_split_decorated_or_cut_is_in_neither_the_lines_nor_the
         r"printf 'Zq7%s\\033(B\\033[mSECRETvalue99\\n' ''",
         r"printf 'Zq7%s\\033[\\n31mSECRETvalue99\\n' ''",
     ];
-    // The log shows the provisioner's command too, so the commands that print secrets go in a script.
+    // The log shows the provisioner's command too, so the commands that print secrets go in a
+    // script.
     let script = scene.folder.path().join("prints.sh");
     let commands = commands.join("\n").replace(r"\\", r"\");
     let cut = "echo Zq7SECRETvalue99; head -c 8180 /dev/zero | tr '\\0' x";
@@ -218,7 +220,8 @@ async fn many_lines_take_one_write_of_the_state_for_each_interval() {
     let received = bucket.take_received();
     let writes =
         |part: &str| received.iter().filter(|it| it.is_write() && it.key.contains(part)).count();
-    // The log publisher and the poll for a stop request each count intervals. The step itself writes twice.
+    // The log publisher and the poll for a stop request each count intervals. The step itself
+    // writes twice.
     let most = intervals.load(Ordering::SeqCst) / 2 + 3;
     assert!(writes("/state") <= most && writes("notes/") <= most + 2, "{most}: {received:?}");
     assert!(writes("") < (2 * most + 20).max(60), "{received:?}");

@@ -161,7 +161,8 @@ async fn waiting_for_a_build(scene: &Scene) -> RunReference {
     run
 }
 
-/// Reports that CodeBuild has refused the run's build, because the account may queue only `builds` builds.
+/// Reports that CodeBuild has refused the run's build, because the account may queue only `builds`
+/// builds.
 pub(super) async fn refused(scene: &Scene, run: &RunReference, builds: u32) -> StepAnswer {
     let refusal = format!(
         "Cannot have more than {builds} builds in queue for the account (Service: AWSCodeBuild)"
@@ -210,8 +211,8 @@ async fn a_run_that_waits_for_a_build_can_be_cancelled() {
     assert_eq!(stays(answer.unwrap()), cancelled);
 }
 
-/// The stop request came while the run was `applying`, just before it moved to the long runner. The request
-/// is therefore stored, but has not cancelled the run.
+/// The stop request came while the run was `applying`, just before it moved to the long runner. The
+/// request is therefore stored, but has not cancelled the run.
 #[tokio::test]
 async fn a_stop_just_before_the_move_cancels_the_run_without_a_build() {
     let scene = scene(&format!("{DEPLOYMENT}{SLOW}"));

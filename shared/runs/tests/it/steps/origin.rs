@@ -1,5 +1,5 @@
-//! A run's origin, the trusted record of what was requested and by whom, decides what it may do. Invocations,
-//! responses and run states do not.
+//! A run's origin, the trusted record of what was requested and by whom, decides what it may do.
+//! Invocations, responses and run states do not.
 
 use super::hosted::Hosted;
 use super::{DEPLOYMENT, FILES, Scene, commit, scene, success};
@@ -73,7 +73,8 @@ impl Scene {
         RunReference { plan: Some(plan), ..run.clone() }
     }
 
-    /// Deletes the trusted record of a run's request (its origin), as if an older version that wrote none had started the run.
+    /// Deletes the trusted record of a run's request (its origin), as if an older version that
+    /// wrote none had started the run.
     async fn remove_origin(&self, run: &RunReference) {
         let store = self.runs_store().await;
         let key = records::Key::new(format!("~origins/network/{}", run.run)).unwrap();
@@ -210,7 +211,8 @@ async fn a_run_without_an_origin_can_only_finish_an_approved_plan() {
     for scene in [scene(DEPLOYMENT), without_approvals()] {
         let run = scene.planned("r1").await;
         scene.remove_origin(&run).await;
-        // Repeating the request does not write the missing record of the request (the run's origin).
+        // Repeating the request does not write the missing record of the request (the run's
+        // origin).
         scene.begin("r1", Mode::Deploy).await;
         assert_fails(&scene.fetch(&run, FILES).await, "unauthentic");
         assert_fails(&scene.plan(&run).await, "unauthentic");

@@ -11,7 +11,8 @@ use serde_json::{Value, json};
 use std::sync::Arc;
 use test_environment::SetClock;
 
-/// An estate whose `paths` name neither its module nor its file of values, and that was planned once.
+/// An estate whose `paths` name neither its module nor its file of values, and that was planned
+/// once.
 async fn planned_once() -> Scene {
     let plumb = format!("{PLUMB}var_files = ['../shared.tfvars']");
     let files = [

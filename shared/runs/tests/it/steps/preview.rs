@@ -1,4 +1,5 @@
-//! The plan of a pull request (a preview) writes only its result, and the step that reads the result does not trust it.
+//! The plan of a pull request (a preview) writes only its result, and the step that reads the
+//! result does not trust it.
 
 use super::origin::assert_fails;
 use super::{DEPLOYMENT, FILES, PLUMB, Scene, scene, success};

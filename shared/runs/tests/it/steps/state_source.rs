@@ -175,7 +175,8 @@ async fn a_prefix_that_is_added_after_the_handover_names_another_state() {
     let main = format!(
         "terraform {{\nbackend \"gcs\" {{\nbucket = \"b\"\nprefix = \"p\"\n}}\n}}\n{OUTPUT}"
     );
-    // If the migration did not mark Terraform's state, the recorded backend settings may be incomplete.
+    // If the migration did not mark Terraform's state, the recorded backend settings may be
+    // incomplete.
     assert!(!matches!(plan(&scene, "r1", Mode::Plan, &main).await, Answer::Failed { .. }));
 
     estate.begin_handover(estate.read_header().await.unwrap().unwrap(), Some(3)).await.unwrap();

@@ -30,7 +30,8 @@ fn every_role_has_the_boundary_and_the_path_but_never_a_name() {
         };
         assert_eq!(role["Path"], arn("RolePath") + folder, "{name}");
         assert!(role.get("RoleName").is_none(), "{name} needs CAPABILITY_NAMED_IAM");
-        // By default a role has no path and no permissions boundary, because either would change the role of an existing stack.
+        // By default a role has no path and no permissions boundary, because either would change
+        // the role of an existing stack.
         let role = &plain.resources[name]["Properties"];
         assert!(role["Path"].is_null() && role["PermissionsBoundary"].is_null(), "{name}");
     }
@@ -49,8 +50,8 @@ fn only_fetch_and_report_join_the_network_of_the_repositories() {
     }
 }
 
-/// Lambda sets `lambda:SourceFunctionArn` on the requests of a function's code, and not on its own. An explicit denial would
-/// also keep estates from managing subnets and network interfaces.
+/// Lambda sets `lambda:SourceFunctionArn` on the requests of a function's code, and not on its own.
+/// An explicit denial would also keep estates from managing subnets and network interfaces.
 #[test]
 fn the_code_of_a_function_is_granted_nothing_in_ec2() {
     let stack = Stack::full();

@@ -1,4 +1,5 @@
-//! The rule, queue and mapping that deliver CloudTrail events. tests/e2e/deployed-aws sends events through them.
+//! The rule, queue and mapping that deliver CloudTrail events. tests/e2e/deployed-aws sends events
+//! through them.
 
 use super::stack::{Stack, arn, strings};
 use serde_json::{Value, json};

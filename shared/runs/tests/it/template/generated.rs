@@ -1,4 +1,5 @@
-//! The generated parts of the template and the state machine, and the table of keys that they come from.
+//! The generated parts of the template and the state machine, and the table of keys that they come
+//! from.
 
 use super::stack::matches;
 use run_stack::template::iam_pattern;

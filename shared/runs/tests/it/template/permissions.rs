@@ -119,7 +119,8 @@ fn roles_that_run_providers_can_only_describe_the_secrets_of_others() {
     }
 }
 
-/// IAM checks `GetParametersByPath` against the requested path, and not against the parameters that it returns.
+/// IAM checks `GetParametersByPath` against the requested path, and not against the parameters that
+/// it returns.
 #[test]
 fn a_parameter_for_apply_cannot_be_read_through_a_parent_path() {
     const ALL: &str = "preview plan validate apply";
@@ -182,7 +183,8 @@ fn secrets_and_roles_are_granted_only_through_the_documented_parameters() {
     }
 }
 
-/// The rules of docs/design.md, so that a change to both the template and the table cannot break them.
+/// The rules of docs/design.md, so that a change to both the template and the table cannot break
+/// them.
 #[test]
 fn no_function_can_get_its_own_plan_applied() {
     let stack = Stack::full();

@@ -1,4 +1,5 @@
-//! The size limits of IAM and S3, with every option on. CloudFormation finds an excess only while it deploys.
+//! The size limits of IAM and S3, with every option on. CloudFormation finds an excess only while
+//! it deploys.
 
 use super::stack::{Stack, arn, strings};
 use serde_json::Value;
@@ -26,8 +27,8 @@ fn inline_size(stack: &Stack, role: &str) -> usize {
     stack.inline_policies(role.trim_end_matches("Role")).into_iter().map(size).sum()
 }
 
-/// A stack's lists may fill the rest of the 10 240 characters, so an update that takes more of them can fail. The largest role of
-/// release bdb9b435 has 6 523.
+/// A stack's lists may fill the rest of the 10 240 characters, so an update that takes more of them
+/// can fail. The largest role of release bdb9b435 has 6 523.
 #[test]
 fn inline_policies_leave_as_much_room_for_lists_as_in_the_last_release() {
     let stack = Stack::full();

@@ -221,7 +221,8 @@ impl Stack {
         all.map(|policy| &policy["PolicyDocument"]).collect()
     }
 
-    /// Whether a role's request is allowed by its policies and the bucket's. Requests use TLS and conditional writes.
+    /// Whether a role's request is allowed by its policies and the bucket's. Requests use TLS and
+    /// conditional writes.
     pub(super) fn allows(
         &self,
         role: &str,

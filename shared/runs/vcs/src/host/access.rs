@@ -1,4 +1,5 @@
-//! Finds permissions that a repository's credentials lack although they can read it and set statuses. For `plumb doctor`.
+//! Finds permissions that a repository's credentials lack although they can read it and set
+//! statuses. For `plumb doctor`.
 
 use super::api::Api;
 use http::Method;
@@ -13,7 +14,8 @@ const MAINTAINER: u32 = 40;
 /// A permission that is missing.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AccessGap {
-    /// GitLab accepts statuses on a protected branch only from those who may merge or push to it, and this token's role may not.
+    /// GitLab accepts statuses on a protected branch only from those who may merge or push to it,
+    /// and this token's role may not.
     ProtectedBranch,
     /// A Gitea token lacks the scope for issues, which covers the comments of pull requests.
     IssueScope,
@@ -28,7 +30,8 @@ pub enum AccessGap {
     },
 }
 
-/// The events that an installation of a GitHub App lacks. An app without pushes relies on the repository's own webhook.
+/// The events that an installation of a GitHub App lacks. An app without pushes relies on the
+/// repository's own webhook.
 pub(super) fn of_app(events: &[String]) -> Vec<AccessGap> {
     let has = |name: &str| events.iter().any(|event| event == name);
     let needed = [

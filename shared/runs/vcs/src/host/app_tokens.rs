@@ -1,4 +1,5 @@
-//! Reuses the installation tokens of GitHub Apps. A new one costs a read of the app's key and two requests.
+//! Reuses the installation tokens of GitHub Apps. A new one costs a read of the app's key and two
+//! requests.
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -9,7 +10,8 @@ use run_model::host_error::RepositoryError;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// How long a token is handed out, in seconds. It lasts an hour, and a step may use it for 15 minutes.
+/// How long a token is handed out, in seconds. It lasts an hour, and a step may use it for 15
+/// minutes.
 const REUSED_FOR: i64 = 40 * 60;
 
 /// The tokens of one process. They stay in its memory, and clones share them.
@@ -44,7 +46,8 @@ impl CachedToken {
         Ok(cached.insert((request.await?, now)).0.clone())
     }
 
-    /// A client that drops the token if the host refuses it. It may have been revoked, or predate a new permission of the app.
+    /// A client that drops the token if the host refuses it. It may have been revoked, or predate a
+    /// new permission of the app.
     pub(super) fn dropped_if_refused(self, https: Arc<dyn Https>) -> Arc<dyn Https> {
         Arc::new(TokenClient { https, token: self })
     }

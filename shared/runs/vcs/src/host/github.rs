@@ -22,7 +22,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::quote::percent_encoded;
 
-/// Enterprise servers refuse an API version that is newer than they are, and all supported ones know this one.
+/// Enterprise servers refuse an API version that is newer than they are, and all supported ones
+/// know this one.
 const HEADERS: &[(&str, &str)] =
     &[("accept", "application/vnd.github+json"), ("x-github-api-version", "2022-11-28")];
 const DIALECT: Dialect = Dialect { headers: HEADERS, paging: Paging::BySize, paces_writes: true };

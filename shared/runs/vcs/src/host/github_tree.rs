@@ -1,4 +1,5 @@
-//! Lists the tree of a commit at GitHub, which truncates a recursive listing at 100 000 entries or 7 MB.
+//! Lists the tree of a commit at GitHub, which truncates a recursive listing at 100 000 entries or
+//! 7 MB.
 
 use super::api::{Api, MAX_RESPONSE_BYTES};
 use crate::repository::found;
@@ -9,7 +10,8 @@ use values::quote::percent_encoded;
 /// The most directories of one commit that are listed separately.
 const MAX_DIRECTORIES: usize = 300;
 
-/// Every entry of a commit's tree. A directory whose listing is truncated is listed one subdirectory at a time.
+/// Every entry of a commit's tree. A directory whose listing is truncated is listed one
+/// subdirectory at a time.
 pub(super) async fn list(
     api: &Api,
     repository: &str,

@@ -279,7 +279,8 @@ impl RepositoryHost for GitLab {
     }
 }
 
-/// The cursor in the link to the next page. The link itself is not followed, so the token goes only to the configured API.
+/// The cursor in the link to the next page. The link itself is not followed, so the token goes only
+/// to the configured API.
 fn next_page_token(headers: &HeaderMap) -> Option<String> {
     let values = headers.get_all(LINK).iter().filter_map(|value| value.to_str().ok());
     let next =

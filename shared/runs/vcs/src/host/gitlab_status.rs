@@ -1,7 +1,7 @@
 //! Commit statuses at GitLab, where each is a job of one of the commit's pipelines.
 //!
-//! Without a pipeline's ID, a status goes to the newest one, which may belong to another ref. And a pending status keeps its pipeline
-//! from ending, even if the result has gone to a newer one.
+//! Without a pipeline's ID, a status goes to the newest one, which may belong to another ref. And a
+//! pending status keeps its pipeline from ending, even if the result has gone to a newer one.
 //!
 //! A merge request shows only its `head_pipeline`. With merged results, that pipeline belongs to a
 //! temporary merge commit, and takes statuses only under that commit's hash.

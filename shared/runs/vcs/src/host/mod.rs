@@ -64,7 +64,8 @@ pub trait RepositoryHost: Repository {
     /// If the request fails.
     async fn pull_request_of(&self, commit: &Commit) -> Result<Option<u64>, HostError>;
 
-    /// The pull request whose merge produced a commit, with its reviews and its comment that starts with a marker.
+    /// The pull request whose merge produced a commit, with its reviews and its comment that starts
+    /// with a marker.
     ///
     /// # Errors
     /// If the host refuses, or cannot list everything.
@@ -194,7 +195,8 @@ impl RepositoryHosts {
         })
     }
 
-    /// The events that the webhook of a repository's GitHub App lacks. Empty if the repository has no app.
+    /// The events that the webhook of a repository's GitHub App lacks. Empty if the repository has
+    /// no app.
     ///
     /// # Errors
     /// If the app's installation cannot be read.

@@ -1,5 +1,5 @@
-//! Finds the latest commit of a pull request. It is never returned for a fork, because nothing from a fork may be
-//! planned.
+//! Finds the latest commit of a pull request. It is never returned for a fork, because nothing from
+//! a fork may be planned.
 
 use super::api::Api;
 use crate::pull_request_end::End;

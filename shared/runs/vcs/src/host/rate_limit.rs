@@ -16,7 +16,8 @@ const DEFAULT_PAUSE: i64 = 60;
 const LONGEST_PAUSE: i64 = 60 * 60;
 /// The seconds to wait before each repetition of a read that failed for a transient reason.
 const BACKOFF: [i64; 3] = [1, 2, 4];
-/// Seconds after a read's first attempt from which it is not repeated, so that timeouts do not add up.
+/// Seconds after a read's first attempt from which it is not repeated, so that timeouts do not add
+/// up.
 const BACKOFF_WINDOW: i64 = 30;
 /// The pause that GitHub asks for between a large number of writes.
 const WRITE_PAUSE: Duration = Duration::from_secs(1);
@@ -27,7 +28,8 @@ const UNPACED_WRITES: usize = 20;
 #[derive(Clone)]
 pub(super) struct PacedWrite;
 
-/// Whether a response reports a rate limit. GitHub also uses 403, and only the message identifies some secondary limits.
+/// Whether a response reports a rate limit. GitHub also uses 403, and only the message identifies
+/// some secondary limits.
 pub(super) fn is_rate_limited(response: &Response<Bytes>) -> bool {
     match response.status() {
         StatusCode::TOO_MANY_REQUESTS => true,
@@ -129,7 +131,8 @@ impl Https for RateLimitedHttps {
                 ),
                 Err(error) => (None, false, error.may_pass()),
             };
-            // An outage leaves open whether a write had an effect, so only the caller can repeat one.
+            // An outage leaves open whether a write had an effect, so only the caller can repeat
+            // one.
             let is_repeatable = request.method() == Method::GET && now - started < BACKOFF_WINDOW;
             let pause = if is_outage && is_repeatable {
                 backoff.next().map(|pause| requested.unwrap_or(pause))

@@ -39,8 +39,8 @@ struct GitLabCommit {
     parent_ids: Vec<String>,
 }
 
-/// GitHub does not update its merge ref on request, so it may lack the branch's latest commits. The ref is used because later API
-/// versions have no `merge_commit_sha`.
+/// GitHub does not update its merge ref on request, so it may lack the branch's latest commits. The
+/// ref is used because later API versions have no `merge_commit_sha`.
 pub(super) async fn at_github(
     api: &Api,
     repository: &str,
@@ -60,7 +60,8 @@ pub(super) async fn at_github(
     Ok(TestMerge::Commit { sha, parents: parents.into_iter().map(|it| it.sha).collect() })
 }
 
-/// GitLab updates the merge ref during the request. It responds with 400 to a conflict, but also for other reasons.
+/// GitLab updates the merge ref during the request. It responds with 400 to a conflict, but also
+/// for other reasons.
 pub(super) async fn at_gitlab(
     api: &Api,
     project: &str,

@@ -31,8 +31,9 @@ pub enum Command {
 }
 
 impl Command {
-    /// The first known command in a comment, or else the first unknown one. A command is a whole line outside code blocks, so that
-    /// quoting or mentioning it does nothing. Plumbline's own comments have none.
+    /// The first known command in a comment, or else the first unknown one. A command is a whole
+    /// line outside code blocks, so that quoting or mentioning it does nothing. Plumbline's own
+    /// comments have none.
     pub fn find(text: &str) -> Option<Command> {
         if is_ours(text) {
             return None;
@@ -78,7 +79,8 @@ fn code_fence(line: &str) -> Option<&str> {
     (length >= 3).then(|| &line[..length])
 }
 
-/// Parses a time in an event. Older GitLab servers write `2015-05-17 18:08:09 UTC` instead of RFC 3339.
+/// Parses a time in an event. Older GitLab servers write `2015-05-17 18:08:09 UTC` instead of
+/// RFC 3339.
 pub(super) fn seconds(time: &str) -> Option<i64> {
     let time = time.replace(" UTC", "Z").replace(" +", "+").replace(" -", "-");
     Some(time.parse::<jiff::Timestamp>().ok()?.as_second())

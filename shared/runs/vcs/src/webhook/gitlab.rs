@@ -187,8 +187,9 @@ impl<'a> GitLabWebhook<'a> {
         let title = title(&push.commits, &push.after);
         let trigger = Trigger {
             commit: self.commit(push.after, branch, None),
-            // The event's lists are never known to be complete. They omit a renamed file's old path, and nothing shows whether a
-            // force push removed commits. `api` has no token to ask GitLab with, so `fetch` compares the commits.
+            // The event's lists are never known to be complete. They omit a renamed file's old
+            // path, and nothing shows whether a force push removed commits. `api` has no token to
+            // ask GitLab with, so `fetch` compares the commits.
             files: None,
             login: push.user_username,
             authors: authors(&push.commits),

@@ -60,7 +60,8 @@ pub(super) async fn conclude(
         has_work = reading.unsettled().next().is_some();
     }
     let is_stored = purpose == Purpose::Apply && has_work && !is_read_only;
-    // Collect the files before the checks run, so that files which a check writes are not stored with the plan.
+    // Collect the files before the checks run, so that files which a check writes are not stored
+    // with the plan.
     let written =
         if is_stored { written_files::collect(step, &prepared.checkout).await? } else { None };
 
@@ -169,8 +170,9 @@ async fn store(
     })
 }
 
-/// Outputs a plan that will not be stored. A preview's or early plan goes into the step's result for `report` to render, because an
-/// approval can depend on it. Any other unstored plan cannot be approved, so it is rendered here.
+/// Outputs a plan that will not be stored. A preview's or early plan goes into the step's result
+/// for `report` to render, because an approval can depend on it. Any other unstored plan cannot be
+/// approved, so it is rendered here.
 async fn show(
     step: &Step<'_>,
     plan: &SavedPlan,

@@ -116,7 +116,8 @@ pub(super) async fn plan(
     stored?;
     Box::pin(shared_outputs::publish(step, deployment, context.estate.name())).await?;
     Box::pin(resolution::plan(&options, context, &mut outcome.saved)).await?;
-    // Count both changes and refreshed objects, because a refresh-only plan has no changes and a first plan has refreshed nothing.
+    // Count both changes and refreshed objects, because a refresh-only plan has no changes and a
+    // first plan has refreshed nothing.
     let resources = outcome.plan().changes.resources.len().max(outcome.plan().refreshed.len());
     workload::note(|so_far| Workload { resources, ..so_far });
     Ok(Continue(Planned { saved: outcome.saved, diagnostics, verdicts: outcome.verdicts }))
@@ -129,12 +130,13 @@ async fn request(
     prepared: &Prepared,
 ) -> Result<PlanRequest, StepError> {
     let options = &step.state.request.options;
-    // A refresh-only plan must report a deleted object even if other expressions refer to it. A plan that may be applied behaves as
-    // in Terraform.
+    // A refresh-only plan must report a deleted object even if other expressions refer to it. A
+    // plan that may be applied behaves as in Terraform.
     let absent =
         if options.refresh_only { AbsentInstances::LeftOut } else { AbsentInstances::Unknown };
     let options = PlanOptions { absent, ..options.for_planning()? };
-    // A commit may choose to skip unchanged instances, but only the deployment sets how old their last read may be.
+    // A commit may choose to skip unchanged instances, but only the deployment sets how old their
+    // last read may be.
     let table = prepared.checkout.bundle.estates.get(step.run.estate.0.as_str());
     let chosen = match purpose {
         Purpose::Check => Some(Refresh::All),

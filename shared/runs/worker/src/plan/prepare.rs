@@ -1,4 +1,5 @@
-//! The first part of the plan step: opens the checkout, loads its configuration and variables, and selects the state.
+//! The first part of the plan step: opens the checkout, loads its configuration and variables, and
+//! selects the state.
 
 use super::purpose::Purpose;
 use crate::checkout::Checkout;
@@ -38,7 +39,8 @@ pub(super) struct Prepared {
     pub(super) checkout: Checkout,
 }
 
-/// Breaks with the step's response if the configuration has errors, or the run has to wait for another estate.
+/// Breaks with the step's response if the configuration has errors, or the run has to wait for
+/// another estate.
 pub(super) async fn prepare(
     step: &mut Step<'_>,
     deployment: &Deployment,
@@ -58,8 +60,8 @@ pub(super) async fn prepare(
     inputs.overlay = planned_outputs::overlay(step, deployment, &checkout.bundle).await?;
     let finished = Box::pin(preparation::finish(step, &mut checkout, &mut inputs)).await;
     let Checkout { bundle, settings, .. } = &checkout;
-    // Preparation may have failed because it read the outputs of an estate that this run did not wait for. If so, schedule the run
-    // again behind that estate instead of failing it.
+    // Preparation may have failed because it read the outputs of an estate that this run did not
+    // wait for. If so, schedule the run again behind that estate instead of failing it.
     if (finished.is_err() || step.draft.is_some())
         && dependencies::note_read(step, deployment, bundle, &inputs).await?
     {
@@ -97,8 +99,9 @@ pub(super) async fn prepare(
     };
     diagnostics.extend(selected.external.into_iter().chain(selected.caveat));
     diagnostics.extend(state.terraform.workspace_warning(&source.bundle).await);
-    // If an estate has no records yet, planning would create it in the store. A preview must not do that, and an estate that is
-    // declared or proven new needs an approval first, so both plan against a scratch estate.
+    // If an estate has no records yet, planning would create it in the store. A preview must not do
+    // that, and an estate that is declared or proven new needs an approval first, so both plan
+    // against a scratch estate.
     let is_new = selected.is_new || step.state.request.options.new_estate;
     let is_scratch = (purpose == Purpose::Draft || is_new)
         && context.estate.read_header().await.map_err(RunError::from)?.is_none();

@@ -3,7 +3,8 @@
 use run_model::kind::RunKind;
 use run_step::step::Step;
 
-/// What becomes of a plan. It follows from the run's kind, and from whether the step may write only a draft.
+/// What becomes of a plan. It follows from the run's kind, and from whether the step may write only
+/// a draft.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Purpose {
     /// A preview or an early plan. It goes into the step's result, and nothing else is written.

@@ -1,4 +1,5 @@
-//! Hands the paths that a plan has used to `report`, because this function cannot write the estate's record of them.
+//! Hands the paths that a plan has used to `report`, because this function cannot write the
+//! estate's record of them.
 
 use crate::checkout::Checkout;
 use handlers::source::Source;

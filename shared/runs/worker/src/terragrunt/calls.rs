@@ -34,7 +34,8 @@ pub(super) struct Calls {
     pub(super) root: PathBuf,
     /// The `-backend-config` values of `init`, by directory.
     backend_config: BTreeMap<PathBuf, Vec<String>>,
-    /// The outputs of each unit. They are read once, so that all of Terragrunt's commands see the same.
+    /// The outputs of each unit. They are read once, so that all of Terragrunt's commands see the
+    /// same.
     pub(super) outputs: BTreeMap<PathBuf, Read>,
     /// The recorded outputs of the units that have planned ones. Their secrets are still in use.
     pub(super) replaced: Vec<Value>,
@@ -145,8 +146,8 @@ impl Calls {
                 }
             };
         }
-        // The checkout's path differs between machines, so drop the path of a local state file inside it. The unit's directory
-        // identifies that state instead.
+        // The checkout's path differs between machines, so drop the path of a local state file
+        // inside it. The unit's directory identifies that state instead.
         let is_inside = |path: &str| Path::new(path).starts_with(&self.root);
         if backend.kind == BackendSettings::LOCAL && backend.string("path").is_some_and(is_inside) {
             backend = BackendSettings::empty(BackendSettings::LOCAL);

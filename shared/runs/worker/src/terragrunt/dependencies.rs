@@ -42,8 +42,8 @@ impl Dependency {
         Dependency { unit: unit.to_owned(), backend: backend.to_note(), outputs: BTreeMap::new() }
     }
 
-    /// Reads the dependency's outputs as `terraform_remote_state` would. The state is looked up by its backend, and then by the
-    /// unit's directory. A unit without a state has no outputs.
+    /// Reads the dependency's outputs as `terraform_remote_state` would. The state is looked up by
+    /// its backend, and then by the unit's directory. A unit without a state has no outputs.
     pub(super) async fn read(
         &self,
         states: &StateFiles,
@@ -143,7 +143,8 @@ fn output_json(value: &Value) -> Result<String, String> {
     Ok(format!(r#"{{"sensitive":{sensitive},"type":{},"value":{json}}}"#, type_to_json(&ty)))
 }
 
-/// Reads the dependencies again. Terragrunt does not say which outputs a unit uses, so any change rejects the plan.
+/// Reads the dependencies again. Terragrunt does not say which outputs a unit uses, so any change
+/// rejects the plan.
 pub(crate) async fn check(
     dependencies: &[Dependency],
     states: &StateFiles,
@@ -163,8 +164,8 @@ pub(crate) async fn check(
     verdicts
 }
 
-/// Adds the dependencies' verdicts to the engine's. The engine would otherwise report that a plan without remote states
-/// uses no other estates.
+/// Adds the dependencies' verdicts to the engine's. The engine would otherwise report that a plan
+/// without remote states uses no other estates.
 pub(crate) fn add_verdicts(verdicts: &mut Vec<Verdict>, of_dependencies: Vec<Verdict>) {
     if !of_dependencies.is_empty() {
         verdicts.retain(|it| {

@@ -1,5 +1,5 @@
-//! Checks the files that a Terragrunt unit reads, to find the problems that the unit's rendered configuration does not
-//! show.
+//! Checks the files that a Terragrunt unit reads, to find the problems that the unit's rendered
+//! configuration does not show.
 
 use language::source::Sources;
 use language::syntax::ast::Block;
@@ -22,7 +22,8 @@ const MOCKING: [&str; 4] = [
     "mock_outputs_merge_with_state",
 ];
 
-/// An entry of `terragrunt find --json --reading --include`. Its paths are relative to the working directory.
+/// An entry of `terragrunt find --json --reading --include`. Its paths are relative to the working
+/// directory.
 #[derive(Deserialize)]
 struct Found {
     path: PathBuf,
@@ -92,8 +93,8 @@ impl UnitFiles {
         UsedOutputs::of_terragrunt(self.configuration.iter().map(|file| file.text.as_str()))
     }
 
-    /// Refuses values that Terragrunt would compute differently for the apply. `differing` names the environment variables that
-    /// differ between the two steps.
+    /// Refuses values that Terragrunt would compute differently for the apply. `differing` names
+    /// the environment variables that differ between the two steps.
     pub(super) fn check(&self, differing: &BTreeSet<&str>) -> Result<(), String> {
         for (name, lines) in self.code() {
             let code = lines.concat().replace(' ', "");
@@ -116,8 +117,8 @@ impl UnitFiles {
         Ok(())
     }
 
-    /// The files loaded by `read_terragrunt_config` that have a dependency which may use mock outputs. Terragrunt does not show
-    /// whether it used them.
+    /// The files loaded by `read_terragrunt_config` that have a dependency which may use mock
+    /// outputs. Terragrunt does not show whether it used them.
     pub(super) fn with_hidden_mocks(&self) -> impl Iterator<Item = &Path> {
         let may_mock = |block: &Block| {
             let sets = |name: &str| block.body.attribute(name).is_some();

@@ -1,7 +1,8 @@
 //! Turns a Terragrunt unit into a root module.
 //!
-//! The real `terragrunt` runs `plan` with a built-in program in place of Terraform. That program reports the directory, arguments
-//! and inputs that it was given, and gets the outputs of dependencies from this step. Terragrunt never plans or applies.
+//! The real `terragrunt` runs `plan` with a built-in program in place of Terraform. That program
+//! reports the directory, arguments and inputs that it was given, and gets the outputs of
+//! dependencies from this step. Terragrunt never plans or applies.
 
 mod arguments;
 mod calls;
@@ -41,7 +42,8 @@ use std::path::{Path, PathBuf};
 
 /// The directory in a unit that holds Terragrunt's copies of it.
 pub(crate) const CACHE: &str = ".terragrunt-cache";
-/// Terragrunt's lists of copied files. They hold absolute paths, and would end up in a zip of the module.
+/// Terragrunt's lists of copied files. They hold absolute paths, and would end up in a zip of the
+/// module.
 const MANIFESTS: [&str; 2] = [".terragrunt-source-manifest", ".terragrunt-module-manifest"];
 const VARIABLE_PREFIX: &str = "TF_VAR_";
 
@@ -50,16 +52,19 @@ const VARIABLE_PREFIX: &str = "TF_VAR_";
 pub(crate) struct Unit {
     /// The root module, relative to the checkout.
     pub(crate) directory: PathBuf,
-    /// The backend block with the values of `-backend-config`, as `BackendSettings::to_note` writes it.
+    /// The backend block with the values of `-backend-config`, as `BackendSettings::to_note` writes
+    /// it.
     pub(crate) backend: String,
     /// The `env_vars` of `extra_arguments`.
     pub(crate) environment: BTreeMap<String, String>,
     pub(crate) parallelism: Option<NonZeroUsize>,
     pub(crate) dependencies: Vec<Dependency>,
-    /// The unit's input variables. They are not stored, because only planning needs them and the plan holds their values.
+    /// The unit's input variables. They are not stored, because only planning needs them and the
+    /// plan holds their values.
     #[serde(skip)]
     pub(crate) inputs: UnitInputs,
-    /// The files that Terragrunt says it has read, and the directory of a local `source`. Only planning needs them.
+    /// The files that Terragrunt says it has read, and the directory of a local `source`. Only
+    /// planning needs them.
     #[serde(skip)]
     pub(crate) sources: Vec<PathBuf>,
 }
@@ -78,8 +83,8 @@ impl UnitInputs {
     }
 }
 
-/// Runs Terragrunt in the estate's directory. Returns the unit, and a warning if it has used mock outputs.
-/// Returns `None` if a preview has to defer the unit.
+/// Runs Terragrunt in the estate's directory. Returns the unit, and a warning if it has used mock
+/// outputs. Returns `None` if a preview has to defer the unit.
 pub(crate) async fn run(
     step: &mut Step<'_>,
     bundle: &OpenBundle,
@@ -126,7 +131,8 @@ pub(crate) async fn run(
     tidy(&mut calls, bundle)
         .map_err(|source| StepError::Machine { what: "Terragrunt's copy", source })?;
     let mut unit = unit(&rendered, calls).map_err(refusal)?;
-    // Terragrunt copies everything below the part before `//`. A URL names no path of the checkout that exists.
+    // Terragrunt copies everything below the part before `//`. A URL names no path of the checkout
+    // that exists.
     let source = rendered.source().and_then(|source| source.split("//").next());
     unit.sources = files.paths;
     unit.sources.extend(source.map(|it| bundle.directory.join(it)).filter(|it| it.is_dir()));
@@ -159,7 +165,8 @@ fn tidy(calls: &mut Calls, bundle: &OpenBundle) -> io::Result<()> {
         std::fs::write(path, content)?;
     }
     for dependency in calls.outputs.keys().filter(|unit| **unit != bundle.directory) {
-        // Errors are ignored: a dependency whose outputs were read elsewhere has no cache directory.
+        // Errors are ignored: a dependency whose outputs were read elsewhere has no cache
+        // directory.
         let _ = std::fs::remove_dir_all(dependency.join(CACHE));
     }
     let mut folders = Vec::from_iter(Some(bundle.directory.join(CACHE)).filter(|it| it.is_dir()));
@@ -226,8 +233,8 @@ fn unit(rendered: &Rendered, mut calls: Calls) -> Result<Unit, String> {
     })
 }
 
-/// Refuses the ephemeral variables whose values have come from Terragrunt. Such values must not be stored, and `apply` does not run
-/// Terragrunt to get them again.
+/// Refuses the ephemeral variables whose values have come from Terragrunt. Such values must not be
+/// stored, and `apply` does not run Terragrunt to get them again.
 pub(crate) fn refuse_ephemeral(
     module: &Module,
     with_unit: &engine_apply::context::Variables,

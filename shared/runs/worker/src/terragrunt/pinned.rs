@@ -1,6 +1,8 @@
-//! Points Terragrunt to the archives that `fetch` has made of the sources that pin the estate's own repository.
+//! Points Terragrunt to the archives that `fetch` has made of the sources that pin the estate's own
+//! repository.
 //!
-//! Each unit has its archive in its own directory, so one relative path serves units that pin different commits.
+//! Each unit has its archive in its own directory, so one relative path serves units that pin
+//! different commits.
 
 use crate::command::Variables;
 use run_model::deployment::DeployedEstate;
@@ -13,7 +15,8 @@ use run_step::terragrunt::{
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
 
-/// Replaces the sources that have an address. Unlike [`SOURCE`], it leaves the other sources of dependencies alone.
+/// Replaces the sources that have an address. Unlike [`SOURCE`], it leaves the other sources of
+/// dependencies alone.
 const SOURCE_MAP: &str = "TG_SOURCE_MAP";
 const SOURCE: &str = "TG_SOURCE";
 
@@ -21,7 +24,8 @@ pub(super) struct PinnedSources {
     unit: Unit,
     /// The addresses that the archives replace.
     mapped: BTreeSet<String>,
-    /// The value for [`SOURCE`], if the map cannot replace the unit's source and every dependency has an archive too.
+    /// The value for [`SOURCE`], if the map cannot replace the unit's source and every dependency
+    /// has an archive too.
     replacement: Option<String>,
 }
 
@@ -41,7 +45,8 @@ impl PinnedSources {
         let fetched: Vec<GitSource> = fetched.collect();
         let mapped = fetched.iter().filter(|it| allows_map && it.subdirectory.is_some());
         let mut mapped: BTreeSet<String> = mapped.map(|it| it.address.clone()).collect();
-        // The map would also catch a unit that has the same URL and no archive. Terragrunt then clones for all of them.
+        // The map would also catch a unit that has the same URL and no archive. Terragrunt then
+        // clones for all of them.
         for (unit, source) in units().filter_map(|unit| Some((unit, git_source(unit)?))) {
             if source.repository != GitRepository::Own && !is_fetched(unit, &source) {
                 mapped.remove(&source.address);
@@ -74,8 +79,9 @@ impl PinnedSources {
         }
     }
 
-    /// Whether the source that Terragrunt has computed comes from the unit's archive. If it would come from the wrong archive, this
-    /// restores the `original` variables, so that Terragrunt clones it.
+    /// Whether the source that Terragrunt has computed comes from the unit's archive. If it would
+    /// come from the wrong archive, this restores the `original` variables, so that Terragrunt
+    /// clones it.
     ///
     /// # Errors
     /// If only the archive could have supplied it.
@@ -117,7 +123,8 @@ fn git_source(unit: &Unit) -> Option<GitSource> {
     }
 }
 
-/// Whether the unit's archive holds this revision. A `prepare` command may have changed the `ref` since.
+/// Whether the unit's archive holds this revision. A `prepare` command may have changed the `ref`
+/// since.
 fn is_fetched(unit: &Unit, source: &GitSource) -> bool {
     let fetched = std::fs::read_to_string(unit.directory.join(PINNED_REF));
     fetched.is_ok_and(|fetched| fetched == source.revision())

@@ -20,14 +20,14 @@ use tokio::net::UnixListener;
 const TIME_OUT: Duration = Duration::from_secs(10 * 60);
 /// The shell's exit code for a program that does not exist.
 const NOT_FOUND: i32 = 127;
-/// A replacement for git, which Terragrunt runs for `get_repo_root()`. A checkout is not a clone, and under `plumb
-/// serve` it lies inside another one.
+/// A replacement for git, which Terragrunt runs for `get_repo_root()`. A checkout is not a clone,
+/// and under `plumb serve` it lies inside another one.
 const GIT: &str = r#"#!/bin/sh
 if [ "$*" = "rev-parse --show-toplevel" ]; then cd "$PLUMB_CHECKOUT" && pwd -P; exit; fi
 PATH=${PATH#*:} exec git "$@"
 "#;
-/// The variables that are removed. Terragrunt must not change a bucket, move its copies, or read outputs from a state
-/// file that the records have replaced.
+/// The variables that are removed. Terragrunt must not change a bucket, move its copies, or read
+/// outputs from a state file that the records have replaced.
 const UNSET: [&str; 3] = ["TG_BACKEND_BOOTSTRAP", "TG_DOWNLOAD_DIR", "TG_PROVIDER_CACHE"];
 const SWITCHED_ON: [&str; 5] = [
     "TG_DISABLE_BUCKET_UPDATE",
@@ -95,7 +95,8 @@ impl<'a> Terragrunt<'a> {
         UnitFiles::read(&json, &bundle.directory, &bundle.root).map_err(refusal)
     }
 
-    /// Runs a shell command that writes the file `$0`, and returns that file. It may hold secrets, and is not shown.
+    /// Runs a shell command that writes the file `$0`, and returns that file. It may hold secrets,
+    /// and is not shown.
     pub(super) async fn output(
         &mut self,
         step: &mut Step<'_>,

@@ -13,10 +13,12 @@ use values::Value;
 const PLAN: &str = "plan";
 const APPLY: &str = "apply";
 const DESTROY: &str = "destroy";
-/// The expression that error messages suggest, to keep a setting only for people who run Terragrunt themselves.
+/// The expression that error messages suggest, to keep a setting only for people who run Terragrunt
+/// themselves.
 const UNLESS_DEPLOYED: &str = "get_env(\"PLUMB_ESTATE\", \"\") == \"\"";
 
-/// The settings in the output of `terragrunt render --json`. Terragrunt prints `null` for most settings that are not set.
+/// The settings in the output of `terragrunt render --json`. Terragrunt prints `null` for most
+/// settings that are not set.
 #[derive(Deserialize)]
 pub(super) struct Rendered {
     terraform: Option<TerraformBlock>,
@@ -138,7 +140,8 @@ impl Rendered {
         }
     }
 
-    /// Refuses settings that would need Terragrunt during the apply, and settings that forbid this run, such as `prevent_destroy`.
+    /// Refuses settings that would need Terragrunt during the apply, and settings that forbid this
+    /// run, such as `prevent_destroy`.
     pub(super) fn refusals(&self, destroys: bool) -> Vec<String> {
         let is_set = |text: &Option<String>| text.as_ref().is_some_and(|text| !text.is_empty());
         let last = if destroys { DESTROY } else { APPLY };
@@ -170,8 +173,9 @@ impl Rendered {
         blocks.flat_map(BTreeMap::values)
     }
 
-    /// The names of the environment variables that the unit gives to providers. Their values cannot be read from here, because the
-    /// rendered configuration does not show which block takes precedence.
+    /// The names of the environment variables that the unit gives to providers. Their values cannot
+    /// be read from here, because the rendered configuration does not show which block takes
+    /// precedence.
     pub(super) fn environment_names(&self) -> BTreeSet<&String> {
         let blocks = self.extra_arguments().filter(|block| has(&block.commands, PLAN));
         blocks.flat_map(|block| &block.env_vars).flat_map(BTreeMap::keys).collect()
@@ -183,10 +187,12 @@ impl Rendered {
         blocks.map(|(label, block)| (label.as_str(), block.directory(unit))).collect()
     }
 
-    /// The dependencies whose mock outputs Terragrunt has used, given the outputs that it has read and accepted.
+    /// The dependencies whose mock outputs Terragrunt has used, given the outputs that it has read
+    /// and accepted.
     pub(super) fn mocked(&self, unit: &Path, read: &BTreeMap<PathBuf, Read>) -> Vec<PathBuf> {
-        // Terragrunt accepts a dependency without outputs only if it has mock outputs. So looking for empty outputs also finds the
-        // dependency blocks in files that `read_terragrunt_config` reads, which are not rendered.
+        // Terragrunt accepts a dependency without outputs only if it has mock outputs. So looking
+        // for empty outputs also finds the dependency blocks in files that `read_terragrunt_config`
+        // reads, which are not rendered.
         let empty = read.iter().filter(|(_, read)| read.outputs.is_empty());
         let mut mocked: BTreeSet<PathBuf> = empty.map(|(unit, _)| unit.clone()).collect();
         for block in self.dependency.iter().flat_map(BTreeMap::values) {
@@ -200,8 +206,8 @@ impl Rendered {
 }
 
 impl TerraformBlock {
-    /// Refuses hooks and extra arguments that cannot work if Terragrunt runs only before the plan. `last` is `apply` or `destroy`,
-    /// whichever would make the changes.
+    /// Refuses hooks and extra arguments that cannot work if Terragrunt runs only before the plan.
+    /// `last` is `apply` or `destroy`, whichever would make the changes.
     fn refusals(&self, last: &str) -> Vec<String> {
         let mut found = Vec::new();
         let hooks = [

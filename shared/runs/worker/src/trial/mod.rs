@@ -9,12 +9,14 @@ use run_step::error::StepError;
 use run_step::step::Step;
 use run_store::artifact::ArtifactError;
 
-/// Whether `plumb doctor -trial` started this run to test the long runner, which runs steps that exceed a function's time limit.
+/// Whether `plumb doctor -trial` started this run to test the long runner, which runs steps that
+/// exceed a function's time limit.
 pub(crate) fn wants_long_runner(step: &Step<'_>) -> bool {
     stage(step) == Some(Stage::LongRunner)
 }
 
-/// For a run of `plumb doctor -trial`, tests what this step's role can do and stores the results. Does nothing for other runs.
+/// For a run of `plumb doctor -trial`, tests what this step's role can do and stores the results.
+/// Does nothing for other runs.
 pub(crate) async fn probe(
     step: &Step<'_>,
     name: StepName,

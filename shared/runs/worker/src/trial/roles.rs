@@ -1,4 +1,5 @@
-//! Tries to assume the roles of every estate. A session policy leaves the sessions without permissions, and they are dropped at once.
+//! Tries to assume the roles of every estate. A session policy leaves the sessions without
+//! permissions, and they are dropped at once.
 
 use aws_sdk_sts::Client;
 use aws_sdk_sts::config::{Credentials, IdentityCache};
@@ -72,8 +73,8 @@ fn untried((estate, settings): (&String, &DeployedEstate)) -> Vec<RoleAttempt> {
     roles.into_iter().filter_map(attempt).collect()
 }
 
-/// A test session of an estate's role. It is named and tagged like a session of the estate's own runs, because a trust policy may
-/// check that.
+/// A test session of an estate's role. It is named and tagged like a session of the estate's own
+/// runs, because a trust policy may check that.
 struct Session<'a> {
     estate: &'a str,
     run: &'a RunId,
@@ -103,8 +104,8 @@ impl Session<'_> {
         Ok(session.map_or(Assumption::Denied, |_| Assumption::Through(plan_role.to_owned())))
     }
 
-    /// Assumes `role` in a session that can do nothing but assume the role `next`. `None` if STS denies the request both with and
-    /// without tags.
+    /// Assumes `role` in a session that can do nothing but assume the role `next`. `None` if STS
+    /// denies the request both with and without tags.
     async fn assume(
         &self,
         sts: &Client,

@@ -1,5 +1,6 @@
-//! Constructs that are nested or repeated hundreds of times, which a fuzzer would not find. The depth is limited
-//! because formatted output grows quadratically; the parsers alone are tested with ten thousand levels.
+//! Constructs that are nested or repeated hundreds of times, which a fuzzer would not find. The
+//! depth is limited because formatted output grows quadratically; the parsers alone are tested with
+//! ten thousand levels.
 
 const TIMES: usize = 500;
 

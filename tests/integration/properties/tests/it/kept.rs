@@ -1,4 +1,5 @@
-//! Replays `fuzz/corpus`, which has an input for each code path that fuzzing found, and every input that ever failed.
+//! Replays `fuzz/corpus`, which has an input for each code path that fuzzing found, and every input
+//! that ever failed.
 
 use std::fs;
 use std::path::{Path, PathBuf};

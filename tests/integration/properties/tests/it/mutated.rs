@@ -1,4 +1,5 @@
-//! Seeded mutations of the inputs in `fuzz/corpus`: a short, repeatable fuzzing run that needs no instrumented build.
+//! Seeded mutations of the inputs in `fuzz/corpus`: a short, repeatable fuzzing run that needs no
+//! instrumented build.
 
 use std::{fs, panic};
 

@@ -4,7 +4,8 @@ use super::{Model, refers_to};
 use crate::rules::Invariant;
 use crate::state::{GONE, NEVER, OBJECTS, PLANS, RECORDS, State, foreign_object, home};
 
-/// No two records hold the same object. The source of a move does not count once the target names it.
+/// No two records hold the same object. The source of a move does not count once the target names
+/// it.
 pub(crate) fn one_record_per_object(state: &State) -> Result<(), Invariant> {
     for (key, record) in state.records.iter().enumerate() {
         let Some(object) = record.object else { continue };
@@ -20,7 +21,8 @@ pub(crate) fn one_record_per_object(state: &State) -> Result<(), Invariant> {
     Ok(())
 }
 
-/// The transactions that changed something have a serial order in which each would have read the same values.
+/// The transactions that changed something have a serial order in which each would have read the
+/// same values.
 pub(crate) fn serializable(model: &Model, state: &State) -> Result<(), Invariant> {
     let mut before = [[false; PLANS]; PLANS];
     let effective = |plan: usize| state.changed[plan].iter().any(|&change| change != 0);
@@ -60,7 +62,8 @@ pub(crate) fn serializable(model: &Model, state: &State) -> Result<(), Invariant
     if (0..PLANS).any(|plan| before[plan][plan]) { Err(Invariant::Serializable) } else { Ok(()) }
 }
 
-/// In a final state, after a probe has visited every record, no object is lost and none refers to a deleted one.
+/// In a final state, after a probe has visited every record, no object is lost and none refers to a
+/// deleted one.
 pub(crate) fn settled(model: &Model, state: &State) -> Result<(), Invariant> {
     for identity in 0..OBJECTS {
         let value = state.world[identity];

@@ -2,7 +2,8 @@
 
 use protocol::{Invariant, Model, Mutation, cases};
 
-/// For each disabled rule, the case that best shows why it is needed, and the invariant that fails first.
+/// For each disabled rule, the case that best shows why it is needed, and the invariant that fails
+/// first.
 const MISSED: [(Mutation, &str, Invariant); 23] = [
     (Mutation::DropVerify, "write-skew", Invariant::Serializable),
     (Mutation::VerifyBeforeClaim, "write-skew", Invariant::Serializable),

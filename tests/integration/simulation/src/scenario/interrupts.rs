@@ -1,5 +1,5 @@
-//! A simulated user who interrupts an apply. The first interrupt lets calls in flight finish, and the second cancels
-//! them.
+//! A simulated user who interrupts an apply. The first interrupt lets calls in flight finish, and
+//! the second cancels them.
 
 use super::{Scene, seconds};
 use crate::dice::Dice;

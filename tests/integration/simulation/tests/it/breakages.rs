@@ -5,8 +5,8 @@ use std::sync::Mutex;
 /// Each deliberate bug must be detected within this many seeds.
 const SEEDS: u64 = 200;
 
-/// Seeds that are tried first, to save time. A change in the engine can alter what a seed does: then run the test with
-/// `--nocapture`, and paste its output here.
+/// Seeds that are tried first, to save time. A change in the engine can alter what a seed does:
+/// then run the test with `--nocapture`, and paste its output here.
 const LIKELY: &[(Breakage, u64)] = &[
     (Breakage::AdoptSlowTypes, 9),
     (Breakage::ClearClaimWithResult, 1),

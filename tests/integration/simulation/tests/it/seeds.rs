@@ -7,7 +7,8 @@ use std::sync::Mutex;
 const FEWEST_SEEDS: u64 = 20;
 const MAX_SEEDS: u64 = 500;
 
-/// If the environment selects the seeds, each situation must be reached once for each this many seeds, up to five times.
+/// If the environment selects the seeds, each situation must be reached once for each this many
+/// seeds, up to five times.
 const SEEDS_PER_SITUATION: u64 = 400;
 
 #[test]
@@ -42,7 +43,8 @@ fn a_doubt_can_be_decided_while_a_dead_transaction_claims_another_instance() {
     assert_eq!(failure(2_423_120_032, None), None);
 }
 
-/// Checks these seeds, until `is_enough` says that the situations reached so far suffice. Returns those situations.
+/// Checks these seeds, until `is_enough` says that the situations reached so far suffice. Returns
+/// those situations.
 fn check(
     seeds: impl Iterator<Item = u64> + Send,
     reached: Vec<Situation>,

@@ -1,4 +1,5 @@
-//! No modules import each other. A module counts together with its submodules, which may use their parent's own items.
+//! No modules import each other. A module counts together with its submodules, which may use their
+//! parent's own items.
 
 use crate::modules::{Modules, Path};
 use crate::workspace::{crates_in, root, sources};

@@ -22,7 +22,8 @@ fn linked_by(package: &str) -> BTreeSet<String> {
 #[test]
 fn only_facades_and_the_list_of_released_items_depend_on_a_facade() {
     let allowed = ["engine", "operations", "runs", "released"];
-    // An indirect dependency passes through a direct one, by a crate that is either allowed or reported.
+    // An indirect dependency passes through a direct one, by a crate that is either allowed or
+    // reported.
     let mut wrong = Vec::new();
     for facade in allowed {
         let users = tree(&["--workspace", "--depth=1", "--invert", facade]);

@@ -1,4 +1,5 @@
-//! Checks of the workspace's structure. They read its sources and ask Cargo, and link none of its crates.
+//! Checks of the workspace's structure. They read its sources and ask Cargo, and link none of its
+//! crates.
 
 #![expect(clippy::unwrap_used, reason = "what a test cannot do without may panic")]
 

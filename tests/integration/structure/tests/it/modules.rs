@@ -71,7 +71,8 @@ impl<'a> Modules<'a> {
         self.0.insert(path.clone(), module);
     }
 
-    /// Each path in the crate, with the module that contains it and the module that defines what it names.
+    /// Each path in the crate, with the module that contains it and the module that defines what it
+    /// names.
     pub(crate) fn uses(&self) -> impl Iterator<Item = (&Path<'a>, &Path<'a>, Path<'a>)> {
         self.0.iter().flat_map(move |(user, module)| {
             let paths = module.paths.iter();
@@ -79,7 +80,8 @@ impl<'a> Modules<'a> {
         })
     }
 
-    /// Follows a path from the module `at`, through re-exports. Returns nothing if an import leads nowhere in the crate.
+    /// Follows a path from the module `at`, through re-exports. Returns nothing if an import leads
+    /// nowhere in the crate.
     fn resolve(&self, mut at: Path<'a>, path: &[&'a str], followed: usize) -> Option<Path<'a>> {
         let Some((&name, rest)) = path.split_first() else { return Some(at) };
         match name {

@@ -1,4 +1,5 @@
-//! No apply accepts an outside change in passing, and an apply's own side effects are no findings. `zone` is optional and computed.
+//! No apply accepts an outside change in passing, and an apply's own side effects are no findings.
+//! `zone` is optional and computed.
 
 use crate::estate::{Estate, eventually};
 use serde_json::{Value, json};

@@ -77,7 +77,8 @@ fn all_four_events_on_both_protocols() {
         estate.configure(&triggered("size = 2", ALL_EVENTS, "name = \"act\""));
         run(&["apply", "-auto-approve"]);
         assert_eq!(done(&estate)[3..], around("update made"));
-        // A replacement counts as a create, and its `before_create` action also runs before the delete.
+        // A replacement counts as a create, and its `before_create` action also runs before the
+        // delete.
         estate.configure(&triggered("kind = \"other\"", ALL_EVENTS, "name = \"act\""));
         run(&["apply", "-auto-approve"]);
         let replaced = ["invoke act", "delete made", "create made", "invoke act"];
@@ -272,7 +273,8 @@ fn a_saved_plan_rests_on_what_its_actions_have_read() {
     assert_eq!(invocations(&estate), 0);
 }
 
-/// An estate with a saved plan that creates a resource, invokes an action at `event`, and creates a dependent resource.
+/// An estate with a saved plan that creates a resource, invokes an action at `event`, and creates a
+/// dependent resource.
 fn planned(event: &str) -> Estate {
     let trigger = format!("events = [{event}]\n actions = [action.test_act.act]");
     let estate = Estate::new(&(triggered("", &trigger, "name = \"act\"") + DEPENDENT));
@@ -428,7 +430,8 @@ variable "password" {
     let applied = run(&["apply", "plan.bin"]);
     assert!(applied.flat().contains("it is (sensitive value)"), "{}", applied.said());
     for said in [shown.said(), applied.said()] {
-        // A value that the configuration declares nonsensitive may appear in the plan, so ignore it.
+        // A value that the configuration declares nonsensitive may appear in the plan, so ignore
+        // it.
         let said = said.replace(&format!("\"it is {SECRET}\""), "");
         assert!(!said.contains(SECRET), "{said}");
         assert!(!said.contains("ephemeral-canary"), "{said}");

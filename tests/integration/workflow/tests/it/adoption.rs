@@ -1,5 +1,5 @@
-//! An object that is found after an interrupted create is adopted only if it matches the request. Otherwise it is left
-//! alone.
+//! An object that is found after an interrupted create is adopted only if it matches the request.
+//! Otherwise it is left alone.
 
 use crate::deaths::die_after_a_create;
 use crate::estate::{Estate, FAST_THINGS, Ran, eventually};
@@ -40,7 +40,8 @@ fn id(estate: &Estate) -> String {
     estate.thing("new")["id"].as_str().unwrap().to_owned()
 }
 
-/// Asserts that this apply and the next one name the object and the reason, and leave the object unchanged.
+/// Asserts that this apply and the next one name the object and the reason, and leave the object
+/// unchanged.
 #[track_caller]
 fn assert_doubted(killed: &Estate, apply: &[&str], environment: &[(&str, &str)], reason: &str) {
     let estate = killed.copy();
@@ -134,7 +135,8 @@ fn only_the_original_plan_adopts_an_object_with_a_write_only_argument() {
 fn content_that_cannot_be_read_needs_a_person_and_keeps_its_configured_value() {
     let environment = [IDENTITY, ("TEST_PROVIDER_CANNOT_READ_KIND", "1")];
     let killed = killed("kind = \"large\"", &environment);
-    // Like a public key, this attribute may be the only difference between someone else's object and the planned one.
+    // Like a public key, this attribute may be the only difference between someone else's object
+    // and the planned one.
     for apply in [RESUME, TAKE_OVER] {
         assert_doubted(&killed, apply, &environment, "does not show the planned kind");
     }
@@ -173,7 +175,8 @@ fn the_doubt_of_an_object_without_a_key_lists_similar_objects() {
     assert!(!ran.flat().contains(killed.thing("other")["id"].as_str().unwrap()), "{}", ran.said());
 }
 
-/// A copy of `killed` with the claim and the object of a record that release bdb9b435 wrote for the same configuration.
+/// A copy of `killed` with the claim and the object of a record that release bdb9b435 wrote for the
+/// same configuration.
 fn as_released(killed: &Estate, fixture: &str) -> Estate {
     let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/claims-bdb9b435");
     let estate = killed.copy();

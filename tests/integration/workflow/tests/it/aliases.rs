@@ -6,8 +6,8 @@ use std::os::unix::fs::PermissionsExt;
 
 const ALIASES: usize = 20;
 
-/// An estate with provider aliases, and the blocks that `resources` returns for each. Each provider process logs how
-/// many are running when it starts.
+/// An estate with provider aliases, and the blocks that `resources` returns for each. Each provider
+/// process logs how many are running when it starts.
 fn estate(resources: impl Fn(usize) -> String) -> Estate {
     let alias = |n| {
         format!("provider \"test\" {{\n alias = \"a{n}\"\n world = \"world\"\n}}\n{}", resources(n))

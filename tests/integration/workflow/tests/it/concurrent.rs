@@ -101,7 +101,8 @@ resource "test_thing" "slow" {
     drop(held);
     let first = Ran::of(first);
     assert!(first.status.success(), "{}", first.said());
-    // A plan from before the first apply ended depends on records that have changed. The error says who changed them.
+    // A plan from before the first apply ended depends on records that have changed. The error says
+    // who changed them.
     let second = Ran::of(estate.start(&["apply", "second.bin"]));
     second.assert_failed(&["did not exist when the plan was made, but exists now", "wrote it"]);
     assert_eq!(estate.names().len(), 3);

@@ -1,5 +1,5 @@
-//! Kills an apply with `kill -9`: after each write to the store, and after each provider call before its response
-//! arrives.
+//! Kills an apply with `kill -9`: after each write to the store, and after each provider call
+//! before its response arrives.
 
 use crate::estate::Estate;
 use crate::soak;
@@ -17,9 +17,9 @@ pub(crate) enum Death {
     Call(usize),
 }
 
-/// Kills the apply at successive points until it finishes first, and checks the result each time. A soak test tries
-/// every point, and a normal run every third. Returns the last point that was reached. `settled` has a plan in
-/// `plan.bin`.
+/// Kills the apply at successive points until it finishes first, and checks the result each time. A
+/// soak test tries every point, and a normal run every third. Returns the last point that was
+/// reached. `settled` has a plan in `plan.bin`.
 pub(crate) fn die_everywhere(
     settled: &Estate,
     parallelism: usize,
@@ -62,8 +62,8 @@ pub(crate) fn die_everywhere(
     last.into_inner()
 }
 
-/// A copy of an estate whose apply of `plan.bin` was killed after it created an object, and before it recorded the
-/// result.
+/// A copy of an estate whose apply of `plan.bin` was killed after it created an object, and before
+/// it recorded the result.
 pub(crate) fn die_after_a_create(planned: &Estate, environment: &[(&str, &str)]) -> Estate {
     let die = |calls: usize| {
         let estate = planned.copy();

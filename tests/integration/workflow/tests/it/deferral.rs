@@ -1,4 +1,5 @@
-//! `-allow-deferral`: resources that cannot be planned yet are listed and left unchanged, and repeated plans converge.
+//! `-allow-deferral`: resources that cannot be planned yet are listed and left unchanged, and
+//! repeated plans converge.
 
 use crate::estate::{Estate, PROTOCOLS};
 
@@ -145,7 +146,8 @@ fn what_moves_is_not_deferred() {
         .assert_failed(&["plumb state mv 'test_thing.many' 'test_thing.many[0]'"]);
 }
 
-/// An applied estate whose resource `user` is now deferred, because the file `ready` that it needs was removed.
+/// An applied estate whose resource `user` is now deferred, because the file `ready` that it needs
+/// was removed.
 fn with_deferred_user(rest: &str, user: &str) -> Estate {
     let estate = Estate::new(&format!(
         "{rest}\nresource \"test_unruly\" \"user\" {{\n needs = \"ready\"\n {user}\n}}"

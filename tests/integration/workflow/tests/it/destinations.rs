@@ -1,4 +1,5 @@
-//! An interrupted call is settled only by an apply whose provider reaches the same account, region or endpoint.
+//! An interrupted call is settled only by an apply whose provider reaches the same account, region
+//! or endpoint.
 
 use crate::estate::{Estate, eventually};
 use serde_json::{Value, json};

@@ -30,8 +30,8 @@ fn cut_off(before: &str, after: &str, environment: &[(&str, &str)]) -> Estate {
     die_after_a_create(&estate, environment)
 }
 
-/// Two estates whose create of `new` was interrupted and is now marked as in doubt. In the first, the same
-/// plan was resumed. In the second, another plan took over.
+/// Two estates whose create of `new` was interrupted and is now marked as in doubt. In the first,
+/// the same plan was resumed. In the second, another plan took over.
 fn in_doubt(before: &str, after: &str) -> [Estate; 2] {
     let died = cut_off(before, after, &[]);
     ["plan.bin", "-auto-approve"].map(|next| {

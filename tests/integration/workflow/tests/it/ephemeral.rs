@@ -24,7 +24,8 @@ resource "test_thing" "later" {
 }
 "#;
 
-/// The provider's calls for ephemeral tokens, as `call object`, ignoring the first `since` calls in the log.
+/// The provider's calls for ephemeral tokens, as `call object`, ignoring the first `since` calls in
+/// the log.
 fn calls(estate: &Estate, since: usize) -> Vec<String> {
     let calls = estate.calls().into_iter().skip(since).filter(|call| call.phase != "started");
     let calls = calls.filter(|call| call.ty.as_deref() == Some("test_token"));

@@ -1,5 +1,5 @@
-//! The test fixture: a directory with a configuration that uses the test provider, the provider's objects, and helpers
-//! that run `plumb`.
+//! The test fixture: a directory with a configuration that uses the test provider, the provider's
+//! objects, and helpers that run `plumb`.
 
 use crate::programs;
 use serde_json::Value;
@@ -73,8 +73,8 @@ pub(crate) fn eventually(what: &str, mut condition: impl FnMut() -> bool) {
     }
 }
 
-/// A temporary directory, in memory if possible. These tests kill processes and not machines, so waiting for a disk
-/// would only slow them down.
+/// A temporary directory, in memory if possible. These tests kill processes and not machines, so
+/// waiting for a disk would only slow them down.
 pub(crate) fn directory() -> TempDir {
     tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap()
 }
@@ -95,7 +95,8 @@ impl Estate {
         self.write("cli.tfrc", &overrides);
     }
 
-    /// Runs `plumb` with a provider that speaks this protocol version, and asserts that it succeeds.
+    /// Runs `plumb` with a provider that speaks this protocol version, and asserts that it
+    /// succeeds.
     #[track_caller]
     pub(crate) fn succeed_in(&self, protocol: &str, arguments: &[&str]) -> Ran {
         let ran = self.run_with(arguments, &[("TEST_PROVIDER_PROTOCOL", protocol)]);
@@ -133,7 +134,8 @@ impl Estate {
             .env_clear()
             .env("HOME", self.path())
             .env("TMPDIR", self.path())
-            // No safety margin is needed: no request outlives the test provider, and all processes share one clock.
+            // No safety margin is needed: no request outlives the test provider, and all processes
+            // share one clock.
             .env("PLUMB__TRANSACTIONS__MARGIN", "0s")
             .env("PLUMB__TRANSACTIONS__SKEW", "0s")
             .env(FAST_THINGS.0, FAST_THINGS.1)
@@ -355,7 +357,8 @@ impl Ran {
         format!("{}\n{}\n{}", self.status, self.stdout, self.stderr)
     }
 
-    /// Standard output and standard error with all whitespace collapsed, so that line wrapping does not affect matches.
+    /// Standard output and standard error with all whitespace collapsed, so that line wrapping does
+    /// not affect matches.
     pub(crate) fn flat(&self) -> String {
         let words = self.said().replace(['│', '╷', '╵'], " ");
         words.split_whitespace().collect::<Vec<_>>().join(" ")

@@ -1,4 +1,5 @@
-//! Resource identities: how they are stored, passed to the provider, upgraded, and used for imports.
+//! Resource identities: how they are stored, passed to the provider, upgraded, and used for
+//! imports.
 
 use crate::estate::{Estate, PROTOCOLS, Ran, eventually};
 use serde_json::{Value, json};

@@ -1,4 +1,5 @@
-//! Estates whose provider is an installed, locked package. Nothing is cached for a development override.
+//! Estates whose provider is an installed, locked package. Nothing is cached for a development
+//! override.
 
 use crate::estate::{Estate, Ran};
 use crate::programs;
@@ -17,7 +18,8 @@ impl Estate {
         estate
     }
 
-    /// Publishes and locks a version. Its program is a script that starts the test provider, so it is quick to hash.
+    /// Publishes and locks a version. Its program is a script that starts the test provider, so it
+    /// is quick to hash.
     pub(crate) fn install(&self, version: &str) {
         let program = self.provider_program(version);
         let report =

@@ -39,7 +39,8 @@ fn interrupt(child: &Child) {
     kill_process(Pid::from_child(child), Signal::INT).unwrap();
 }
 
-/// Interrupts an apply, and reads its output until it has noticed: two signals in quick succession may arrive as one.
+/// Interrupts an apply, and reads its output until it has noticed: two signals in quick succession
+/// may arrive as one.
 fn interrupt_once(child: &mut Child) {
     interrupt(child);
     let stdout = child.stdout.as_mut().unwrap();
@@ -114,7 +115,8 @@ fn the_second_interrupt_cancels_what_is_in_flight() {
     estate.assert_no_process_is_left();
     assert!(asked_to_stop(&estate));
     assert_eq!(estate.position("create", "later", "started"), None);
-    // The provider aborted the slow create after the object was made, so the object is recorded as it is.
+    // The provider aborted the slow create after the object was made, so the object is recorded as
+    // it is.
     assert!(estate.position("create", "slow", "failed").is_some());
     assert_eq!(estate.recorded(), addresses(["quick", "slow"]));
 

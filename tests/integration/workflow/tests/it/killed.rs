@@ -6,8 +6,8 @@ use crate::soak;
 use serde_json::json;
 use std::collections::BTreeSet;
 
-/// Recovers from a kill: plans and applies again, until nothing is left to do. A create that was in flight is in doubt,
-/// and blocks all changes until a person resolves it.
+/// Recovers from a kill: plans and applies again, until nothing is left to do. A create that was in
+/// flight is in doubt, and blocks all changes until a person resolves it.
 fn go_on(death: Death, estate: &Estate) -> Ran {
     let in_flight = estate.creates_in_flight();
     if !in_flight.is_empty() {
@@ -44,8 +44,9 @@ fn created() -> BTreeSet<String> {
     base.chain((0..leaves).map(|n| format!("test_thing.leaf[{n}]"))).collect()
 }
 
-/// Checks that the next plan creates exactly the unrecorded resources. An object that was created but not recorded is
-/// reported as in doubt, and remains as a duplicate once that is dismissed. There are at most `in_flight` of those.
+/// Checks that the next plan creates exactly the unrecorded resources. An object that was created
+/// but not recorded is reported as in doubt, and remains as a duplicate once that is dismissed.
+/// There are at most `in_flight` of those.
 fn check_creates(death: Death, estate: &Estate, in_flight: usize) {
     let recorded = estate.recorded();
     let there: BTreeSet<String> = estate.names().into_iter().collect();
@@ -151,8 +152,8 @@ fn stays(name: &str) -> bool {
     (0..changed_pairs()).any(|index| name.ends_with(&format!("[{index}]")))
 }
 
-/// Checks that the next plan has exactly the remaining changes. Its refresh finds the finished updates and deletes,
-/// whether they were recorded or not.
+/// Checks that the next plan has exactly the remaining changes. Its refresh finds the finished
+/// updates and deletes, whether they were recorded or not.
 fn check_changes(death: Death, estate: &Estate) {
     estate.recorded();
     let outstanding = estate.things().into_iter().filter_map(|thing| {

@@ -66,7 +66,8 @@ fn a_refused_create_does_not_suspect_the_object_of_another_create_in_flight() {
     assert!(estate.in_doubt().is_empty() && estate.recorded().contains("test_thing.a"));
 }
 
-/// Whether a refused create is in doubt if another run creates an object with these arguments after the first listing.
+/// Whether a refused create is in doubt if another run creates an object with these arguments after
+/// the first listing.
 fn is_in_doubt_beside(arguments: &str, is_recorded: bool) -> bool {
     let gate = "resource \"test_thing\" \"first\" {\n  name = \"first\"\n  provisioner \"local-exec\" {\n    \
         command = \"while [ ! -e go ]; do sleep 0.05; done\"\n  }\n}\n";

@@ -1,4 +1,5 @@
-//! Provider calls that outlast an invocation: they are not started, or they fail, and are never counted as done.
+//! Provider calls that outlast an invocation: they are not started, or they fail, and are never
+//! counted as done.
 
 use crate::estate::{Estate, FAST_THINGS, Ran, eventually};
 use crate::pace::{Pace, TO_BE_CONTINUED, paced};
@@ -31,7 +32,8 @@ fn planned(configuration: &str, environment: &[(&str, &str)]) -> Estate {
     estate
 }
 
-/// Applies the plan without a configured duration for the resource type, until it no longer exits with 8.
+/// Applies the plan without a configured duration for the resource type, until it no longer exits
+/// with 8.
 fn apply_unset(estate: &Estate, deadline: &str) -> Ran {
     let apply = || {
         let mut command = estate.command(&["apply", deadline, "plan.bin"]);
@@ -64,7 +66,8 @@ fn a_type_is_slow_until_the_estate_has_recorded_such_a_call() {
     plan(&estate, &(thing("one", "size = 1") + &thing("two", "size = 2")), &[]);
     assert!(apply_unset(&estate, "-deadline=10m").status.success());
 
-    // The durations of creates, or of updates to one attribute, do not predict an update to another attribute.
+    // The durations of creates, or of updates to one attribute, do not predict an update to another
+    // attribute.
     let two = thing("two", "size = 2");
     plan(&estate, &(thing("one", "size = 3") + &two), &[]);
     apply_unset(&estate, "-deadline=10m").assert_failed(&["may take 1h to update"]);
@@ -84,7 +87,8 @@ fn nothing_is_deleted_whose_replacement_could_not_be_created() {
     estate.succeed(&["apply", "-auto-approve"]);
     estate.configure(&thing("one", ""));
     estate.succeed(&["apply", "-auto-approve"]);
-    // Earlier deletes were fast, but no earlier create has set `kind`, so the replacement's create is assumed to be slow.
+    // Earlier deletes were fast, but no earlier create has set `kind`, so the replacement's create
+    // is assumed to be slow.
     plan(&estate, &thing("one", "kind = \"new\""), &[]);
     apply_unset(&estate, "-deadline=10m").assert_failed(&["may take 1h to create"]);
     assert_eq!(estate.names(), ["one"]);

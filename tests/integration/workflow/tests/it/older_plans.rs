@@ -1,4 +1,5 @@
-//! Two plans from one state: the one that is applied later never undoes the other's outputs, moves or removals.
+//! Two plans from one state: the one that is applied later never undoes the other's outputs, moves
+//! or removals.
 
 use crate::estate::{Estate, Ran, eventually};
 use serde_json::{Value, json};

@@ -1,4 +1,5 @@
-//! OpenTofu's estates with a real provider process: a change of dialect, and provider instances in state files and saved plans.
+//! OpenTofu's estates with a real provider process: a change of dialect, and provider instances in
+//! state files and saved plans.
 
 use crate::estate::Estate;
 use serde_json::{Value, json};

@@ -1,5 +1,5 @@
-//! Saved plans that another apply or an outside change has invalidated, without changing any record that they read or
-//! write.
+//! Saved plans that another apply or an outside change has invalidated, without changing any record
+//! that they read or write.
 
 use crate::estate::Estate;
 use serde_json::json;

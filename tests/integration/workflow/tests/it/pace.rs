@@ -1,4 +1,5 @@
-//! Tests that need a real deadline to pass. Their times are short, and grow only if the machine was too slow for them.
+//! Tests that need a real deadline to pass. Their times are short, and grow only if the machine was
+//! too slow for them.
 
 use crate::estate::{Estate, Ran};
 use std::cell::Cell;
@@ -14,13 +15,15 @@ const MAX_PARTS: usize = 200;
 /// The maximum number of consecutive invocations of an apply that may start no change.
 const MAX_IDLE_PARTS: usize = 5;
 
-/// Scales the deadlines and delays of one attempt at a test, so that a slow machine can retry with longer ones.
+/// Scales the deadlines and delays of one attempt at a test, so that a slow machine can retry with
+/// longer ones.
 pub(crate) struct Pace {
     factor: u32,
     was_late: Cell<bool>,
 }
 
-/// Runs a test. If it fails and the machine was too slow for one of its deadlines, runs it again from the start with longer ones.
+/// Runs a test. If it fails and the machine was too slow for one of its deadlines, runs it again
+/// from the start with longer ones.
 pub(crate) fn paced(test: impl Fn(&Pace)) {
     let at = |factor| Pace { factor, was_late: Cell::new(false) };
     for pace in [at(1), at(3)] {
@@ -48,13 +51,14 @@ impl Pace {
         format!("-deadline={}s", self.of(seconds))
     }
 
-    /// Records that the machine was too slow for a deadline, so that a failure of this attempt proves nothing.
+    /// Records that the machine was too slow for a deadline, so that a failure of this attempt
+    /// proves nothing.
     pub(crate) fn note_late_if(&self, was_late: bool) {
         self.was_late.set(self.was_late.get() || was_late);
     }
 
-    /// Runs one invocation of an apply whose provider calls should end in time. The machine counts as too slow if it takes five sixths of
-    /// the deadline, which is when calls are cancelled.
+    /// Runs one invocation of an apply whose provider calls should end in time. The machine counts
+    /// as too slow if it takes five sixths of the deadline, which is when calls are cancelled.
     pub(crate) fn without_overrun(&self, seconds: u32, part: impl FnOnce() -> Ran) -> Ran {
         let began = Instant::now();
         let ran = part();
@@ -70,7 +74,8 @@ impl Pace {
         ran
     }
 
-    /// Repeats `apply plan.bin` with a deadline until no work is left, and returns the result of each invocation.
+    /// Repeats `apply plan.bin` with a deadline until no work is left, and returns the result of
+    /// each invocation.
     pub(crate) fn parts(
         &self,
         estate: &Estate,
@@ -89,7 +94,8 @@ impl Pace {
             let hint = "unfinished: run the same command again\n";
             assert!(ran.stdout.contains(hint), "{}", ran.said());
             idle = if changes_started(estate) == before { idle + 1 } else { 0 };
-            // If invocations keep starting no change, the machine is so slow that start-up uses all the time in which calls may begin.
+            // If invocations keep starting no change, the machine is so slow that start-up uses all
+            // the time in which calls may begin.
             self.note_late_if(idle > MAX_IDLE_PARTS);
             let goes_on = idle <= MAX_IDLE_PARTS && parts.len() < MAX_PARTS;
             assert!(goes_on, "not finished: {}", ran.said());

@@ -1,4 +1,5 @@
-//! Failed changes: finished work is recorded, dependent resources are skipped, and the others continue.
+//! Failed changes: finished work is recorded, dependent resources are skipped, and the others
+//! continue.
 
 use crate::estate::Estate;
 use serde_json::json;

@@ -10,8 +10,8 @@ pub(crate) fn provider() -> PathBuf {
     program("terraform-provider-test", "cargo build -p test-provider")
 }
 
-/// The path of a program in this test's build directory. `cargo test --workspace` builds all of them before it runs any
-/// test.
+/// The path of a program in this test's build directory. `cargo test --workspace` builds all of
+/// them before it runs any test.
 fn program(name: &str, command: &str) -> PathBuf {
     let test = std::env::current_exe().unwrap();
     let path = test.parent().and_then(Path::parent).unwrap().join(name);

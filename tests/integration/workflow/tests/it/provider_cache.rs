@@ -1,4 +1,5 @@
-//! A provider package's schema and checksum are cached, and a cache that cannot be trusted is rebuilt.
+//! A provider package's schema and checksum are cached, and a cache that cannot be trusted is
+//! rebuilt.
 
 use crate::estate::{Estate, PROTOCOLS, Ran, eventually, two_things};
 use std::fs::File;

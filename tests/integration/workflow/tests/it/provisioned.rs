@@ -51,7 +51,8 @@ fn is_tainted(estate: &Estate) -> bool {
 #[test]
 fn a_command_runs_once_in_whichever_part_the_object_is_finished() {
     paced(|pace| {
-        // The create ends in the second half of the invocation, which is too late to start the provisioner.
+        // The create ends in the second half of the invocation, which is too late to start the
+        // provisioner.
         let estate = planned(&format!("slow_ms = {}", pace.of(3100)));
         let last = pace.parts(&estate, 6, &[TOKENS]).pop().unwrap();
         assert_eq!(last.status.code(), Some(0), "{}", last.said());

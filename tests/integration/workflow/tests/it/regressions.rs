@@ -1,5 +1,5 @@
-//! Bugs that users of Terraform and OpenTofu have reported, each as a small test. The comments describe the original
-//! bugs.
+//! Bugs that users of Terraform and OpenTofu have reported, each as a small test. The comments
+//! describe the original bugs.
 
 use crate::estate::{Estate, eventually};
 use serde_json::json;
@@ -154,7 +154,8 @@ resource "test_thing" "one" {{
     estate.assert_settled();
 }
 
-/// As in Terraform, a map's element is named only by its key. `.k` names an attribute, and a map has none.
+/// As in Terraform, a map's element is named only by its key. `.k` names an attribute, and a map
+/// has none.
 #[test]
 fn an_element_of_a_map_is_ignored_by_its_key() {
     let ignoring = |ignored: &str, value: &str| {
@@ -398,8 +399,8 @@ fn a_refusal_leaves_nothing_in_the_way() {
     assert_eq!(estate.thing("one")["size"], json!(4));
 }
 
-/// If saving the results failed and resources failed too, only one of the errors was reported, and the results were
-/// lost.
+/// If saving the results failed and resources failed too, only one of the errors was reported, and
+/// the results were lost.
 #[test]
 fn results_that_cannot_be_recorded_are_kept_and_told_beside_other_failures() {
     let estate = Estate::new(

@@ -1,5 +1,5 @@
-//! Transactions that release 443fdb22 left unfinished. It recorded a create and an update that its deadline had interrupted as
-//! `unfinished`, to be polled.
+//! Transactions that release 443fdb22 left unfinished. It recorded a create and an update that its
+//! deadline had interrupted as `unfinished`, to be polled.
 
 use crate::estate::{Estate, copy};
 use std::fs::Permissions;

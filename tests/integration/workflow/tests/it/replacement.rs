@@ -129,8 +129,8 @@ fn a_failed_replacement_that_deletes_first_creates_next_time() {
     estate.assert_settled();
 }
 
-/// As in Terraform, the delete gets the private data from the old object's plan, apply and read, and not from the plan
-/// of its replacement.
+/// As in Terraform, the delete gets the private data from the old object's plan, apply and read,
+/// and not from the plan of its replacement.
 #[test]
 fn the_deletion_that_a_replacement_ends_with_is_handed_the_private_data_of_the_old_object() {
     let estate = Estate::new(

@@ -1,6 +1,6 @@
-//! Kills an apply with `kill -9` at each point, and applies the same plan again. It resumes from the records, whatever
-//! was in flight. The provider supports request tokens, so no create is left in doubt. An update that was in flight
-//! fails, and a new plan does the rest.
+//! Kills an apply with `kill -9` at each point, and applies the same plan again. It resumes from
+//! the records, whatever was in flight. The provider supports request tokens, so no create is left
+//! in doubt. An update that was in flight fails, and a new plan does the rest.
 
 use crate::deaths::{Death, die_after_a_create, die_everywhere};
 use crate::estate::Estate;
@@ -12,8 +12,8 @@ const IN_DOUBT: i32 = 7;
 
 const TOKENS: (&str, &str) = ("TEST_PROVIDER_REQUEST_TOKENS", "1");
 
-/// Kills an apply at successive points, resumes it each time, and checks the result. Returns the last point that was
-/// reached.
+/// Kills an apply at successive points, resumes it each time, and checks the result. Returns the
+/// last point that was reached.
 fn die_and_go_on(settled: &Estate, point: fn(usize) -> Death, check: fn(Death, &Estate)) -> usize {
     die_everywhere(settled, 2, &[TOKENS], point, |death, estate| {
         let was_updating = !estate.updates_in_flight().is_empty();
@@ -144,7 +144,8 @@ fn another_run_settles_what_a_dead_one_had_in_flight_by_asking_the_provider() {
     let identity = [("TEST_PROVIDER_NAME_IDENTITY", "1")];
     let estate = died_after_the_create(&identity);
     let made = estate.thing("one")["id"].clone();
-    // A new plan is made before the takeover. It runs into the crashed run's claim, and has to be made again.
+    // A new plan is made before the takeover. It runs into the crashed run's claim, and has to be
+    // made again.
     let ran = estate.run_with(&["apply", "-auto-approve"], &identity);
     assert!(ran.status.success(), "{}", ran.said());
     assert_eq!(estate.thing("one")["id"], made);

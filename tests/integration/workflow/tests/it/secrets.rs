@@ -177,7 +177,8 @@ fn what_is_ephemeral_or_write_only_is_kept_nowhere() {
         let plan = std::fs::read(scene.estate.path().join(name)).unwrap();
         kept.push((name.to_owned(), unpacked(&plan)));
     }
-    // A plan does contain values that are sensitive but not ephemeral. Finding them proves that the search works.
+    // A plan does contain values that are sensitive but not ephemeral. Finding them proves that the
+    // search works.
     assert!(kept.iter().all(|(_, plan)| has(plan, SENSITIVE)));
     files(&scene.estate.path().join(".plumb"), &mut kept);
     assert!(kept.iter().skip(2).any(|(_, record)| has(record, SENSITIVE)));

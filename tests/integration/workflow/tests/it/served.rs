@@ -1,4 +1,5 @@
-//! `plumb serve` with a real provider: if it is killed during an apply, it resumes the apply after a restart.
+//! `plumb serve` with a real provider: if it is killed during an apply, it resumes the apply after
+//! a restart.
 
 use crate::estate::{THING, eventually};
 use crate::programs;
@@ -336,7 +337,8 @@ fn a_resumed_apply_whose_provider_keeps_failing_ends_and_names_the_interrupted_c
     let listed = clone.succeed(clone.plumb(&["-chdir=network", "state", "list"]));
     assert_eq!(listed, "test_thing.link_0\n");
 
-    // Nothing will resume this plan, so even an apply that changes nothing settles the interrupted create.
+    // Nothing will resume this plan, so even an apply that changes nothing settles the interrupted
+    // create.
     clone.end_outage();
     let chain = chain(&clone.path().join("world"));
     clone
@@ -367,8 +369,9 @@ fn a_run_that_cannot_be_resumed_does_not_say_that_nothing_was_changed() {
 #[test]
 fn providers_work_in_the_fetched_root_module_and_find_what_they_wrote_while_planning() {
     let clone = Clone::new();
-    // The provider logs its calls below the relative path `relative`. When the provisioner runs, the apply has not planned `last` yet, so
-    // `grep` can find its name only in what the provider wrote during the plan.
+    // The provider logs its calls below the relative path `relative`. When the provisioner runs,
+    // the apply has not planned `last` yet, so `grep` can find its name only in what the provider
+    // wrote during the plan.
     let check = r#"
         resource "terraform_data" "check" {
           provisioner "local-exec" { command = "grep -rq planned-earlier relative" }
@@ -442,8 +445,8 @@ fn only_applies_store_schemas_and_previews_never_write_the_index_of_clean_instan
     let run = clone.submit_and_approve(&serving, "main");
     eventually("a create", || !clone.world().ids(THING).unwrap().is_empty());
     assert_eq!(schemas(), 0);
-    // The apply found the schema in memory. After a restart it has to request it from the provider, as a separate
-    // Lambda function would.
+    // The apply found the schema in memory. After a restart it has to request it from the provider,
+    // as a separate Lambda function would.
     drop(serving);
     drop(held);
     let serving = clone.serve();

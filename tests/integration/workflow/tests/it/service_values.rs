@@ -1,4 +1,5 @@
-//! Values that a service sets refuse no replacement and no deletion, unless the configuration sets them.
+//! Values that a service sets refuse no replacement and no deletion, unless the configuration sets
+//! them.
 
 use crate::estate::Estate;
 use serde_json::json;

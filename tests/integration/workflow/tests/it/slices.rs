@@ -1,5 +1,5 @@
-//! An apply in several invocations (slices). Each has a deadline, and the same command resumes where the last one ended
-//! or was killed.
+//! An apply in several invocations (slices). Each has a deadline, and the same command resumes
+//! where the last one ended or was killed.
 
 use crate::estate::{Estate, Ran, eventually};
 use crate::pace::{Pace, TO_BE_CONTINUED, paced};
@@ -11,8 +11,8 @@ use std::time::Duration;
 /// The deadline of one invocation, in seconds.
 const SLICE: u32 = 3;
 
-/// A call duration in milliseconds. It outlasts the first third of an invocation, after which no call starts,
-/// but ends well before the deadline.
+/// A call duration in milliseconds. It outlasts the first third of an invocation, after which no
+/// call starts, but ends well before the deadline.
 const PAST_THE_FIRST_THIRD: u32 = 2100;
 
 /// A deadline, in seconds, that is long enough for a call of `PAST_THE_FIRST_THIRD`.
@@ -60,7 +60,8 @@ fn assert_once(estate: &Estate, seed: u64) -> BTreeSet<String> {
     distinct
 }
 
-/// Asserts that every object was created or is reported as in doubt, and that none was created twice.
+/// Asserts that every object was created or is reported as in doubt, and that none was created
+/// twice.
 fn assert_nothing_is_lost(estate: &Estate, last: &Ran, count: usize, seed: u64) {
     let there = assert_once(estate, seed);
     let doubt = estate.in_doubt();
@@ -302,7 +303,8 @@ resource "test_thing" "create_first" {{
         )
     };
     paced(|pace| {
-        // No call starts in the second half of such a short deadline, not even that of a replacement that has begun.
+        // No call starts in the second half of such a short deadline, not even that of a
+        // replacement that has begun.
         let estate = Estate::new(&configuration("old", pace.of(4100)));
         estate.succeed(&["apply", "-auto-approve"]);
         estate.configure(&configuration("new", pace.of(4100)));

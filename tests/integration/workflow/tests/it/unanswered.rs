@@ -1,5 +1,5 @@
-//! Updates and deletes that get no response, because the provider or `plumb` was killed. The change may still take
-//! effect.
+//! Updates and deletes that get no response, because the provider or `plumb` was killed. The change
+//! may still take effect.
 
 use crate::estate::{Estate, Ran, eventually};
 use crate::interrupted::interrupt_twice;
@@ -53,8 +53,8 @@ fn margin(pace: &Pace, seconds: u32) -> String {
     format!("{}s", pace.of(seconds))
 }
 
-/// Asserts that a run took at least this long. If it announced no wait, the machine was so slow that the
-/// safety margin had already passed.
+/// Asserts that a run took at least this long. If it announced no wait, the machine was so slow
+/// that the safety margin had already passed.
 #[track_caller]
 fn assert_waited(pace: &Pace, ran: &Ran, began: Instant, least: Duration) {
     assert!(began.elapsed() >= least, "after {:?}", began.elapsed());

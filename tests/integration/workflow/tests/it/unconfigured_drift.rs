@@ -1,4 +1,5 @@
-//! `plumb drift` reports outside changes of attributes that the configuration does not set. `zone` is optional and computed.
+//! `plumb drift` reports outside changes of attributes that the configuration does not set. `zone`
+//! is optional and computed.
 
 use crate::estate::Estate;
 use serde_json::{Value, json};

@@ -1,4 +1,5 @@
-//! A plan is stale only for the attributes that it read of a record, and for the identity of its object.
+//! A plan is stale only for the attributes that it read of a record, and for the identity of its
+//! object.
 
 use crate::estate::{Estate, Ran, eventually};
 use serde_json::json;
@@ -18,7 +19,8 @@ const TAGGED: &str = "size = 1\ntags = { env = \"prod\", team = \"web\" }";
 const RESIZED: &str = "size = 2\ntags = { env = \"prod\" }";
 const OUTPUT: &str = "output \"tags\" { value = test_thing.network.tags }\n";
 
-/// An estate with the network and a saved plan that adds `rest`. Its configuration then gives the network `theirs`.
+/// An estate with the network and a saved plan that adds `rest`. Its configuration then gives the
+/// network `theirs`.
 fn planned(rest: &str, theirs: &str) -> Estate {
     let estate = Estate::new(&(network(BEFORE) + OUTPUT));
     estate.succeed(APPLY);

@@ -77,7 +77,8 @@ impl Listener {
                     None => stream,
                     Some(tls) => match tls.accept(stream).await {
                         Ok(stream) => Box::new(stream),
-                        // The TLS handshake failed, so this is not the expected client. Wait for the next one.
+                        // The TLS handshake failed, so this is not the expected client. Wait for
+                        // the next one.
                         Err(_) => continue,
                     },
                 };

@@ -31,10 +31,10 @@ const COOKIE: &str = "d602bf8f470bc67ca7faa0386276bbdd4330efaf76d1a219cb4d6991ca
 
 /// Serves the provider until the client requests a shutdown.
 ///
-/// Arguments make it misbehave: `--tcp`, `--plain` (no TLS), `--exit`, `--garbage`, `--protocol-4`, `--hang`,
-/// `--other-certificate`, `--deaf` (ignores the shutdown request). It speaks protocol 6, and protocol 5 with
-/// `--protocol-5` or `TEST_PROVIDER_PROTOCOL=5`. With `TEST_PROVIDER_PRINTS=N` it prints N lines to each channel of its
-/// stdio stream before every call.
+/// Arguments make it misbehave: `--tcp`, `--plain` (no TLS), `--exit`, `--garbage`, `--protocol-4`,
+/// `--hang`, `--other-certificate`, `--deaf` (ignores the shutdown request). It speaks protocol 6,
+/// and protocol 5 with `--protocol-5` or `TEST_PROVIDER_PROTOCOL=5`. With `TEST_PROVIDER_PRINTS=N`
+/// it prints N lines to each channel of its stdio stream before every call.
 ///
 /// # Errors
 /// If it was not started by a plugin client, or cannot listen.

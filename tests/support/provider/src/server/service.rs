@@ -412,7 +412,8 @@ impl Provider for Service {
         let found = self.world()?.read(&request.type_name, &id, ty).map_err(internal)?;
         let Some(object) = found else {
             if token.is_some() || std::env::var_os("TEST_PROVIDER_IMPORTS_NOTHING").is_some() {
-                // If no object was created with a request token, the result must be empty and not an error.
+                // If no object was created with a request token, the result must be empty and not
+                // an error.
                 logged.end("finished")?;
                 return answer(wire::import_resource_state::Response::default());
             }

@@ -1,4 +1,5 @@
-//! The `GRPCStdio` stream, with the back pressure of a Go plugin: printing blocks while nobody reads the stream.
+//! The `GRPCStdio` stream, with the back pressure of a Go plugin: printing blocks while nobody
+//! reads the stream.
 
 use std::convert::Infallible;
 use std::future::{Ready, ready};
@@ -27,8 +28,8 @@ pub(super) struct Chunk {
 
 type Item = Result<Chunk, Status>;
 
-/// Wraps a provider so that it prints before each call, if `TEST_PROVIDER_PRINTS` gives a number of lines. Otherwise there is
-/// no stream, and a request for it is unimplemented.
+/// Wraps a provider so that it prints before each call, if `TEST_PROVIDER_PRINTS` gives a number of
+/// lines. Otherwise there is no stream, and a request for it is unimplemented.
 pub(super) fn printing<S>(provider: S) -> (Printing<S>, Option<Stdio>) {
     let lines = std::env::var("TEST_PROVIDER_PRINTS").ok().and_then(|lines| lines.parse().ok());
     let (pipe, printed) = mpsc::channel(PIPE);

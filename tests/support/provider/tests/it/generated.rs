@@ -1,5 +1,5 @@
-//! The code generated from `shared/providers/proto` is checked in, so that builds need not generate it.
-//! `UPDATE_GENERATED=1 cargo test -p test-provider generated` regenerates it.
+//! The code generated from `shared/providers/proto` is checked in, so that builds need not generate
+//! it. `UPDATE_GENERATED=1 cargo test -p test-provider generated` regenerates it.
 
 use std::path::{Path, PathBuf};
 

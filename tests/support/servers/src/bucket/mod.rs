@@ -1,5 +1,5 @@
-//! An S3 emulator for one bucket: conditional writes, versions, paged listings, and the settings that `plumb contract
-//! check` reads.
+//! An S3 emulator for one bucket: conditional writes, versions, paged listings, and the settings
+//! that `plumb contract check` reads.
 
 mod objects;
 mod settings;
@@ -61,8 +61,8 @@ struct State {
     choose: Option<Box<Choose>>,
 }
 
-/// A running server with one bucket, `records`, which account 111122223333 owns. Its settings pass the contract check
-/// for `records/` and `artifacts/`.
+/// A running server with one bucket, `records`, which account 111122223333 owns. Its settings pass
+/// the contract check for `records/` and `artifacts/`.
 pub struct BucketServer {
     address: SocketAddr,
     state: Arc<Mutex<State>>,
@@ -117,7 +117,8 @@ impl BucketServer {
         self.state().objects.keys().cloned().collect()
     }
 
-    /// Removes a bucket setting: `versioning`, `lifecycle`, `publicAccessBlock`, `encryption` or `policy`.
+    /// Removes a bucket setting: `versioning`, `lifecycle`, `publicAccessBlock`, `encryption` or
+    /// `policy`.
     pub fn unset(&self, part: &str) {
         self.state().settings.remove(part);
     }

@@ -1,5 +1,5 @@
-//! A Kubernetes API server emulator: Secrets with the real server's rules, and the few other resources that a store
-//! reads.
+//! A Kubernetes API server emulator: Secrets with the real server's rules, and the few other
+//! resources that a store reads.
 
 mod secrets;
 mod status;

@@ -1,4 +1,5 @@
-//! The server's state: namespaces, Secrets, permissions, policies, and the faults that a test has injected.
+//! The server's state: namespaces, Secrets, permissions, policies, and the faults that a test has
+//! injected.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Mutex, MutexGuard};

@@ -1,4 +1,5 @@
-//! Turns the results of a dry run into causes, which are the same for all estates that need the same fix.
+//! Turns the results of a dry run into causes, which are the same for all estates that need the
+//! same fix.
 
 use super::AREA;
 use crate::commands::doctor::findings::Outcome::{Failed, NotChecked, Warned};
@@ -231,7 +232,8 @@ impl<'a> Causes<'a> {
             {
                 true
             }
-            // That backend's state may point to the estate's records, which only the stack's functions can read.
+            // That backend's state may point to the estate's records, which only the stack's
+            // functions can read.
             (Err(error), Some(_))
                 if self.is_stack()
                     && matches!(of_state(error), Some(StateSourceError::OtherBackend { .. })) =>
@@ -245,8 +247,8 @@ impl<'a> Causes<'a> {
         }
     }
 
-    /// `is_refused` says that the estate has no records. `is_certain` says that the backend was read with a run's
-    /// credentials.
+    /// `is_refused` says that the estate has no records. `is_certain` says that the backend was
+    /// read with a run's credentials.
     fn add_backend_error(
         &mut self,
         (backend, error): (&BackendSettings, &BackendError),
@@ -369,8 +371,8 @@ fn of_state(error: &StepError) -> Option<&StateSourceError> {
     }
 }
 
-/// A denial without details can also mean a wrong bucket owner. That is ruled out here, because doctor has read the
-/// settings from this bucket.
+/// A denial without details can also mean a wrong bucket owner. That is ruled out here, because
+/// doctor has read the settings from this bucket.
 fn is_denied(error: &StoreError) -> bool {
     let is_bare = |cause: &RefusalCause| matches!(cause, RefusalCause::OwnerMismatch { .. });
     error.is_denial() || matches!(error, StoreError::Refused(refusal) if is_bare(&refusal.cause))

@@ -1,4 +1,5 @@
-//! Tries each estate in a dry run: fetches it, loads its configuration and selects its state, with the code of the steps.
+//! Tries each estate in a dry run: fetches it, loads its configuration and selects its state, with
+//! the code of the steps.
 
 mod attempt;
 mod causes;

@@ -29,7 +29,8 @@ const OWN_FILES: [&str; 3] =
 
 pub(super) struct Profiles {
     is_stack: bool,
-    /// False if the estate has records, with which runs work although they cannot read Terraform's state.
+    /// False if the estate has records, with which runs work although they cannot read Terraform's
+    /// state.
     needs_backend: bool,
     /// The files of profiles that a run reads. `None` if they are not known.
     files: Option<Vec<PathBuf>>,
@@ -205,7 +206,8 @@ fn names_profile(node: &ModuleNode) -> bool {
         || node.children.values().any(|child| names_profile(child))
 }
 
-/// In OpenTofu's dialect, early evaluation may use every variable that has a value, and not only `const` ones.
+/// In OpenTofu's dialect, early evaluation may use every variable that has a value, and not only
+/// `const` ones.
 fn with_early_variables(module: &Module) -> Arc<Module> {
     Arc::new(Module { dialect: Dialect::OpenTofu, ..module.clone() })
 }

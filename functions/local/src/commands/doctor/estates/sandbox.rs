@@ -1,5 +1,5 @@
-//! A temporary copy of the deployment's settings, with empty stores. The steps of a dry run know only this copy, so they cannot
-//! write to the deployment.
+//! A temporary copy of the deployment's settings, with empty stores. The steps of a dry run know
+//! only this copy, so they cannot write to the deployment.
 
 use crate::commands::doctor::stores::Store;
 use crate::commands::doctor::target::Target;
@@ -60,7 +60,8 @@ impl<'a> Sandbox<'a> {
             let copy =
                 DeploymentStores { project: &project, root, store_environment }.settings().await?;
             copy.put(&Key::new(OBJECT)?, target.settings.clone().into(), PutMode::Create).await?;
-            // The functions do not have this shell's variables, such as `TF_VAR_region`, and git finds no logins in their home.
+            // The functions do not have this shell's variables, such as `TF_VAR_region`, and git
+            // finds no logins in their home.
             let variables = [(STORE_VARIABLE.to_owned(), directory.display().to_string())].into();
             (variables, step.child_environment(own), None)
         } else {
@@ -96,7 +97,8 @@ impl<'a> Sandbox<'a> {
         self.environment.scratch.join("bundle")
     }
 
-    /// The variables that a plan step inherits, as far as they are known. A stack's functions have none of this machine's.
+    /// The variables that a plan step inherits, as far as they are known. A stack's functions have
+    /// none of this machine's.
     pub(super) fn inherited(&self) -> &[(OsString, OsString)] {
         match self.target.bucket {
             Some(_) => &[],
@@ -104,7 +106,8 @@ impl<'a> Sandbox<'a> {
         }
     }
 
-    /// The estates of the bundle's commit, read from the deployment's real store. Also returns the error if that fails.
+    /// The estates of the bundle's commit, read from the deployment's real store. Also returns the
+    /// error if that fails.
     pub(super) async fn estates_of(
         &self,
         bundle: &OpenBundle,
@@ -128,7 +131,8 @@ impl<'a> Sandbox<'a> {
         Ok((CommitEstates { project, owners: Arc::new(owners) }, error))
     }
 
-    /// The deployment's real records. `None` if there is no store, or its directory does not exist yet.
+    /// The deployment's real records. `None` if there is no store, or its directory does not exist
+    /// yet.
     pub(super) async fn records(
         &self,
         estate: &EstateName,

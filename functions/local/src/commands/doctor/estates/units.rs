@@ -1,4 +1,5 @@
-//! Finds by parsing what would stop the run of a Terragrunt unit. Terragrunt is not started, because it runs the repository's programs.
+//! Finds by parsing what would stop the run of a Terragrunt unit. Terragrunt is not started,
+//! because it runs the repository's programs.
 
 use super::causes::{AS_DESCRIBED, Causes};
 use super::profiles::Profiles;
@@ -86,7 +87,8 @@ pub(super) fn check(
     }
 }
 
-/// Names the unit itself, and each dependency whose outputs are known to be read, if it has no configuration.
+/// Names the unit itself, and each dependency whose outputs are known to be read, if it has no
+/// configuration.
 fn missing_units(unit: &Unit) -> Vec<String> {
     let dependencies = unit.blocks(&["dependency"]).into_iter().filter_map(|(name, block)| {
         let is =
@@ -108,8 +110,8 @@ fn needs_provider(configuration: &Configuration) -> bool {
     configuration.provider_requirements().keys().any(|provider| !provider.is_builtin())
 }
 
-/// Searches a module with the unit's inputs. A variable that Terragrunt may set to an unknown value is treated like a secret, which
-/// early evaluation does not use.
+/// Searches a module with the unit's inputs. A variable that Terragrunt may set to an unknown value
+/// is treated like a secret, which early evaluation does not use.
 fn find_profiles(
     profiles: &mut Profiles,
     configuration: &Configuration,
@@ -140,7 +142,8 @@ struct Programs<'a> {
 }
 
 impl Programs<'_> {
-    /// Whether the program is on the `PATH`, or may be in a tool. An archive of a tool can hold any program.
+    /// Whether the program is on the `PATH`, or may be in a tool. An archive of a tool can hold any
+    /// program.
     fn may_have(&self, program: &str) -> bool {
         let tools = self.sandbox.target.deployment.tools_of(self.name);
         let is_other = |tool: &str| tool != program && ["git", "terragrunt"].contains(&tool);

@@ -86,7 +86,8 @@ impl Trial<'_> {
             while !trial::is_finished(artifacts, &run).await? {
                 let path = format!("/runs/{run}/cancel");
                 let body = json!({"estate": ESTATE});
-                // The request fails if the run is applying or has just ended. Such a run finishes without help.
+                // The request fails if the run is applying or has just ended. Such a run finishes
+                // without help.
                 let refusal = self.api.post(&path, &body).await.err();
                 if refusal.as_ref().and_then(status_of) == Some(StatusCode::NOT_FOUND) {
                     break;

@@ -5,7 +5,8 @@ use run_api::responses::{LambdaConcurrency, TrialQuotas};
 use run_model::runner::BuildTimeout;
 use run_model::trial::{LambdaQuota, Probe, Sufficiency};
 
-/// The default quota. Service Quotas refuses a request for a lower value, even if the account's quota is lower.
+/// The default quota. Service Quotas refuses a request for a lower value, even if the account's
+/// quota is lower.
 const DEFAULT_QUOTA: u64 = 1_000;
 
 pub(super) fn check_lambda(quotas: &TrialQuotas, findings: &mut Findings) {

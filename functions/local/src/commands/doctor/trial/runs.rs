@@ -90,7 +90,8 @@ impl Trial<'_> {
                     findings.pass(Area::Trial, format!("{title} succeeded in {seconds} s."));
                 }
                 Err(problem) => {
-                    // Later stages can run only if the resource exists and no run may still change it.
+                    // Later stages can run only if the resource exists and no run may still change
+                    // it.
                     can_continue = matches!(problem, Problem::Ended(_)) && stage != Stage::Create;
                     report(stage, &problem, findings);
                 }

@@ -1,4 +1,5 @@
-//! Finds the variable files and backend files that may belong to a root module, and the environment that each is for.
+//! Finds the variable files and backend files that may belong to a root module, and the environment
+//! that each is for.
 
 use super::super::root_modules::Found;
 use backends::terraform::{BackendSettings, read_backend_file};
@@ -67,17 +68,19 @@ pub(super) struct Candidate<'f> {
 pub(super) enum Role {
     /// Every environment reads it.
     Shared,
-    /// The file has a shared name such as `common`, but is in this environment's folder. Environments named
-    /// `FOLDER-NAME` read it too.
+    /// The file has a shared name such as `common`, but is in this environment's folder.
+    /// Environments named `FOLDER-NAME` read it too.
     SharedIn(String),
-    /// One of several files that set the same things, each for another environment. Holds the environment's name.
+    /// One of several files that set the same things, each for another environment. Holds the
+    /// environment's name.
     Alternative(String),
     /// No other file sets the same things. Holds the name of its environment, if it may have one.
     Single(Option<String>),
 }
 
 impl Role {
-    /// Whether an estate may use a file that does not have its environment's name. A file with any name may be for another one.
+    /// Whether an estate may use a file that does not have its environment's name. A file with any
+    /// name may be for another one.
     pub(super) fn may_serve(&self, environment: Option<&str>) -> bool {
         match self {
             Role::Shared | Role::Single(None) => true,
@@ -266,8 +269,8 @@ impl SettingsFile {
         self.folder().file_name()?.to_str().filter(|_| !directory.starts_with(self.folder()))
     }
 
-    /// Files are alternatives if they set mostly the same things, or have the same name in sibling folders. The part of the path in
-    /// which they differ names the environment.
+    /// Files are alternatives if they set mostly the same things, or have the same name in sibling
+    /// folders. The part of the path in which they differ names the environment.
     fn role(&self, directory: &Path, others: &[&SettingsFile]) -> Role {
         let parent = self.folder();
         let folder = self.folder_name(directory);
@@ -279,7 +282,8 @@ impl SettingsFile {
             !SHARED.contains(&other.stem()) && 2 * common >= self.keys.len().min(other.keys.len())
         };
         let by_stem = others.iter().any(|other| other.folder() == parent && is_alike(other));
-        // Folders may also divide each environment's files by topic, as in `vars/dev.tfvars` and `secrets/dev.tfvars`.
+        // Folders may also divide each environment's files by topic, as in `vars/dev.tfvars` and
+        // `secrets/dev.tfvars`.
         let may_be_environment = (is_shared || !by_stem)
             && folder.is_some_and(|name| !SHARED.contains(&name) && !ROLE_WORDS.contains(&name));
         let by_folder = others.iter().any(|other| {

@@ -1,4 +1,5 @@
-//! Works out the environments of a root module: which files each reads, and what keeps their states apart.
+//! Works out the environments of a root module: which files each reads, and what keeps their states
+//! apart.
 
 mod candidates;
 mod workspaces;
@@ -55,8 +56,8 @@ pub(super) struct Root<'a> {
     pub(super) listed_workspaces: Option<BTreeSet<String>>,
 }
 
-/// A module gets an estate for each state that its backend block, a backend file or a listed workspace names. Variable files alone
-/// prove no state, so they give only guesses.
+/// A module gets an estate for each state that its backend block, a backend file or a listed
+/// workspace names. Variable files alone prove no state, so they give only guesses.
 pub(super) fn find(root: &Root<'_>, files: &[SettingsFile], found: &Found) -> Environments {
     let candidates = candidates::of(root.repository, (root.directory, root.module), files, found);
     let block = BackendSettings::of_storage(root.module.settings.storage.as_ref());
@@ -67,7 +68,8 @@ pub(super) fn find(root: &Root<'_>, files: &[SettingsFile], found: &Found) -> En
     let settings = |name: Option<&str>| root.settings(&candidates, name);
     let has_backend_file = !of_backends.is_empty() || !settings(None).backend_files.is_empty();
     let missing = if has_backend_file { Vec::new() } else { block.missing_settings() };
-    // A module that is itself one environment reads only that one's files. The others belong to sibling modules.
+    // A module that is itself one environment reads only that one's files. The others belong to
+    // sibling modules.
     let of_block =
         block.location().0.remove("workspaces.name").and_then(|name| {
             root.environments_of([name.as_str()], &candidates).into_values().next()
@@ -142,7 +144,8 @@ pub(super) fn find(root: &Root<'_>, files: &[SettingsFile], found: &Found) -> En
     found
 }
 
-/// Whether a remote backend has all settings that it needs to list its workspaces, and may have several.
+/// Whether a remote backend has all settings that it needs to list its workspaces, and may have
+/// several.
 pub(super) fn can_be_listed(block: &BackendSettings) -> bool {
     block.has_workspaces() && block.missing_settings().is_empty() && !has_one_workspace(block)
 }
@@ -159,8 +162,8 @@ fn is_for_workspaces(block: &BackendSettings) -> bool {
         || block.kind == "cloud" && !has_one_workspace(block)
 }
 
-/// The environments that files of one kind are for. A backend file names one even if there is no other, unless the variable files do not
-/// know that name.
+/// The environments that files of one kind are for. A backend file names one even if there is no
+/// other, unless the variable files do not know that name.
 fn names<'c>(candidates: &'c [Candidate<'_>], kind: Kind) -> BTreeSet<&'c str> {
     let has_variables = |name: &str| {
         candidates.iter().any(|it| it.kind == Kind::Variables && it.environment() == Some(name))
@@ -261,7 +264,8 @@ impl Root<'_> {
                 backend_files.push(only.path.clone());
             }
         }
-        // A file of no known environment is needed if it is the only one with a value for a required variable.
+        // A file of no known environment is needed if it is the only one with a value for a
+        // required variable.
         for variable in self.missing_variables(&var_files) {
             let setting =
                 candidates.iter().filter(|it| it.kind == Kind::Variables && it.sets(&variable));
@@ -297,7 +301,8 @@ impl Root<'_> {
         (!all.is_empty()).then_some(all)
     }
 
-    /// Whether the module reads `terraform.workspace`, or its backend has settings that only workspaces use.
+    /// Whether the module reads `terraform.workspace`, or its backend has settings that only
+    /// workspaces use.
     fn uses_workspace(&self, block: &BackendSettings) -> bool {
         let entries =
             std::fs::read_dir(self.repository.join(self.directory)).into_iter().flatten().flatten();

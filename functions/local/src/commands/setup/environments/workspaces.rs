@@ -1,5 +1,5 @@
-//! Names the environment of a workspace. HCP Terraform needs names that are unique in an organization, so many teams use
-//! `COMPONENT-ENVIRONMENT`.
+//! Names the environment of a workspace. HCP Terraform needs names that are unique in an
+//! organization, so many teams use `COMPONENT-ENVIRONMENT`.
 
 use super::super::names;
 use project_settings::check_environment;
@@ -8,8 +8,8 @@ use std::path::Path;
 
 const SEPARATORS: [char; 2] = ['-', '_'];
 
-/// The environment of each workspace of the root module in `directory`. No two are equal. `with_files` has the environments that
-/// variable files are for.
+/// The environment of each workspace of the root module in `directory`. No two are equal.
+/// `with_files` has the environments that variable files are for.
 pub(super) fn environments<'w>(
     directory: &Path,
     workspaces: &BTreeSet<&'w str>,
@@ -50,7 +50,8 @@ fn dashed(name: &str) -> String {
     format!("-{}", name.replace(SEPARATORS, "-").to_ascii_lowercase())
 }
 
-/// Makes a name valid, and short enough for an estate in this workspace. The module's name, of length `module`, may take half of the room.
+/// Makes a name valid, and short enough for an estate in this workspace. The module's name, of
+/// length `module`, may take half of the room.
 fn usable(name: &str, workspace: &str, module: usize) -> String {
     let valid = match check_environment(name) {
         Ok(()) => name.to_owned(),

@@ -1,4 +1,5 @@
-//! Lists the objects that a create without a key may have made. They are only shown, and never adopted.
+//! Lists the objects that a create without a key may have made. They are only shown, and never
+//! adopted.
 
 use crate::applying::adoption::{
     CreationTime, Objection, PlannedObject, UnansweredCreate, contradicts,
@@ -21,11 +22,13 @@ const MAX_LISTING_TIME: Duration = Duration::from_secs(30);
 
 const MAX_SHOWN: usize = 5;
 
-/// Arguments that tell objects apart although they can be updated. A create sends them with its first request, or leaves them empty.
+/// Arguments that tell objects apart although they can be updated. A create sends them with its
+/// first request, or leaves them empty.
 const LABELS: [&str; 5] = ["description", "display_name", "labels", "name", "tags"];
 
 impl Settling<'_> {
-    /// The configuration that lists all objects of the type, if the provider can do that without arguments.
+    /// The configuration that lists all objects of the type, if the provider can do that without
+    /// arguments.
     pub(crate) fn list_config(&self, region: Option<&String>) -> Option<Value> {
         let schemas = self.context.pool.schema(&self.configured.provider)?;
         let block = &schemas.lists.get(&self.address.resource.ty)?.block;
@@ -36,7 +39,8 @@ impl Settling<'_> {
         Some(with_attributes(&block.empty_value(), region.map(|r| (aws::REGION, Value::string(r)))))
     }
 
-    /// Lists the objects of the type where a create with `config` would make one. Returns whether `take` got all of them.
+    /// Lists the objects of the type where a create with `config` would make one. Returns whether
+    /// `take` got all of them.
     pub(crate) async fn list(
         &self,
         config: &Value,
@@ -83,8 +87,9 @@ impl Settling<'_> {
         self.unrecorded(create.claim, planned, objects)
     }
 
-    /// Whether a new object may be what a create left after its first request. The provider sets many arguments by later requests, so
-    /// only a label, or an argument that no update can change, rules the object out.
+    /// Whether a new object may be what a create left after its first request. The provider sets
+    /// many arguments by later requests, so only a label, or an argument that no update can change,
+    /// rules the object out.
     pub(crate) async fn may_be_begun(&self, found: &Object, create: &PlannedObject) -> bool {
         let value = found.value.unmark_deep();
         if let (Some(prefix), Some(name)) =

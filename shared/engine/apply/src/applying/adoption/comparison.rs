@@ -15,7 +15,8 @@ use values::{Kind, Value};
 /// The paths of the labels that a create sends in its first request, each with the name to show.
 const FIRST_LABELS: [(&str, &str); 2] = [("tags_all", "tags"), ("metadata.labels", "labels")];
 
-/// Whether `found` has a value that `planned` does not. Sensitivity marks must have been removed from both.
+/// Whether `found` has a value that `planned` does not. Sensitivity marks must have been removed
+/// from both.
 pub(crate) fn contradicts(found: &Value, planned: &Value) -> bool {
     if !found.is_known() || !planned.is_known() || is_blank(found) || found == planned {
         return false;
@@ -38,8 +39,9 @@ pub(crate) fn contradicts(found: &Value, planned: &Value) -> bool {
     }
 }
 
-/// The planned values whose absence makes a found object suspect, although it contradicts nothing: configured content that cannot be read,
-/// such as a public key, and the tags or labels that are sent with the create itself.
+/// The planned values whose absence makes a found object suspect, although it contradicts nothing:
+/// configured content that cannot be read, such as a public key, and the tags or labels that are
+/// sent with the create itself.
 pub(super) fn unconfirmed(reread: &Reread, found: &Value, create: &PlannedObject) -> Vec<Arc<str>> {
     let is_content = |name: &&Arc<str>| {
         create.config.attribute(name).is_some_and(|configured| {
@@ -70,8 +72,9 @@ fn is_same_document(first: &str, second: &str) -> bool {
 }
 
 impl Settling<'_> {
-    /// The top-level attributes in which `found` contradicts the plan. `updated` is the provider's plan from `found` to the
-    /// configuration: a difference that the provider would not change, such as the form of a policy, does not count.
+    /// The top-level attributes in which `found` contradicts the plan. `updated` is the provider's
+    /// plan from `found` to the configuration: a difference that the provider would not change,
+    /// such as the form of a policy, does not count.
     pub(super) fn contradictions(
         &self,
         found: &Value,

@@ -30,7 +30,8 @@ impl CreationTime {
             .filter(|(name, a)| a.computed && !a.optional && is_creation_time(name))
             .filter_map(|(name, _)| object.attribute(name))
             .find(|value| !is_blank(value));
-        // The key was free before the call, so an object that was last modified during the call was also created then.
+        // The key was free before the call, so an object that was last modified during the call was
+        // also created then.
         let modified = || object.attribute("last_modified").filter(|value| !is_blank(value));
         match reported.or_else(modified) {
             Some(value) => seconds(&value).map_or(CreationTime::Unreadable, CreationTime::At),
@@ -38,7 +39,8 @@ impl CreationTime {
         }
     }
 
-    /// Whether a call that began at `started`, and takes at most `estimate`, can have created the object.
+    /// Whether a call that began at `started`, and takes at most `estimate`, can have created the
+    /// object.
     pub(crate) fn fits(self, started: Option<i64>, estimate: Duration) -> bool {
         match (self, started) {
             (CreationTime::NotReported, _) => true,

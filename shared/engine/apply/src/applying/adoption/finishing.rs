@@ -1,7 +1,7 @@
 //! The update that completes an interrupted create.
 //!
-//! The object is recorded only once this update has succeeded. Until then the record keeps the create's claim or a doubt, so a
-//! crash never leaves a found object tainted, or counted as done.
+//! The object is recorded only once this update has succeeded. Until then the record keeps the
+//! create's claim or a doubt, so a crash never leaves a found object tainted, or counted as done.
 
 use super::unreadable::Reread;
 use super::{Objection, write_only};
@@ -34,7 +34,8 @@ pub(crate) enum Unfinished {
 }
 
 impl Settling<'_> {
-    /// The provider's plan from `prior` to `config`. `ignore_changes` does not apply, because a create sets those attributes too.
+    /// The provider's plan from `prior` to `config`. `ignore_changes` does not apply, because a
+    /// create sets those attributes too.
     pub(in crate::applying) async fn plan_update(
         &self,
         prior: &Object,
@@ -53,7 +54,8 @@ impl Settling<'_> {
         };
         let answer = request.ask(Deferral::Refused).await;
         let answer = answer.map_err(|failure| Objection::Unchecked(self.diagnostics(failure)))?;
-        // Sensitivity marks have been removed from these values, so treat all of them as sensitive in errors.
+        // Sensitivity marks have been removed from these values, so treat all of them as sensitive
+        // in errors.
         let hidden = answer.response.planned_state.clone().sensitive();
         if !answer.violations(self.provider, self.schema, self.address, &hidden, &hidden).is_empty()
             || hidden.is_null()

@@ -8,14 +8,15 @@ use engine_model::object::Object;
 use language::diagnostics::Diagnostic;
 use values::Value;
 
-/// The imported object with the configured values of the arguments that an import cannot read, and without write-only values.
-/// Also returns warnings about what the person has to check.
+/// The imported object with the configured values of the arguments that an import cannot read, and
+/// without write-only values. Also returns warnings about what the person has to check.
 pub(crate) async fn complete_adopted(
     settling: &Settling<'_>,
     imported: &Object,
     config: &Value,
 ) -> Result<(Object, Vec<Diagnostic>), Vec<Diagnostic>> {
-    // The plan of a create adds the defaults. As for an import, the configuration may be too incomplete to be planned.
+    // The plan of a create adds the defaults. As for an import, the configuration may be too
+    // incomplete to be planned.
     let nothing = Object::of(settling.schema.null());
     let plan = settling.plan_update(&nothing, &config.unmark_deep()).await;
     let create = PlannedObject::new(config, plan.as_ref().map_or(config, |plan| &plan.planned));

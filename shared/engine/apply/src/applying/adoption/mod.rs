@@ -1,7 +1,8 @@
 //! Decides whether an object that was found after an unanswered create is adopted.
 //!
-//! A name does not prove who created an object. So a found object is adopted only if everything that can be checked fits the
-//! call, and is otherwise a candidate in a doubt. A resume, a recovery pass and a takeover all call [`Settling::settle_create`].
+//! A name does not prove who created an object. So a found object is adopted only if everything
+//! that can be checked fits the call, and is otherwise a candidate in a doubt. A resume, a recovery
+//! pass and a takeover all call [`Settling::settle_create`].
 
 mod candidates;
 mod comparison;
@@ -29,7 +30,8 @@ use std::fmt;
 use std::sync::Arc;
 use unreadable::Seeding;
 
-/// The seconds after a call within which its object may be adopted. The longer a name was free, the less it proves.
+/// The seconds after a call within which its object may be adopted. The longer a name was free, the
+/// less it proves.
 const ADOPTION_WINDOW: i64 = 60 * 60;
 
 /// A create whose result is unknown.
@@ -53,7 +55,8 @@ impl UnansweredCreate<'_> {
         self.claim.token.is_some()
     }
 
-    /// The outcome if the provider shows no trace of the call. That proves nothing unless it has looked where the call went.
+    /// The outcome if the provider shows no trace of the call. That proves nothing unless it has
+    /// looked where the call went.
     fn not_found(&self) -> Decision {
         if self.is_own || self.claim.details().destination.is_some() {
             return Decision::NotMade;
@@ -144,8 +147,8 @@ impl fmt::Display for Objection {
 }
 
 impl Settling<'_> {
-    /// Looks for the object of a create whose request cannot arrive any more, and decides what to do with it. The
-    /// caller has checked that the provider does not look in another place.
+    /// Looks for the object of a create whose request cannot arrive any more, and decides what to
+    /// do with it. The caller has checked that the provider does not look in another place.
     pub(super) async fn settle_create(&self, create: &UnansweredCreate<'_>) -> Decision {
         let found = match self.look_up(create.claim).await {
             Lookup::Found(found) => found,
@@ -165,7 +168,8 @@ impl Settling<'_> {
         let id = found.shown_id(create.claim);
         match self.judge(create, &found, id).await {
             Ok(decision) => decision,
-            // The create would have overwritten the existing setting. The setting differs, so the request never arrived.
+            // The create would have overwritten the existing setting. The setting differs, so the
+            // request never arrived.
             Err(Objection::Contradicts(_)) if self.is_repeatable(create.claim) => {
                 create.not_found()
             }

@@ -14,7 +14,8 @@ const MAX_STORED: usize = 128 * 1024;
 
 pub(crate) struct PlannedObject {
     pub(crate) config: Value,
-    /// The provider's plan for the create. It has the defaults, and is unknown where the remote system decides.
+    /// The provider's plan for the create. It has the defaults, and is unknown where the remote
+    /// system decides.
     pub(crate) planned: Value,
     /// The write-only arguments that were set, if `config` does not have their values.
     pub(super) missing_write_only: Vec<String>,

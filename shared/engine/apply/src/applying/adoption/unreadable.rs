@@ -1,7 +1,8 @@
 //! Gives an imported object the planned values of the arguments that its provider cannot read.
 //!
-//! An import leaves arguments such as `force_destroy` unset, or guesses them, as with `skip_final_snapshot`. No schema says which
-//! they are. So the object is read again with the planned values in place: the provider overwrites all that it can read.
+//! An import leaves arguments such as `force_destroy` unset, or guesses them, as with
+//! `skip_final_snapshot`. No schema says which they are. So the object is read again with the
+//! planned values in place: the provider overwrites all that it can read.
 
 use super::{PlannedObject, write_only};
 use crate::applying::blank::is_blank;
@@ -16,17 +17,19 @@ use values::{Kind, Value};
 /// Which imported values are replaced before the second read.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Seeding {
-    /// Replace text and collections too, so that the provider keeps the planned form of an equivalent value.
+    /// Replace text and collections too, so that the provider keeps the planned form of an
+    /// equivalent value.
     Everything,
-    /// Replace only blank values, booleans and numbers. A user may adopt an object with another name, and the provider needs that name
-    /// to read it.
+    /// Replace only blank values, booleans and numbers. A user may adopt an object with another
+    /// name, and the provider needs that name to read it.
     KeepingNames,
 }
 
 pub(super) struct Reread {
     /// The object as it was read again, without sensitivity marks and write-only values.
     pub(super) object: Object,
-    /// The arguments that have their planned values although the import found none, with the blank values that it found.
+    /// The arguments that have their planned values although the import found none, with the blank
+    /// values that it found.
     pub(super) unread: Vec<(Arc<str>, Value)>,
 }
 

@@ -1,7 +1,8 @@
 //! Keeps write-only values out of found objects.
 //!
-//! An import does not know that a value was write-only, so a provider may read it back into a plain attribute. By convention,
-//! `NAME_wo` is read back into `NAME`, unless the object's `has_NAME_wo` is set.
+//! An import does not know that a value was write-only, so a provider may read it back into a plain
+//! attribute. By convention, `NAME_wo` is read back into `NAME`, unless the object's `has_NAME_wo`
+//! is set.
 
 use crate::applying::blank::is_blank;
 use providers::TypedSchema;
@@ -9,7 +10,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use values::{Path, PathStep, Type, Value};
 
-/// A shorter secret is recognised only as a whole value, because it may be part of other text by chance.
+/// A shorter secret is recognised only as a whole value, because it may be part of other text by
+/// chance.
 const MIN_EMBEDDED_LENGTH: usize = 8;
 
 /// The write-only arguments that a configuration sets, with their values.
@@ -51,7 +53,8 @@ pub(super) fn contradictions(config: &Value, found: &Value, schema: &TypedSchema
     differing.filter_map(|(path, _)| top_level_name(&path)).collect()
 }
 
-/// The object without the write-only values of `config`, and with the flags that keep later reads from returning them.
+/// The object without the write-only values of `config`, and with the flags that keep later reads
+/// from returning them.
 pub(super) fn conceal(config: &Value, object: &Value, schema: &TypedSchema) -> Value {
     let mut concealment = Concealment::default();
     let object = object.unmark_deep();
@@ -89,7 +92,8 @@ impl Concealment {
 
     fn apply(&self, config: &Value, path: &Path, value: &Value) -> Value {
         let is_secret = value.as_str().is_some_and(|text| self.is_secret(text));
-        // A value that the configuration also puts into a plain argument is recorded by every apply.
+        // A value that the configuration also puts into a plain argument is recorded by every
+        // apply.
         let is_configured = || path.get(config).as_ref() == Some(value);
         if self.twins.contains(path) || is_secret && !is_configured() {
             return Value::null(value.ty());

@@ -8,8 +8,8 @@ use std::time::Duration;
 #[derive(Clone, Copy, Default)]
 pub(in crate::applying) struct Cost {
     pub(in crate::applying) duration: Duration,
-    /// The sum of this over any calls, divided by the parallelism, is how long they take together. It exceeds `duration` if a
-    /// user's limit lets fewer of them run.
+    /// The sum of this over any calls, divided by the parallelism, is how long they take together.
+    /// It exceeds `duration` if a user's limit lets fewer of them run.
     pub(in crate::applying) work: Duration,
     /// Whether a user's limit has raised either of these.
     pub(in crate::applying) is_limited: bool,

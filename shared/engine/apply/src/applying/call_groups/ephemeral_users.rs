@@ -14,8 +14,9 @@ pub(in crate::applying) struct SharedValue {
     pub(in crate::applying) users: Vec<VertexId>,
 }
 
-/// A value that only provider blocks use is left out, because credentials may differ in each invocation. If a resource gets it too,
-/// as a database gets the password that its provider logs in with, all calls of those providers are users.
+/// A value that only provider blocks use is left out, because credentials may differ in each
+/// invocation. If a resource gets it too, as a database gets the password that its provider logs in
+/// with, all calls of those providers are users.
 pub(in crate::applying) fn shared_values(
     configuration: &Configuration,
     apply: &Graph<Vertex>,
@@ -30,7 +31,8 @@ pub(in crate::applying) fn shared_values(
     let consumers: Vec<VertexId> =
         apply.ids().filter_map(|id| add_consumer(&mut edges, apply.vertex(id))).collect();
 
-    // Add the reverse of every edge between an ephemeral value and its consumers. Values that are used together then form one cycle.
+    // Add the reverse of every edge between an ephemeral value and its consumers. Values that are
+    // used together then form one cycle.
     let derived = flows.depending(sources);
     let consumed = flows.reachable(consumers);
     for from in flows.ids().filter(|id| consumed[id.index()]) {
@@ -86,7 +88,8 @@ fn source_name(vertex: &Vertex) -> Option<String> {
     }
 }
 
-/// Adds the edges along which an ephemeral value can flow in a module. `depends_on` and conditions carry no value.
+/// Adds the edges along which an ephemeral value can flow in a module. `depends_on` and conditions
+/// carry no value.
 fn add_values(edges: &mut ConfigurationEdges<'_>, node: &ModuleNode) {
     let path = &node.path;
     let module = &node.module;

@@ -1,7 +1,8 @@
-//! Divides an apply into groups of calls that must run in one invocation. It can pause only between groups.
+//! Divides an apply into groups of calls that must run in one invocation. It can pause only between
+//! groups.
 //!
-//! Three things do not survive a pause: an ephemeral value, a file that a call has written, and working infrastructure in the
-//! middle of a replacement.
+//! Three things do not survive a pause: an ephemeral value, a file that a call has written, and
+//! working infrastructure in the middle of a replacement.
 
 mod costs;
 mod ephemeral_users;
@@ -37,7 +38,8 @@ pub(super) struct Group {
     /// The sum of the estimates of its calls.
     pub(super) work: Duration,
     is_limited: bool,
-    /// The indexes of the groups that this one waits for directly. `dependents` has those that wait for this one.
+    /// The indexes of the groups that this one waits for directly. `dependents` has those that wait
+    /// for this one.
     pub(super) prerequisites: Vec<usize>,
     pub(super) dependents: Vec<usize>,
     /// `None` unless the group has several calls that must run in one invocation.
@@ -119,7 +121,8 @@ impl CallGroups {
         let count = self.groups.len();
         let mut calls = vec![0; count];
         let mut ends = vec![Duration::ZERO; count];
-        // The longest chain of calls within its group that ends at each vertex, and the longest of each group.
+        // The longest chain of calls within its group that ends at each vertex, and the longest of
+        // each group.
         let mut chain_to = vec![Cost::default(); graph.len()];
         let mut chains = vec![Cost::default(); count];
         for id in timeline.order.iter().copied() {

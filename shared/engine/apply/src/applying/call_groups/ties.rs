@@ -1,7 +1,9 @@
-//! Finds the vertices of the apply graph that must run in one invocation, with no pause between them.
+//! Finds the vertices of the apply graph that must run in one invocation, with no pause between
+//! them.
 //!
-//! The result is the apply graph with edges added in the opposite direction. Its cycles are the groups: each also contains
-//! whatever lies between two such vertices, and groups that wait for each other become one.
+//! The result is the apply graph with edges added in the opposite direction. Its cycles are the
+//! groups: each also contains whatever lies between two such vertices, and groups that wait for
+//! each other become one.
 
 use super::shared_values;
 use engine_evaluate::graph::vertex::Vertex;
@@ -17,9 +19,11 @@ use values::address::ResourceMode;
 const FILE_PROVIDERS: [&str; 2] = ["archive", "local"];
 
 pub(super) struct Ties {
-    /// Vertex `n` is vertex `n` of the apply graph. Any further vertices exist only to connect those.
+    /// Vertex `n` is vertex `n` of the apply graph. Any further vertices exist only to connect
+    /// those.
     pub(super) graph: Graph<usize>,
-    /// For each set of vertices that must run in one invocation, one of the vertices and the reason.
+    /// For each set of vertices that must run in one invocation, one of the vertices and the
+    /// reason.
     pub(super) bonds: Vec<(VertexId, Bond)>,
 }
 
@@ -50,8 +54,8 @@ impl Ties {
         joint
     }
 
-    /// Every invocation evaluates locals, outputs and provider blocks again, and any of them may read the file. So a file is
-    /// written only by the invocation that ends the apply.
+    /// Every invocation evaluates locals, outputs and provider blocks again, and any of them may
+    /// read the file. So a file is written only by the invocation that ends the apply.
     fn tie_written_files(
         &mut self,
         configuration: &Configuration,
@@ -70,7 +74,8 @@ impl Ties {
         apply.ids().for_each(|id| self.graph.connect(end, id));
     }
 
-    /// From its first call until everything that waits for it has ended, a replacement leaves infrastructure broken.
+    /// From its first call until everything that waits for it has ended, a replacement leaves
+    /// infrastructure broken.
     fn tie_replacements(&mut self, plan: &Plan, apply: &Graph<Vertex>) {
         let mut starts = Vec::new();
         for change in &plan.changes.resources {
@@ -85,8 +90,8 @@ impl Ties {
             }
         }
         let waits = apply.depending(starts);
-        // Follow only paths that lead to a call, so that an output which lists two replacements does not force them into one
-        // invocation.
+        // Follow only paths that lead to a call, so that an output which lists two replacements
+        // does not force them into one invocation.
         let leads_to_call =
             apply.reachable(apply.ids().filter(|id| has_effects(apply.vertex(*id))));
         for id in apply.ids().filter(|id| leads_to_call[id.index()]) {

@@ -1,6 +1,7 @@
 //! The accounts and regions of hashicorp/aws.
 
-/// The argument that moves a single resource to another region, from provider version 6. An import id takes it after an `@`.
+/// The argument that moves a single resource to another region, from provider version 6. An import
+/// id takes it after an `@`.
 pub(crate) const REGION: &str = "region";
 
 pub(crate) const CALLER_IDENTITY: &str = "aws_caller_identity";

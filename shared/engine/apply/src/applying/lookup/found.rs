@@ -9,7 +9,8 @@ pub(crate) enum Lookup {
     Found(Box<Found>),
     Absent,
     NoKey,
-    /// The provider refused to import an identity, which is how some providers report a missing object.
+    /// The provider refused to import an identity, which is how some providers report a missing
+    /// object.
     Refused(Vec<Diagnostic>),
     /// The import failed, and a retry would not help.
     Inconclusive(Vec<Diagnostic>),
@@ -25,7 +26,8 @@ pub(crate) struct Found {
 }
 
 impl Found {
-    /// The ID, unless it contains a value that the schema or the create's configuration marks as sensitive.
+    /// The ID, unless it contains a value that the schema or the create's configuration marks as
+    /// sensitive.
     pub(crate) fn shown_id(&self, claim: &Claim) -> Option<String> {
         let id = self.id.as_ref()?;
         let claimed = claim.sensitive_paths.iter().filter_map(|path| path.to_path().ok());

@@ -37,8 +37,9 @@ impl Settling<'_> {
         }
     }
 
-    /// The attribute that still has an element which the remote system adds and the create then removes. It is returned
-    /// only if the configuration does not set it, so that no plan would show it.
+    /// The attribute that still has an element which the remote system adds and the create then
+    /// removes. It is returned only if the configuration does not set it, so that no plan would
+    /// show it.
     pub(crate) fn leftover(&self, config: &Value, found: &Value) -> Option<&'static str> {
         let name = self.rule()?.cleared.as_deref()?;
         let value = found.attribute(name)?;

@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use values::Value;
 
-/// Stored as the key of a create's intent. No identity attribute starts with `$`, so the forms cannot be confused.
+/// Stored as the key of a create's intent. No identity attribute starts with `$`, so the forms
+/// cannot be confused.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) enum Locator {
     /// The id for an import.
@@ -31,7 +32,8 @@ impl Locator {
         }
     }
 
-    /// The identity of an object that does not exist yet, if the configuration sets every attribute that an import requires.
+    /// The identity of an object that does not exist yet, if the configuration sets every attribute
+    /// that an import requires.
     pub(super) fn identity(schema: &TypedSchema, config: &Value) -> Option<Locator> {
         let identity =
             schema.identity().filter(|i| i.attributes.values().any(|a| a.required_for_import))?;

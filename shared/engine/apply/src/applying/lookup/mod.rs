@@ -1,7 +1,8 @@
 //! Finds the object of a create whose response was lost.
 //!
-//! Before the create, [`Settling::search_for`] works out a key from the configuration and checks that no object has it. The claim
-//! stores the key. An object that has it afterwards may have been made by that create: [`super::adoption`] decides.
+//! Before the create, [`Settling::search_for`] works out a key from the configuration and checks
+//! that no object has it. The claim stores the key. An object that has it afterwards may have been
+//! made by that create: [`super::adoption`] decides.
 
 pub(crate) mod aws;
 mod found;
@@ -28,7 +29,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use values::address::ProviderConfigAddress;
 use values::{Type, Value};
 
-/// A cache of the values, such as the account id, that one apply has read from data sources to build import ids.
+/// A cache of the values, such as the account id, that one apply has read from data sources to
+/// build import ids.
 #[derive(Default)]
 pub(super) struct Facts(Mutex<HashMap<FactKey, String>>);
 
@@ -45,7 +47,8 @@ impl Facts {
 pub(super) enum Search {
     /// By this key, which no object has yet.
     Key(serde_json::Value),
-    /// The object has no key. It can only be suggested to the user from a listing of all objects of its type.
+    /// The object has no key. It can only be suggested to the user from a listing of all objects of
+    /// its type.
     Listing,
     /// Another object has its key, and would be mistaken for it.
     KeyTaken,
@@ -100,8 +103,8 @@ impl Settling<'_> {
         }
     }
 
-    /// Works out how to find the object, before its create. Fails if the provider has stopped responding, so that the create must
-    /// not be announced.
+    /// Works out how to find the object, before its create. Fails if the provider has stopped
+    /// responding, so that the create must not be announced.
     pub(super) async fn search_for(&self, new: &NewObject<'_>) -> Result<Search, CallFailure> {
         let rule = self.rule();
         let locator = match rule {
@@ -110,8 +113,8 @@ impl Settling<'_> {
             None => Locator::identity(self.schema, new.config),
         };
         let is_repeatable = rule.is_some_and(|rule| rule.is_repeatable);
-        // Do not list for an idempotent create, such as that of a setting. Earlier releases would mistake its claim for one with a
-        // key, and send the create again.
+        // Do not list for an idempotent create, such as that of a setting. Earlier releases would
+        // mistake its claim for one with a key, and send the create again.
         let without_key = || {
             if !is_repeatable && self.list_config(None).is_some() {
                 Search::Listing
@@ -183,8 +186,8 @@ impl Settling<'_> {
         Some(id + rest)
     }
 
-    /// The value for `{name}` in an import id: the planned attribute of that name, or else a value from a data source, such as the
-    /// account id.
+    /// The value for `{name}` in an import id: the planned attribute of that name, or else a value
+    /// from a data source, such as the account id.
     async fn placeholder(&self, name: &str, new: &NewObject<'_>) -> Option<String> {
         if let Some(planned) = text(new.planned, name) {
             return Some(planned);

@@ -1,4 +1,5 @@
-//! Notices that several creates of one apply use the same key, as with one fixed name in a resource that has `count`.
+//! Notices that several creates of one apply use the same key, as with one fixed name in a resource
+//! that has `count`.
 
 use engine_model::hashing::HashMap;
 use engine_model::record_format::body::Claim;
@@ -15,7 +16,8 @@ impl SharedKeys {
         }
     }
 
-    /// Notes that a create has failed. Returns whether another one accounts for an object with its key.
+    /// Notes that a create has failed. Returns whether another one accounts for an object with its
+    /// key.
     pub(crate) fn fail(&self, ty: &str, claim: &Claim) -> bool {
         let mut counts = self.counts();
         key(ty, claim).and_then(|key| counts.get_mut(&key)).is_some_and(|count| {

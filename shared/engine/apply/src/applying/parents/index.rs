@@ -16,7 +16,8 @@ use values::address::{
 /// The attributes that identify an object even for a resource that does not depend on it.
 const IDENTIFIERS: [&str; 2] = ["id", "arn"];
 
-/// Objects that join another without naming it: the child's type, the parent's type, and the attribute that they share.
+/// Objects that join another without naming it: the child's type, the parent's type, and the
+/// attribute that they share.
 const IMPLICIT: [(&str, &str, &str); 1] = [("aws_subnet", "aws_default_network_acl", "vpc_id")];
 
 /// A resource whose object is created, updated or deleted.
@@ -33,7 +34,8 @@ impl Child {
     pub(super) fn new(change: &ResourceInstanceChange, arguments: &[Value]) -> Child {
         let arguments: Vec<_> = arguments.iter().map(Value::unmark_deep).collect();
         let members = arguments.iter().filter_map(Value::as_map).flatten();
-        // The legacy SDK declares every `id` as an argument, and a shared `region` would make every dependency a parent.
+        // The legacy SDK declares every `id` as an argument, and a shared `region` would make every
+        // dependency a parent.
         let members = members.filter(|(name, _)| !["id", "region"].contains(&&***name));
         let mut open: Vec<Value> = members.map(|(_, value)| value.clone()).collect();
         let mut strings = BTreeSet::new();
@@ -60,7 +62,8 @@ pub(super) struct Index {
     dependencies: HashSet<ConfigResource>,
     /// For each of those, the instance that has a string. `None` if several have it.
     by_value: HashMap<Scope, HashMap<String, Option<ResourceInstance>>>,
-    /// For each ID or ARN, the instance of each type that has it. `None` if several have it, as permissions may share a statement ID.
+    /// For each ID or ARN, the instance of each type that has it. `None` if several have it, as
+    /// permissions may share a statement ID.
     by_identifier: HashMap<String, BTreeMap<String, Option<ResourceInstance>>>,
     /// By the child's type and the shared value.
     implicit: HashMap<(&'static str, String), ResourceInstance>,
@@ -111,7 +114,8 @@ impl Index {
         self.objects.insert(address.clone(), facts);
     }
 
-    /// The objects of the child's provider that it names: a dependency by any attribute, and another object by its ID or ARN.
+    /// The objects of the child's provider that it names: a dependency by any attribute, and
+    /// another object by its ID or ARN.
     pub(super) fn parents_of(&self, child: &Child) -> BTreeSet<ResourceInstance> {
         let modules = [None, Some(child.address.module.clone())];
         let scopes =

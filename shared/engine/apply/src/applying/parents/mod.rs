@@ -1,9 +1,10 @@
 //! Separates the side effects of an apply from outside changes.
 //!
-//! A call can change objects other than its own: adding a rule changes its security group. An object that a changed resource
-//! names is its *parent*. It is read before the first call of its children and after the last, however many
-//! there are. Differences from the record in the first read are outside changes. Differences between the two reads are recorded
-//! as the apply's work. The same holds for an updated object, whose second read is the update's result.
+//! A call can change objects other than its own: adding a rule changes its security group. An
+//! object that a changed resource names is its *parent*. It is read before the first call of its
+//! children and after the last, however many there are. Differences from the record in the first
+//! read are outside changes. Differences between the two reads are recorded as the apply's work.
+//! The same holds for an updated object, whose second read is the update's result.
 
 mod index;
 
@@ -102,7 +103,8 @@ impl Parents {
         self.state().providers.remove(&address.without_key());
     }
 
-    /// Reads the parents of a change before its call. `config` is `None` for a delete. Pass the result to [`Parents::after_call`].
+    /// Reads the parents of a change before its call. `config` is `None` for a delete. Pass the
+    /// result to [`Parents::after_call`].
     pub(super) async fn before_call(
         &self,
         walk: &ApplyWalk,
@@ -116,7 +118,8 @@ impl Parents {
             if action.creates() && !walk.members.is_begun(&parent) {
                 continue;
             }
-            // The child's permit covers the read. If this fails, all that the second read finds counts as an outside change.
+            // The child's permit covers the read. If this fails, all that the second read finds
+            // counts as an outside change.
             let _ = self.note_before(walk, &parent, self.read(walk, &parent)).await;
         }
         Some(child)
@@ -160,7 +163,8 @@ impl Parents {
         self.note_before(walk, address, reading).await
     }
 
-    /// Logs the outside changes that `reading` shows, unless the object was already read before an earlier call.
+    /// Logs the outside changes that `reading` shows, unless the object was already read before an
+    /// earlier call.
     async fn note_before(
         &self,
         walk: &ApplyWalk,
@@ -178,8 +182,8 @@ impl Parents {
         before.get_or_try_init(note).await.map(drop)
     }
 
-    /// Reads the parents of the calls that have ended, also in earlier invocations. Call this before a provider stops or loses its
-    /// credentials.
+    /// Reads the parents of the calls that have ended, also in earlier invocations. Call this
+    /// before a provider stops or loses its credentials.
     pub(super) async fn read_again(&self, walk: &ApplyWalk) {
         self.add_earlier_calls(walk);
         self.read_ended(walk).await;
@@ -214,8 +218,8 @@ impl Parents {
         }
     }
 
-    /// Ends an invocation that leaves work. No record is written, because the remaining changes must see the same values as
-    /// without a pause.
+    /// Ends an invocation that leaves work. No record is written, because the remaining changes
+    /// must see the same values as without a pause.
     pub(super) async fn pause(&self, walk: &ApplyWalk) {
         self.read_ended(walk).await;
         if let Some(own) = self.log_changes(walk).await {
@@ -223,7 +227,8 @@ impl Parents {
         }
     }
 
-    /// Ends the last invocation: reads the parents of all calls, and records their changes. Returns the new values.
+    /// Ends the last invocation: reads the parents of all calls, and records their changes. Returns
+    /// the new values.
     pub(super) async fn commit(&self, walk: &ApplyWalk) -> Vec<(ResourceInstance, Value)> {
         self.read_again(walk).await;
         let Some(mut own) = self.log_changes(walk).await else { return Vec::new() };
@@ -268,7 +273,8 @@ impl Parents {
         }
     }
 
-    /// Logs the changes of parents and updated objects. Returns those during this walk's calls, or `None` after an error.
+    /// Logs the changes of parents and updated objects. Returns those during this walk's calls, or
+    /// `None` after an error.
     async fn log_changes(&self, walk: &ApplyWalk) -> Option<Vec<ObjectChange>> {
         let addresses: BTreeSet<_> = {
             let state = self.state();
@@ -300,8 +306,8 @@ impl Parents {
         self.state().before.get(address)?.get()?.clone()
     }
 
-    /// Writes the values of a parent that its children may have changed. The others stay as they are, so that an argument that
-    /// was changed outside is still reported as such.
+    /// Writes the values of a parent that its children may have changed. The others stay as they
+    /// are, so that an argument that was changed outside is still reported as such.
     async fn record(&self, walk: &ApplyWalk, address: &ResourceInstance, after: &Value) -> Written {
         let Some(Recorded { provider, schema, mut object }) = self.recorded_now(walk, address)
         else {
@@ -342,7 +348,8 @@ impl Parents {
         parents
     }
 
-    /// Reads an object. `None` if it is gone or cannot be read, or if this apply does not use its provider configuration.
+    /// Reads an object. `None` if it is gone or cannot be read, or if this apply does not use its
+    /// provider configuration.
     async fn read(&self, walk: &ApplyWalk, address: &ResourceInstance) -> Option<Value> {
         let context = &walk.context;
         let Recorded { provider, schema, object } = self.recorded_or_planned(walk, address)?;

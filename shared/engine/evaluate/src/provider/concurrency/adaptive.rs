@@ -9,7 +9,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::oneshot;
 use values::address::ProviderConfigAddress;
 
-/// The most refreshes at once, over all providers. Each may hold a connection, and Lambda allows 1 024 open files.
+/// The most refreshes at once, over all providers. Each may hold a connection, and Lambda allows 1
+/// 024 open files.
 const MAX_REFRESHES: usize = 128;
 
 /// The adaptive refreshes of one operation.
@@ -82,7 +83,8 @@ impl AdaptiveRefreshes {
 }
 
 impl RefreshSlot {
-    /// Reports that the read found its object. Other reads end early, so their durations say nothing about the service.
+    /// Reports that the read found its object. Other reads end early, so their durations say
+    /// nothing about the service.
     pub(crate) fn found(self) {
         let now = self.refreshes.clock.elapsed();
         self.refreshes.state().windows.measure(self.id, now);

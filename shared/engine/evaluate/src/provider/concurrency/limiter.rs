@@ -90,8 +90,8 @@ impl Limiter {
 
     /// Waits until every limit allows a call, and then for `slot`.
     ///
-    /// The slot comes last, so that a waiting call does not hold up the calls of other types. All callers take their locks in
-    /// the same order, so none can deadlock.
+    /// The slot comes last, so that a waiting call does not hold up the calls of other types. All
+    /// callers take their locks in the same order, so none can deadlock.
     pub(crate) async fn admit<T>(
         &self,
         clock: &dyn Clock,
@@ -101,7 +101,8 @@ impl Limiter {
     ) -> (LimitPermits, T) {
         let mut rules: Vec<&Rule> =
             self.0.iter().filter(|rule| rule.limit.applies_to(provider, ty)).collect();
-        // The lowest concurrency comes first, so that a call does not hold a higher one while it waits for that.
+        // The lowest concurrency comes first, so that a call does not hold a higher one while it
+        // waits for that.
         rules.sort_by_key(|rule| rule.limit.concurrency);
         let mut held = Vec::new();
         for rule in &rules {
@@ -109,7 +110,8 @@ impl Limiter {
                 held.extend(running.clone().acquire_owned().await.ok());
             }
         }
-        // These stay locked until the call starts. Otherwise calls that wait for a slot would start in a burst.
+        // These stay locked until the call starts. Otherwise calls that wait for a slot would start
+        // in a burst.
         let mut turns = Vec::new();
         rules.sort_by_key(|rule| rule.limit.calls_per_second);
         for rule in &rules {

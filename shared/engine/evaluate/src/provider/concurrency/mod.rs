@@ -1,4 +1,5 @@
-//! Decides when a provider call may start: the user's limits, and the adaptive concurrency of refreshes.
+//! Decides when a provider call may start: the user's limits, and the adaptive concurrency of
+//! refreshes.
 
 mod adaptive;
 mod limiter;

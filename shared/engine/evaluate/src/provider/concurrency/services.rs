@@ -9,7 +9,8 @@ fn official_facts(provider: &ProviderAddress) -> Option<&'static ProviderFacts> 
     NAMESPACES.contains(&&*provider.namespace).then(|| ProviderFacts::of(provider))
 }
 
-/// Whether the provider is listed: it tolerates many reads at once, and they have no effects on this machine.
+/// Whether the provider is listed: it tolerates many reads at once, and they have no effects on
+/// this machine.
 pub fn is_cloud_provider(provider: &ProviderAddress) -> bool {
     official_facts(provider).is_some_and(ProviderFacts::lists_rate_limits)
 }

@@ -1,8 +1,10 @@
-//! Decides how many refreshes may run at once, from how long they take. The number for one service is its *window*.
+//! Decides how many refreshes may run at once, from how long they take. The number for one service
+//! is its *window*.
 //!
-//! A provider does not report throttling. It waits a second or more and retries, so a throttled read is one that takes that much
-//! longer than the quickest read of its type. The total grows while reads are quick. After a provider configuration's first slow
-//! read, each of its services has a window of its own, which shrinks quickly and grows slowly, as TCP's does.
+//! A provider does not report throttling. It waits a second or more and retries, so a throttled
+//! read is one that takes that much longer than the quickest read of its type. The total grows
+//! while reads are quick. After a provider configuration's first slow read, each of its services
+//! has a window of its own, which shrinks quickly and grows slowly, as TCP's does.
 
 use engine_model::hashing::{HashMap, HashSet};
 use std::collections::BTreeMap;
@@ -125,7 +127,8 @@ impl Windows {
         }
     }
 
-    /// Adds a read that waits to start. Starting one takes time for each that waits, so add only one of each type at a time.
+    /// Adds a read that waits to start. Starting one takes time for each that waits, so add only
+    /// one of each type at a time.
     pub(super) fn enqueue(&mut self, read: Read) -> ReadId {
         let window = if self.slowed.contains(&read.service.0) {
             OwnWindow::of(self.parallelism)
@@ -155,7 +158,8 @@ impl Windows {
                 Window::Own(window) => service.running < window.size,
                 Window::Fixed => service.running < self.parallelism,
             };
-            // Throttling cannot be noticed before a service's first response, so it gets half a share until then.
+            // Throttling cannot be noticed before a service's first response, so it gets half a
+            // share until then.
             let weight = if service.quickest.is_empty() { 2 } else { 1 };
             has_room.then_some((service.running * weight, *id))
         });
@@ -166,7 +170,8 @@ impl Windows {
         Some(id)
     }
 
-    /// Adapts to the duration of a running read that has just ended, and to the others that have become slow.
+    /// Adapts to the duration of a running read that has just ended, and to the others that have
+    /// become slow.
     pub(super) fn measure(&mut self, id: ReadId, now: Duration) {
         self.reduce_for_slow_reads(now);
         let may_grow = !self.are_many_late(now);
@@ -185,7 +190,8 @@ impl Windows {
         }
     }
 
-    /// Does not wait for a slow read to end: while newer reads use up the rate, its retries may never succeed.
+    /// Does not wait for a slow read to end: while newer reads use up the rate, its retries may
+    /// never succeed.
     fn reduce_for_slow_reads(&mut self, now: Duration) {
         let is_newly_slow =
             |running: &Running| !running.is_slow && self.exceeds(running, SLOW, now);
@@ -217,7 +223,8 @@ impl Windows {
         }
     }
 
-    /// Gives each service the window that it uses now. One that is throttled makes it likely that others are close to their limits.
+    /// Gives each service the window that it uses now. One that is throttled makes it likely that
+    /// others are close to their limits.
     fn separate_services_of(&mut self, provider: &ProviderConfigAddress) {
         for (_, service) in self.services.iter_mut().filter(|((own, _), _)| own == provider) {
             service.window = OwnWindow::of(match service.running {
@@ -232,7 +239,8 @@ impl Windows {
         late.count() * LATE_SHARE > self.running.len()
     }
 
-    /// Whether a read has taken this much longer than expected, which is a quarter more than the quickest of its type.
+    /// Whether a read has taken this much longer than expected, which is a quarter more than the
+    /// quickest of its type.
     fn exceeds(&self, running: &Running, margin: Duration, now: Duration) -> bool {
         let service = self.services.get(&running.read.service);
         let quickest = service.and_then(|service| service.quickest.get(&running.read.ty));

@@ -1,4 +1,5 @@
-//! The facts that a claim stores about its call, so that any run can settle the call without the plan.
+//! The facts that a claim stores about its call, so that any run can settle the call without the
+//! plan.
 
 use super::fields::{CREATE, CreateIntent, DESTINATION};
 use super::{Claim, Destination, UnknownFields};
@@ -6,11 +7,12 @@ use serde_json::Value as Json;
 
 /// The details of a call in flight.
 ///
-/// [`Claim`] is a released type that cannot gain a field, so they are stored in its `import_identity`, where releases kept only the
-/// key of a create.
+/// [`Claim`] is a released type that cannot gain a field, so they are stored in its
+/// `import_identity`, where releases kept only the key of a create.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct CallDetails {
-    /// `None` if a release stored the claim, or the provider did not say. A missing object then proves nothing.
+    /// `None` if a release stored the claim, or the provider did not say. A missing object then
+    /// proves nothing.
     pub destination: Option<Destination>,
     /// Set for a create whose object can be looked up or listed.
     pub create: Option<CreateIntent>,

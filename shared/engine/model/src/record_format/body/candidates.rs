@@ -32,8 +32,9 @@ impl DoubtDetails {
 }
 
 impl Claim {
-    /// Whether the claimed object is one that release bdb9b435 found by its key and recorded as tainted, before or during the
-    /// update that was to adopt it. It may be somebody else's, so it must not stay in the record.
+    /// Whether the claimed object is one that release bdb9b435 found by its key and recorded as
+    /// tainted, before or during the update that was to adopt it. It may be somebody else's, so it
+    /// must not stay in the record.
     fn holds_found_object(&self, is_tainted: bool) -> bool {
         match (self.state, self.action) {
             // Without a key, the provider returned the object when release 443fdb22 stopped it.
@@ -44,7 +45,8 @@ impl Claim {
         }
     }
 
-    /// The `current` object as a candidate, if an earlier release [found it](Claim::holds_found_object).
+    /// The `current` object as a candidate, if an earlier release
+    /// [found it](Claim::holds_found_object).
     pub fn found_object(&self, current: Option<&StoredObject>) -> Option<Candidate> {
         let found =
             current.filter(|o| self.holds_found_object(o.status == ObjectStatus::Tainted))?;
@@ -60,7 +62,8 @@ impl InstanceBody {
         self.doubt = Some(doubt);
     }
 
-    /// Turns an object that an earlier release [found](Claim::holds_found_object) into a doubt. Returns whether there was one.
+    /// Turns an object that an earlier release [found](Claim::holds_found_object) into a doubt.
+    /// Returns whether there was one.
     pub fn doubt_found_object(&mut self, claim: &Claim, since: i64) -> bool {
         let found = self
             .object

@@ -2,7 +2,8 @@ use super::{Body, UnknownFields};
 use crate::environment::identifiers::{Principal, RunId, WriteId};
 use serde::{Deserialize, Serialize};
 
-/// The journal of a user's decision to adopt, dismiss or push. It is written once, before the decision takes effect.
+/// The journal of a user's decision to adopt, dismiss or push. It is written once, before the
+/// decision takes effect.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct DecisionBody {
     /// Format of this body.
@@ -27,13 +28,15 @@ pub struct DecisionBody {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Decided {
-    /// Replace the instance's record with the result that this run had to store separately after a write conflict.
+    /// Replace the instance's record with the result that this run had to store separately after a
+    /// write conflict.
     AdoptStray(RunId),
     /// Record the result in this file, which was saved because the store could not be written.
     AdoptFile(String),
     /// Record the object with this import ID as the result of the create in doubt.
     AdoptObject(String),
-    /// Discard the result that this run had to store separately after a write conflict. Its remote object is not deleted.
+    /// Discard the result that this run had to store separately after a write conflict. Its remote
+    /// object is not deleted.
     DismissStray(RunId),
     /// Discard the doubt. Its object does not exist, or stays unmanaged.
     DismissDoubt,

@@ -1,11 +1,12 @@
-//! Where a provider call went. Only a provider that reaches the same place can find the call's outcome.
+//! Where a provider call went. Only a provider that reaches the same place can find the call's
+//! outcome.
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use values::quote::quoted;
 
-/// The account, region and endpoint of a call, as far as its provider shows them. It holds no credential, and no other secret
-/// except as a digest.
+/// The account, region and endpoint of a call, as far as its provider shows them. It holds no
+/// credential, and no other secret except as a digest.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Destination {
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -26,7 +26,8 @@ pub struct EstateBody {
     /// The serial of the migrated state, if there was a migration.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub taken_over_at: Option<u64>,
-    /// The backend location of the state that the records belong to. Set by the first writer that knows it.
+    /// The backend location of the state that the records belong to. Set by the first writer that
+    /// knows it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backend: Option<BackendLocation>,
     /// If set, the estate cannot be planned or changed.

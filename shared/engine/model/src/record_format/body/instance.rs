@@ -63,7 +63,8 @@ pub struct MovedFrom {
     pub revision: String,
 }
 
-/// Marks a record as reserved by the transaction that is going to change it, and tracks the progress of that change.
+/// Marks a record as reserved by the transaction that is going to change it, and tracks the
+/// progress of that change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Claim {
     pub transaction: PlanId,
@@ -84,10 +85,12 @@ pub struct Claim {
     /// A request token by which the provider finds what it was asked to create.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<String>,
-    /// The stored form of the facts that are needed to settle the call in flight. [`Claim::details`] reads it.
+    /// The stored form of the facts that are needed to settle the call in flight.
+    /// [`Claim::details`] reads it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub import_identity: Option<serde_json::Value>,
-    /// The sensitive paths of the object being created. A provider does not report them if the object is looked up later.
+    /// The sensitive paths of the object being created. A provider does not report them if the
+    /// object is looked up later.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sensitive_paths: Vec<PathBody>,
     /// When the call began, in seconds since the epoch.
@@ -102,7 +105,8 @@ pub struct Claim {
     /// The progress of the object's creation-time provisioners.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub provisioners: Option<ProvisionersStanding>,
-    /// Whether work has begun under this claim, so that the record may differ from what the plan saw.
+    /// Whether work has begun under this claim, so that the record may differ from what the plan
+    /// saw.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub begun: bool,
     /// Whether something failed, so that dependents are skipped.
@@ -161,7 +165,8 @@ pub enum ClaimedAction {
 }
 
 impl ClaimedAction {
-    /// The `actions` array of Terraform's plan JSON, with Plumbline's own words for actions that Terraform lacks.
+    /// The `actions` array of Terraform's plan JSON, with Plumbline's own words for actions that
+    /// Terraform lacks.
     pub fn as_json(self) -> &'static [&'static str] {
         match self {
             ClaimedAction::Create => &["create"],
@@ -251,7 +256,8 @@ impl Doubt {
         }
     }
 
-    /// Adds the facts from the time of the create to the object that was found, since the configuration may have changed.
+    /// Adds the facts from the time of the create to the object that was found, since the
+    /// configuration may have changed.
     pub fn complete(&self, object: &mut ObjectBody) {
         object.depend_on(&self.dependencies);
         object.sensitive_paths.extend(self.sensitive_paths.iter().cloned());
@@ -273,8 +279,8 @@ impl Body for InstanceBody {
 }
 
 impl InstanceBody {
-    /// Adds the claim's dependencies to the claimed object. The call may have taken effect, so they must not be deleted as
-    /// if nothing used them.
+    /// Adds the claim's dependencies to the claimed object. The call may have taken effect, so they
+    /// must not be deleted as if nothing used them.
     pub fn depend_as_claimed(&mut self, claim: &Claim) {
         let object = match &claim.object {
             ClaimedObject::Current => self.object.as_mut(),

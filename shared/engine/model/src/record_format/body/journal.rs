@@ -68,7 +68,8 @@ pub enum JournalOutcome {
     Unfinished,
     /// It is unknown whether it took effect.
     InDoubt,
-    /// Another run had changed the instance's record, so the result was stored in a separate record.
+    /// Another run had changed the instance's record, so the result was stored in a separate
+    /// record.
     Stray,
     /// Its result could not be written to the store. It may have been saved to a file.
     Unrecorded,
@@ -82,7 +83,8 @@ impl JournalBody {
         fields
     }
 
-    /// Whether the apply ended without errors. `None` for an attempt that paused, an edit of the state, or an earlier release.
+    /// Whether the apply ended without errors. `None` for an attempt that paused, an edit of the
+    /// state, or an earlier release.
     pub fn succeeded(&self) -> Option<bool> {
         SUCCEEDED.read(&self.unknown)
     }

@@ -1,7 +1,7 @@
 //! Bodies of records, as JSON.
 //!
-//! Fields that this version does not know are kept when a body is written again; a format that it does
-//! not know is refused. Errors name the key and never quote the body, which may hold secrets.
+//! Fields that this version does not know are kept when a body is written again; a format that it
+//! does not know is refused. Errors name the key and never quote the body, which may hold secrets.
 
 mod call_details;
 mod candidates;
@@ -149,7 +149,8 @@ pub fn decode<B: Body>(key: &Key, bytes: &[u8]) -> Result<B, BodyError> {
     }
 }
 
-/// The error for a body that cannot be parsed. An unknown format is reported first, since it explains any other mismatch.
+/// The error for a body that cannot be parsed. An unknown format is reported first, since it
+/// explains any other mismatch.
 fn refusal(key: &Key, bytes: &[u8], error: &serde_json::Error) -> BodyError {
     #[derive(Deserialize)]
     struct Format {

@@ -35,15 +35,15 @@ pub struct TransactionBody {
     /// The number of consecutive attempts that made no progress.
     #[serde(default)]
     pub progressless_attempts: u32,
-    /// For each ended attempt whose requests may still be in flight, the time from which none can arrive any more, in
-    /// seconds since the epoch.
+    /// For each ended attempt whose requests may still be in flight, the time from which none can
+    /// arrive any more, in seconds since the epoch.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub quiet_from: BTreeMap<u32, i64>,
     /// Actions that it has begun, by their ids.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub invocations: BTreeMap<String, InvocationBody>,
-    /// When its plan expires, in seconds since the epoch. The record is kept until then, so that the plan is used only
-    /// once.
+    /// When its plan expires, in seconds since the epoch. The record is kept until then, so that
+    /// the plan is used only once.
     #[serde(default)]
     pub expires: i64,
     /// The [declared fields](super::fields), and those of newer releases, which are preserved.
@@ -65,7 +65,8 @@ pub struct InvocationBody {
 }
 
 impl TransactionBody {
-    /// The actions without a known outcome. They are in doubt once no process works on the transaction.
+    /// The actions without a known outcome. They are in doubt once no process works on the
+    /// transaction.
     pub fn invocations_in_doubt(&self) -> impl Iterator<Item = &InvocationBody> {
         self.invocations.values().filter(|invocation| {
             use InvocationStanding::{Begun, InDoubt};
@@ -73,7 +74,8 @@ impl TransactionBody {
         })
     }
 
-    /// Whether another invocation could resume it at `now`: its plan is in a file and has not expired.
+    /// Whether another invocation could resume it at `now`: its plan is in a file and has not
+    /// expired.
     pub fn can_go_on(&self, now: i64) -> bool {
         self.is_saved() && self.expires >= now
     }

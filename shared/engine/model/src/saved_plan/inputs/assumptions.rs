@@ -12,8 +12,9 @@ use values::address::{InstanceKey, ModuleInstance, ResourceInstance};
 pub struct Assumptions {
     /// The root outputs that the plan has evaluated or removes.
     pub outputs: BTreeMap<String, OutputDefinition>,
-    /// By address of a new instance: the other names under which another plan may record its object. They are the [names](object_name)
-    /// of the addresses that `moved` blocks lead from, and the type and id of an imported object.
+    /// By address of a new instance: the other names under which another plan may record its
+    /// object. They are the [names](object_name) of the addresses that `moved` blocks lead from,
+    /// and the type and id of an imported object.
     pub aliases: BTreeMap<String, Vec<String>>,
     /// The last revisions of the objects that had been removed when the plan was made.
     pub removed: BTreeSet<String>,
@@ -51,7 +52,8 @@ pub struct OutputDefinition {
     pub recorded: Option<String>,
     /// As the plan's configuration has it. `None` if the plan removes the output.
     pub planned: Option<String>,
-    /// Whether the transaction that set `recorded` was still under way, so that the plan may have seen an earlier definition's value.
+    /// Whether the transaction that set `recorded` was still under way, so that the plan may have
+    /// seen an earlier definition's value.
     pub is_pending: bool,
     #[serde(default)]
     pub recorded_with_data: Option<String>,
@@ -91,7 +93,8 @@ fn differ(one: &Option<String>, other: &Option<String>) -> bool {
     one.is_some() && other.is_some() && one != other
 }
 
-/// An address without its keys `[0]`, because adding or removing `count` moves an object between the two forms.
+/// An address without its keys `[0]`, because adding or removing `count` moves an object between
+/// the two forms.
 pub fn object_name(address: &ResourceInstance) -> String {
     let plain = |key: &InstanceKey| match key {
         InstanceKey::Int(0) => InstanceKey::None,

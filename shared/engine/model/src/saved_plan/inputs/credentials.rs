@@ -13,7 +13,8 @@ impl Credentials {
         ProviderFacts::of(provider).credentials.as_deref().map(Credentials)
     }
 
-    /// Whether the argument at a path such as `.exec[0].env["TOKEN"]` is a credential, or part of one.
+    /// Whether the argument at a path such as `.exec[0].env["TOKEN"]` is a credential, or part of
+    /// one.
     pub fn covers(self, path: &str) -> bool {
         let is_name = |step: &&str| !step.is_empty() && !step.ends_with(']');
         self.0.iter().any(|listed| {

@@ -9,7 +9,8 @@ use std::collections::BTreeSet;
 use values::Value;
 use values::address::{Resource, ResourceInstance, ResourceMode};
 
-/// The arguments and blocks in which a data source is given a program, as in `external`, `local_command` and `shell_script`.
+/// The arguments and blocks in which a data source is given a program, as in `external`,
+/// `local_command` and `shell_script`.
 const PROGRAM_ARGUMENTS: [&str; 4] = ["program", "command", "lifecycle_commands", "os_commands"];
 
 fn effect(resource: &Resource) -> Option<&'static Effect> {
@@ -55,7 +56,8 @@ pub enum ReadFor {
 }
 
 impl PlanInputs {
-    /// Whether validation and the apply use the planned result of a data source with these arguments, instead of reading it.
+    /// Whether validation and the apply use the planned result of a data source with these
+    /// arguments, instead of reading it.
     pub fn is_read_once(
         &self,
         address: &ResourceInstance,

@@ -19,7 +19,8 @@ pub struct FileDigests {
     kinds: Parts,
     /// The function calls that read a content, each with its path.
     calls: BTreeSet<String>,
-    /// The paths whose content is read by an expression that every invocation of an apply evaluates.
+    /// The paths whose content is read by an expression that every invocation of an apply
+    /// evaluates.
     #[serde(default)]
     repeated: BTreeSet<String>,
 }
@@ -88,7 +89,8 @@ fn call_key(site: &str, path: &str) -> String {
     format!("{site} {path}")
 }
 
-/// The file system as one function call sees it while planning. It records a digest of the first result of each request.
+/// The file system as one function call sees it while planning. It records a digest of the first
+/// result of each request.
 pub struct RecordedFiles<'a> {
     pub files: &'a dyn FileSystem,
     pub digests: &'a RwLock<FileDigests>,
@@ -133,8 +135,8 @@ impl FileSystem for RecordedFiles<'_> {
     }
 }
 
-/// The file system as one function call sees it during an apply. A file that the same call read while planning must not have changed,
-/// since validation cannot see an edit that is made later.
+/// The file system as one function call sees it during an apply. A file that the same call read
+/// while planning must not have changed, since validation cannot see an edit that is made later.
 pub struct GuardedFiles<'a> {
     pub files: &'a dyn FileSystem,
     pub planned: &'a FileDigests,

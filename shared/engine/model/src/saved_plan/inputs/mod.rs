@@ -1,7 +1,7 @@
 //! The inputs of a plan's changes that its planned values do not show.
 //!
-//! Planning records them as digests. Validation computes them again and compares, and review once compares those of two
-//! plans, so both have the same definition of "the same changes".
+//! Planning records them as digests. Validation computes them again and compares, and review once
+//! compares those of two plans, so both have the same definition of "the same changes".
 
 mod assumptions;
 pub mod credentials;
@@ -27,14 +27,15 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use values::address::{ProviderConfigAddress, ResourceInstance};
 
-/// The inputs are a file of the plan's bundle, so the format of plan files is the same with and without them.
+/// The inputs are a file of the plan's bundle, so the format of plan files is the same with and
+/// without them.
 const BUNDLED_PATH: &str = ".terraform/plumbline-inputs.json";
 
 /// The recorded inputs of one plan.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct PlanInputs {
-    /// The digests of each change's unknown and write-only arguments and its provisioners, by [`ChangeKey`]. A change
-    /// without any is left out.
+    /// The digests of each change's unknown and write-only arguments and its provisioners, by
+    /// [`ChangeKey`]. A change without any is left out.
     pub changes: BTreeMap<String, Parts>,
     pub outputs: Parts,
     /// The provider configurations that changes and invocations use.
@@ -43,8 +44,8 @@ pub struct PlanInputs {
     #[serde(default)]
     pub accounts: BTreeMap<String, Coordinate>,
     pub files: FileDigests,
-    /// Whether `providers` follows the lists of [`credentials`]. A plan of an earlier release is validated by the rule that it
-    /// was recorded with.
+    /// Whether `providers` follows the lists of [`credentials`]. A plan of an earlier release is
+    /// validated by the rule that it was recorded with.
     #[serde(default)]
     pub has_credential_lists: bool,
     /// By data source instance: the archives that were written while planning and that are used.
@@ -52,7 +53,8 @@ pub struct PlanInputs {
     /// By data source instance: the files that a program's result names and that are used.
     #[serde(default)]
     pub named: BTreeMap<String, Vec<WrittenFile>>,
-    /// The data source blocks that run a program, and that more than provider blocks and ephemeral resources use.
+    /// The data source blocks that run a program, and that more than provider blocks and ephemeral
+    /// resources use.
     #[serde(default)]
     pub programs: BTreeSet<String>,
     /// The data source instances whose result carries a lease.
@@ -64,7 +66,8 @@ pub struct PlanInputs {
     #[serde(default)]
     pub read_again: BTreeSet<String>,
     pub directories: UsedDirectories,
-    /// Whether the changes depend on files that only the apply can find, so that no digest covers them.
+    /// Whether the changes depend on files that only the apply can find, so that no digest covers
+    /// them.
     pub has_unknown_files: bool,
     /// `None` in a plan of an earlier release.
     #[serde(default)]
@@ -92,20 +95,22 @@ impl PlanInputs {
 
 /// One digest for each change, over all its recorded inputs.
 pub struct InputsByChange {
-    /// The digest of each change, by the names that [`SavedPlan::digests_by_change`] uses. It includes the provider's
-    /// configuration and version.
+    /// The digest of each change, by the names that [`SavedPlan::digests_by_change`] uses. It
+    /// includes the provider's configuration and version.
     pub changes: BTreeMap<String, [u8; 32]>,
     /// The digest of each root output, by name.
     pub outputs: BTreeMap<String, [u8; 32]>,
 }
 
 impl SavedPlan {
-    /// The recorded inputs, or `None` if the plan was made without them. Parsing a plan file has checked that they can be read.
+    /// The recorded inputs, or `None` if the plan was made without them. Parsing a plan file has
+    /// checked that they can be read.
     pub fn inputs(&self) -> Option<PlanInputs> {
         PlanInputs::of(&self.bundle).ok().flatten()
     }
 
-    /// Reads only [`PlanInputs::assumptions`]. A plan without them may also lack some of the paths that it read.
+    /// Reads only [`PlanInputs::assumptions`]. A plan without them may also lack some of the paths
+    /// that it read.
     pub fn assumptions(&self) -> Option<Assumptions> {
         #[derive(Deserialize)]
         struct Part {
@@ -114,7 +119,8 @@ impl SavedPlan {
         serde_json::from_slice::<Part>(self.bundle.files.get(BUNDLED_PATH)?).ok()?.assumptions
     }
 
-    /// Sets the types of data source that are read only while planning, and those that are read again despite their effects.
+    /// Sets the types of data source that are read only while planning, and those that are read
+    /// again despite their effects.
     pub fn set_reads(&mut self, once: &[String], again: &[String]) {
         if !(once.is_empty() && again.is_empty())
             && let Some(mut inputs) = self.inputs()
@@ -125,8 +131,8 @@ impl SavedPlan {
         }
     }
 
-    /// The inputs in the form in which two plans are compared. The digests are not keyed, so they must not be published.
-    /// `None` if not all inputs are recorded.
+    /// The inputs in the form in which two plans are compared. The digests are not keyed, so they
+    /// must not be published. `None` if not all inputs are recorded.
     pub fn inputs_by_change(&self) -> Option<InputsByChange> {
         let inputs = self.inputs().filter(|inputs| !inputs.has_unknown_files)?;
         let mut providers = BTreeMap::new();
@@ -172,8 +178,9 @@ fn digest_of(part: &impl Serialize) -> Digest {
     Digest::of(&serde_json::to_string(part).unwrap_or_default(), [])
 }
 
-/// Which directories, such as the working directory, a plan's expressions have asked for. Only those paths are left out of its digests,
-/// since any other text that looks like one of them is the same on every machine.
+/// Which directories, such as the working directory, a plan's expressions have asked for. Only
+/// those paths are left out of its digests, since any other text that looks like one of them is the
+/// same on every machine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UsedDirectories {
     pub working: bool,

@@ -26,7 +26,8 @@ pub(super) struct Named {
 pub(super) struct NamedFiles<'a> {
     files: &'a dyn FileSystem,
     working_directory: &'a Path,
-    /// The paths that functions have read, and the strings of planned values. Each has its spelling there.
+    /// The paths that functions have read, and the strings of planned values. Each has its spelling
+    /// there.
     used: BTreeMap<PathBuf, String>,
 }
 
@@ -45,7 +46,8 @@ impl<'a> NamedFiles<'a> {
         NamedFiles { used, ..self }
     }
 
-    /// The files that the computed attributes of a data source name, relative to the root module or to the program's directory.
+    /// The files that the computed attributes of a data source name, relative to the root module or
+    /// to the program's directory.
     pub(super) fn in_result(&self, arguments: &Value, result: &Value) -> Vec<Named> {
         let directory = DIRECTORY_ARGUMENTS.iter().find_map(|name| arguments.attribute(name));
         let directory = directory.as_ref().and_then(Value::as_str);
@@ -59,7 +61,8 @@ impl<'a> NamedFiles<'a> {
                 for name in &names {
                     self.add(&normal(&base.join(name)), &mut paths);
                 }
-                // A word of a message, such as "wrote app.zip", counts only if the plan uses that file.
+                // A word of a message, such as "wrote app.zip", counts only if the plan uses that
+                // file.
                 let words = text.split_whitespace().map(|word| normal(&base.join(word)));
                 let used = words.filter_map(|word| self.used.get(&word));
                 paths.extend(used.filter(|path| self.is_file(path)).cloned());
@@ -75,7 +78,8 @@ impl<'a> NamedFiles<'a> {
         found
     }
 
-    /// Whether a function has read this path or a planned value names it, even if not through a result.
+    /// Whether a function has read this path or a planned value names it, even if not through a
+    /// result.
     pub(super) fn is_used(&self, path: &str) -> bool {
         self.used.contains_key(&normal(Path::new(path)))
     }

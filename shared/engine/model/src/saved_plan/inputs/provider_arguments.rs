@@ -7,17 +7,19 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Arguments by the address of a provider instance.
 pub type Providers = BTreeMap<String, ProviderArguments>;
 
-/// The new digests of the arguments that differ, by provider instance and path. An argument that is gone has none.
+/// The new digests of the arguments that differ, by provider instance and path. An argument that is
+/// gone has none.
 pub type ArgumentDifferences = BTreeMap<(String, String), Option<InputDigest>>;
 
 /// The arguments of one provider instance, by paths such as `.assume_role[0].role_arn`.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct ProviderArguments {
     pub values: Parts,
-    /// The paths that are credentials: the listed ones, or the sensitive ones if the provider has no list.
+    /// The paths that are credentials: the listed ones, or the sensitive ones if the provider has
+    /// no list.
     pub credentials: BTreeSet<String>,
-    /// A digest of the expressions that produce the credentials. It can differ only between two plans, so validation does not compute
-    /// it.
+    /// A digest of the expressions that produce the credentials. It can differ only between two
+    /// plans, so validation does not compute it.
     pub credential_source: Option<InputDigest>,
 }
 

@@ -29,10 +29,12 @@ pub struct WrittenFile {
     digest: InputDigest,
     /// Whether the path must not be shown.
     is_sensitive: bool,
-    /// Whether a change depends on the file. If not, only a function reads it, and it matters only if an output differs.
+    /// Whether a change depends on the file. If not, only a function reads it, and it matters only
+    /// if an output differs.
     pub reaches_change: bool,
     pub is_read_by_function: bool,
-    /// Whether that function is in an expression that every invocation of an apply evaluates, such as a local or an output.
+    /// Whether that function is in an expression that every invocation of an apply evaluates, such
+    /// as a local or an output.
     #[serde(default)]
     pub is_read_by_every_invocation: bool,
     /// A directory only has to exist.
@@ -97,7 +99,8 @@ impl WrittenFile {
         }
     }
 
-    /// How the file differs from its record, as a clause. `is_rebuilt` says whether its data source has just been read again.
+    /// How the file differs from its record, as a clause. `is_rebuilt` says whether its data source
+    /// has just been read again.
     pub fn problem(&self, files: &dyn FileSystem, is_rebuilt: bool) -> Option<String> {
         const OTHER: &str = "other content than the plan expects";
         let path = if self.is_sensitive { "(sensitive path)" } else { &self.path };
@@ -123,8 +126,8 @@ fn content_digest(files: &dyn FileSystem, path: &str) -> Option<(InputDigest, bo
     }
 }
 
-/// Finds the written files of a plan that was just made: those that changes read or wait for with `depends_on`, and those that
-/// functions have read.
+/// Finds the written files of a plan that was just made: those that changes read or wait for with
+/// `depends_on`, and those that functions have read.
 pub struct WrittenFiles<'a> {
     pub configuration: &'a Configuration,
     pub plan: &'a Plan,
@@ -275,8 +278,8 @@ impl WrittenFiles<'_> {
         keeps_object.flat_map(|change| change.dependencies.iter())
     }
 
-    /// The data sources that changes depend on, directly or through data sources that write no files. A change that uploads an
-    /// archive does not need the files in it.
+    /// The data sources that changes depend on, directly or through data sources that write no
+    /// files. A change that uploads an archive does not need the files in it.
     fn needed_blocks(&self) -> BTreeSet<&ConfigResource> {
         let writes = |block: &_| self.configuration.resource(block).is_some_and(may_write_files);
         data_sources_behind(self.plan, self.dependencies(), |block| !writes(block))
@@ -294,7 +297,8 @@ pub fn archive_path(resource: &Resource, arguments: &Value) -> Option<Value> {
     arguments.attribute(path_argument(resource)?)
 }
 
-/// The data sources among `blocks`, and those that they depend on. The search continues only through those that `passes` selects.
+/// The data sources among `blocks`, and those that they depend on. The search continues only
+/// through those that `passes` selects.
 pub fn data_sources_behind<'a>(
     plan: &'a Plan,
     blocks: impl IntoIterator<Item = &'a ConfigResource>,
@@ -317,7 +321,8 @@ pub fn data_sources_behind<'a>(
     found
 }
 
-/// The private data of a data source that was read during an apply: the files that it has written, for later invocations.
+/// The private data of a data source that was read during an apply: the files that it has written,
+/// for later invocations.
 pub fn private_data(
     block: &ResourceBlock,
     arguments: &Value,

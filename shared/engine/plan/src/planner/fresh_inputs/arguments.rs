@@ -41,7 +41,8 @@ pub(crate) enum Cause {
 /// The results of comparing provider blocks so far.
 #[derive(Default)]
 pub(super) struct ArgumentChecks {
-    /// The arguments that were found to differ, by provider instance and path, and whether each counts as a credential after all.
+    /// The arguments that were found to differ, by provider instance and path, and whether each
+    /// counts as a credential after all.
     examined: BTreeMap<(String, String), bool>,
     changed: Vec<ChangedProvider>,
 }
@@ -52,8 +53,8 @@ impl FreshInputs {
         std::mem::take(&mut write(&self.progress).arguments.changed)
     }
 
-    /// Configures a provider block with fresh credentials, and with the planned values of its other arguments. `None` if its
-    /// references cannot be evaluated.
+    /// Configures a provider block with fresh credentials, and with the planned values of its other
+    /// arguments. `None` if its references cannot be evaluated.
     pub(super) async fn configure_block(
         self: &Arc<Self>,
         caller: &Arc<EvalContext>,
@@ -158,8 +159,9 @@ impl FreshInputs {
         }
     }
 
-    /// The arguments to compare with, or `None` if the plan has recorded none for this block. During an apply, the recorded
-    /// ones are outdated by the values that became known, so the block is evaluated with the planned data sources instead.
+    /// The arguments to compare with, or `None` if the plan has recorded none for this block.
+    /// During an apply, the recorded ones are outdated by the values that became known, so the
+    /// block is evaluated with the planned data sources instead.
     async fn planned_arguments(
         &self,
         caller: &Arc<EvalContext>,
@@ -175,7 +177,8 @@ impl FreshInputs {
         if own.is_empty() || Arc::ptr_eq(&fresh.context, caller) {
             return None;
         }
-        // The arguments are read by the provider's schema. If it cannot start, configuring it reports that.
+        // The arguments are read by the provider's schema. If it cannot start, configuring it
+        // reports that.
         caller.pool.start(address).await.ok()?;
         if caller.operation != Operation::Apply {
             return Some(own);
@@ -196,8 +199,8 @@ async fn arguments(context: &Arc<EvalContext>, address: &ProviderConfigAddress) 
     evaluating(move || of_provider(&context, &address)).await
 }
 
-/// The values that differ from the plan in the same way in two reads. If there are none, a value that differs on every read holds
-/// the change.
+/// The values that differ from the plan in the same way in two reads. If there are none, a value
+/// that differs on every read holds the change.
 fn causes(first: &ChangedInputs, second: &ChangedInputs) -> Vec<(ResourceInstance, Path)> {
     let lasting =
         first.iter().filter(|(at, now)| is_upstream(&at.0) || second.get(*at) == Some(*now));

@@ -1,8 +1,9 @@
-//! Fresh values for provider configurations and ephemeral resources, while a plan is validated or applied.
+//! Fresh values for provider configurations and ephemeral resources, while a plan is validated or
+//! applied.
 //!
-//! Changes are made from planned values, but a token that a data source returned while planning may have expired. So
-//! each provider block and each ephemeral resource is evaluated in a scope of its own, in which the data sources behind
-//! it are read again. Nothing else sees those values.
+//! Changes are made from planned values, but a token that a data source returned while planning may
+//! have expired. So each provider block and each ephemeral resource is evaluated in a scope of its
+//! own, in which the data sources behind it are read again. Nothing else sees those values.
 
 mod arguments;
 mod scope;
@@ -36,11 +37,13 @@ pub enum ProviderInputs {
     /// The planned ones. Use this for a plan that was just made and is not validated.
     #[default]
     Planned,
-    /// The data sources are read again. Values that a waiver names stay as planned, unless they are sensitive.
+    /// The data sources are read again. Values that a waiver names stay as planned, unless they are
+    /// sensitive.
     Fresh,
 }
 
-/// The paths at which data sources returned different values than during planning, with the new values.
+/// The paths at which data sources returned different values than during planning, with the new
+/// values.
 pub(crate) type ChangedInputs = BTreeMap<(ResourceInstance, Path), Option<Value>>;
 
 /// Configures providers and opens ephemeral resources for the walks of one provider pool.
@@ -76,7 +79,8 @@ enum DataSources {
     ReadAgain,
 }
 
-/// A context in which the references of a vertex are evaluated, and how the data sources that it read differ from the plan.
+/// A context in which the references of a vertex are evaluated, and how the data sources that it
+/// read differ from the plan.
 struct Scoped {
     context: Arc<EvalContext>,
     changed: ChangedInputs,
@@ -97,7 +101,8 @@ impl FreshInputs {
         }
     }
 
-    /// Whether any provider block or ephemeral resource depends on a data source that is read again.
+    /// Whether any provider block or ephemeral resource depends on a data source that is read
+    /// again.
     pub(crate) fn reads_data_sources(&self) -> bool {
         let mut vertices = self.graph.ids().map(|id| self.graph.vertex(id));
         vertices.any(|vertex| takes_inputs(vertex) && self.reads_data(&self.scope_graph(vertex)))
@@ -109,15 +114,16 @@ impl FreshInputs {
         })
     }
 
-    /// Prepares an apply graph, which evaluates the references of its providers and ephemeral resources itself.
+    /// Prepares an apply graph, which evaluates the references of its providers and ephemeral
+    /// resources itself.
     pub fn attach_to_apply(&self, graph: &mut Graph<Vertex>) {
         let own = graph.ids().map(|id| graph.vertex(id)).filter(|vertex| takes_inputs(vertex));
         write(&self.progress).evaluated_by_caller = own.cloned().collect();
         self.attach(graph);
     }
 
-    /// Makes each provider and ephemeral resource of a graph wait for the providers and ephemeral resources that its
-    /// scope needs, and adds those that are missing.
+    /// Makes each provider and ephemeral resource of a graph wait for the providers and ephemeral
+    /// resources that its scope needs, and adds those that are missing.
     pub(crate) fn attach(&self, graph: &mut Graph<Vertex>) {
         let mut pending: Vec<_> =
             graph.ids().filter(|id| takes_inputs(graph.vertex(*id))).collect();
@@ -223,7 +229,8 @@ impl FreshInputs {
         }
     }
 
-    /// How the data sources that were read since the last call differ from the plan, apart from sensitive values.
+    /// How the data sources that were read since the last call differ from the plan, apart from
+    /// sensitive values.
     pub(crate) fn take_changed(&self) -> ChangedInputs {
         std::mem::take(&mut write(&self.progress).changed)
     }
@@ -258,7 +265,8 @@ impl FreshInputs {
             context.take_diagnostics().into_iter().filter(Diagnostic::is_error).collect();
         match errors.first() {
             None => Some(Scoped { context, changed }),
-            // An earlier invocation of this apply may have deleted the object that a data source reads.
+            // An earlier invocation of this apply may have deleted the object that a data source
+            // reads.
             Some(error) if has_fallback => {
                 let detail = format!(
                     "The data sources behind {vertex} could not be read again, so their planned values are used. {}: {}",
@@ -310,8 +318,8 @@ pub(crate) fn takes_inputs(vertex: &Vertex) -> bool {
     }
 }
 
-/// An empty context for the same operation and providers. An ephemeral variable that was not given is unknown to the
-/// caller; here it is an error, since no provider can work with it.
+/// An empty context for the same operation and providers. An ephemeral variable that was not given
+/// is unknown to the caller; here it is an error, since no provider can work with it.
 fn sibling(caller: &EvalContext) -> EvalContext {
     let mut context = caller.without_results();
     context.variables.retain(|_, given| given.value.is_known());
@@ -319,5 +327,6 @@ fn sibling(caller: &EvalContext) -> EvalContext {
     context
 }
 
-/// The time between two reads of a data source that may be volatile: enough for a timestamp in seconds to advance.
+/// The time between two reads of a data source that may be volatile: enough for a timestamp in
+/// seconds to advance.
 pub(crate) const VOLATILITY_PAUSE: Duration = Duration::from_millis(1100);

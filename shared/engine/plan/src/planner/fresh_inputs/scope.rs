@@ -1,4 +1,5 @@
-//! Evaluates the references of one provider block or ephemeral resource, reading the data sources behind them again.
+//! Evaluates the references of one provider block or ephemeral resource, reading the data sources
+//! behind them again.
 
 use super::{ChangedInputs, DataSources, FreshInputs};
 use crate::planner::read_data_source;
@@ -17,7 +18,8 @@ use std::sync::{Arc, RwLock};
 use values::Value;
 use values::address::{ConfigResource, ResourceInstance, ResourceMode};
 
-/// The graph of which values flow where. It leaves out `depends_on`, which would have whole modules read again.
+/// The graph of which values flow where. It leaves out `depends_on`, which would have whole modules
+/// read again.
 pub(super) fn value_graph(
     configuration: &Configuration,
     readable: &HashSet<ConfigResource>,
@@ -177,8 +179,8 @@ impl Scope {
         }
     }
 
-    /// Records how a fresh value differs from the planned one, and restores the parts that a waiver names. A sensitive part may
-    /// be a credential, so it is not restored.
+    /// Records how a fresh value differs from the planned one, and restores the parts that a waiver
+    /// names. A sensitive part may be a credential, so it is not restored.
     fn with_waivers(&self, declared: &Declared, address: &ResourceInstance, fresh: Value) -> Value {
         let Some(planned) = self.inputs.planned.get(address) else { return fresh };
         let mut value = fresh.clone();

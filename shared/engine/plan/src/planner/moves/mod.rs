@@ -26,7 +26,8 @@ pub struct Moves {
     blocked: Vec<String>,
 }
 
-/// For each address, those that the configuration's `moved` blocks would move to it, whether or not they are recorded.
+/// For each address, those that the configuration's `moved` blocks would move to it, whether or not
+/// they are recorded.
 pub(crate) fn former_addresses(
     configuration: &Configuration,
     addresses: &[&ResourceInstance],
@@ -37,7 +38,8 @@ pub(crate) fn former_addresses(
     let statements = statement::stated(configuration);
     let order = statement::in_order(&statements).unwrap_or_default();
     let former = |address: &&ResourceInstance| {
-        // An earlier commit may have had any of the blocks without the others, so each is both undone and skipped.
+        // An earlier commit may have had any of the blocks without the others, so each is both
+        // undone and skipped.
         let mut all = BTreeSet::from([(*address).clone()]);
         for statement in order.iter().rev() {
             all.extend(Vec::from_iter(all.iter().filter_map(|at| statement.origin_of(at))));

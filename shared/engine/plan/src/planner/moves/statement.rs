@@ -37,8 +37,8 @@ pub(super) fn stated(configuration: &Configuration) -> Vec<Statement> {
     found
 }
 
-/// The moves that adding or removing `count` implies, unless a `moved` block names the same resource. OpenTofu implies them for
-/// module calls too.
+/// The moves that adding or removing `count` implies, unless a `moved` block names the same
+/// resource. OpenTofu implies them for module calls too.
 pub(super) fn implied(
     configuration: &Configuration,
     previous: &State,
@@ -97,7 +97,8 @@ fn implied_module(
 }
 
 impl Statement {
-    /// Whether this `moved` block is declared outside a module instance, and names that instance or something in it.
+    /// Whether this `moved` block is declared outside a module instance, and names that instance or
+    /// something in it.
     fn names_module(&self, module: &[ModuleStep]) -> bool {
         self.module.0.len() < module.len()
             && [&self.from, &self.to].into_iter().any(|end| {

@@ -323,7 +323,8 @@ impl<'a> Search<'a> {
                     self.visit(expansion, path, extent);
                 }
             }
-            // References such as `path.*` and `terraform.*` are inputs of the run, or follow from the address. They read no resource.
+            // References such as `path.*` and `terraform.*` are inputs of the run, or follow from
+            // the address. They read no resource.
             Subject::Path(_)
             | Subject::Terraform(_)
             | Subject::CountIndex
@@ -462,8 +463,8 @@ impl<'a> Search<'a> {
 }
 
 impl Found {
-    /// A data source that configures a provider is read again. The attributes of a managed resource keep their planned values there, so
-    /// they are listed even if other attributes affect changes.
+    /// A data source that configures a provider is read again. The attributes of a managed resource
+    /// keep their planned values there, so they are listed even if other attributes affect changes.
     fn looked_at(self, mode: ResourceMode, value: Option<&Value>) -> LookedAt {
         let path = |steps: &Steps| path_in(value, steps);
         let configuring = self.configuring.iter().map(path);

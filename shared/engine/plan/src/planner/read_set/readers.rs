@@ -17,8 +17,8 @@ use values::address::ResourceInstance;
 /// By instance, the paths that were read, each with a change that read it.
 pub(crate) type Readers = BTreeMap<ResourceInstance, Vec<(Path, ChangeKey)>>;
 
-/// The values that decide these changes. All changes share one search, so that the cost is linear: a path that several
-/// of them read is listed with the first.
+/// The values that decide these changes. All changes share one search, so that the cost is linear:
+/// a path that several of them read is listed with the first.
 pub(crate) fn readers<'c>(
     walk: &PlanWalk,
     logs: &HashMap<Reader, Arc<PartReads>>,

@@ -1,8 +1,8 @@
 //! Marks the values in a read set that are secret although their source does not say so.
 //!
-//! A data source cannot be marked in the configuration: its result becomes sensitive only on its way, through
-//! `sensitive()`, a sensitive variable or output, or a sensitive argument. This searches the read logs backwards from all
-//! such places, whether or not they lead to a change.
+//! A data source cannot be marked in the configuration: its result becomes sensitive only on its
+//! way, through `sensitive()`, a sensitive variable or output, or a sensitive argument. This
+//! searches the read logs backwards from all such places, whether or not they lead to a change.
 
 use super::{Search, Steps, Use, path_in};
 use crate::planner::PlanWalk;
@@ -81,7 +81,8 @@ fn is_declared_secret(walk: &PlanWalk, reader: &Reader) -> bool {
     }
 }
 
-/// A path that had no value gets a sensitive null, so that a value that appears there later is hidden.
+/// A path that had no value gets a sensitive null, so that a value that appears there later is
+/// hidden.
 fn hidden(planned: Option<Value>) -> Option<Value> {
     Some(planned.unwrap_or_else(Value::dynamic_null).sensitive())
 }

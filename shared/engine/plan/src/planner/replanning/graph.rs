@@ -22,8 +22,9 @@ impl Work {
     }
 }
 
-/// Keeps what the work needs. A resource whose arguments are not evaluated waits only for its `count` or `for_each`, and
-/// for a provider if it is read. Providers and ephemeral resources evaluate their references in scopes of their own.
+/// Keeps what the work needs. A resource whose arguments are not evaluated waits only for its
+/// `count` or `for_each`, and for a provider if it is read. Providers and ephemeral resources
+/// evaluate their references in scopes of their own.
 pub(super) fn restrict(
     mut graph: Graph<Vertex>,
     configuration: &Configuration,

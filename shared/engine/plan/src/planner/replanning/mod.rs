@@ -1,8 +1,9 @@
 //! Planning the changes of a saved plan again.
 //!
-//! One pass walks the part of the planning graph that the write set needs. Only instances of the write set are planned,
-//! and only the instances that the pass is asked to read cost a read; every other instance has its planned value. So the
-//! number of provider calls does not depend on the size of the estate.
+//! One pass walks the part of the planning graph that the write set needs. Only instances of the
+//! write set are planned, and only the instances that the pass is asked to read cost a read; every
+//! other instance has its planned value. So the number of provider calls does not depend on the
+//! size of the estate.
 
 mod graph;
 mod resource;
@@ -47,15 +48,15 @@ pub(crate) enum Basis {
     Planned,
     /// Values that are read from the providers again.
     Fresh {
-        /// The instances that earlier rounds of planning have read. A data source's result is reused only if its configuration is the
-        /// same.
+        /// The instances that earlier rounds of planning have read. A data source's result is
+        /// reused only if its configuration is the same.
         reuse: Readings,
         adjust: Adjust,
     },
 }
 
-/// Selects what is evaluated again. Except for `Changes`, nothing is planned, and the data sources in [`Pass::members`] are read
-/// only so that they write their files.
+/// Selects what is evaluated again. Except for `Changes`, nothing is planned, and the data sources
+/// in [`Pass::members`] are read only so that they write their files.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Goal {
     Changes,
@@ -71,23 +72,28 @@ pub(crate) struct Pass {
     pub(crate) inputs: Arc<FreshInputs>,
     pub(crate) goal: Goal,
     pub(crate) basis: Basis,
-    /// The instances to read. With [`Basis::Planned`], the data sources whose configuration is traced.
+    /// The instances to read. With [`Basis::Planned`], the data sources whose configuration is
+    /// traced.
     pub(crate) members: BTreeSet<ResourceInstance>,
 }
 
 /// The result of planning a saved plan's changes again once.
 pub(crate) struct Replanned {
-    /// The changes as they would be planned now. A change that failed or is not needed any more is missing.
+    /// The changes as they would be planned now. A change that failed or is not needed any more is
+    /// missing.
     pub(crate) changes: CanonicalChanges,
     /// The digests of the root outputs. Set only for [`Goal::Outputs`].
     pub(crate) outputs: Parts,
     pub(crate) readings: Readings,
-    /// Instances that were to be read and were not, because an earlier step failed or their configuration is not known.
+    /// Instances that were to be read and were not, because an earlier step failed or their
+    /// configuration is not known.
     pub(crate) skipped: BTreeSet<ResourceInstance>,
     pub(crate) errors: Diagnostics,
-    /// Whether ephemeral resources were opened and closed, which providers may have been configured with.
+    /// Whether ephemeral resources were opened and closed, which providers may have been configured
+    /// with.
     pub(crate) used_ephemerals: bool,
-    /// Instances that a new plan would create or delete in addition, in resources that the saved plan changes.
+    /// Instances that a new plan would create or delete in addition, in resources that the saved
+    /// plan changes.
     additional: Vec<ResourceInstanceChange>,
     walk: Arc<PlanWalk>,
     logs: HashMap<Reader, Arc<PartReads>>,
@@ -98,7 +104,8 @@ impl Replanned {
         &self.walk.context
     }
 
-    /// The values that the selected changes read when they were planned again. `fresh` supplies the additional changes.
+    /// The values that the selected changes read when they were planned again. `fresh` supplies the
+    /// additional changes.
     pub(crate) fn readers(
         &self,
         saved: &SavedPlan,

@@ -1,4 +1,5 @@
-//! Plans one resource of a saved plan again: expands it, reads the selected instances, and plans their changes.
+//! Plans one resource of a saved plan again: expands it, reads the selected instances, and plans
+//! their changes.
 
 use super::unset::{with_saved_service_values, with_saved_unset_values};
 use super::{Basis, Goal, Walk, Work};
@@ -63,7 +64,8 @@ impl Walk {
             && reason_of(&self.pass.saved.plan.changes.deferred, address).is_none()
     }
 
-    /// Gives every instance its planned value, until it is read or planned. One that is new is unknown.
+    /// Gives every instance its planned value, until it is read or planned. One that is new is
+    /// unknown.
     fn set_planned_values(&self, resource: &AbsoluteResource, expansion: &Expansion) {
         let working = &self.plan.context.working;
         let planned = &self.pass.inputs.planned;
@@ -241,7 +243,8 @@ impl Walk {
         succeeded
     }
 
-    /// The freshly read instance to plan from. `None` if it is not among those to read, or cannot be read.
+    /// The freshly read instance to plan from. `None` if it is not among those to read, or cannot
+    /// be read.
     async fn read_managed(&self, address: &ResourceInstance) -> Option<RefreshedInstance> {
         let Basis::Fresh { reuse, adjust } = &self.pass.basis else { return None };
         if !self.pass.members.contains(address) {
@@ -291,7 +294,8 @@ impl Walk {
             _ => self.read_data_source(declared, address, config).await,
         };
         self.keep_reading(address, reading.as_ref());
-        // The failed read already rejects the plan. Continue with the planned value to find any other differences.
+        // The failed read already rejects the plan. Continue with the planned value to find any
+        // other differences.
         let Some(object) = reading.and_then(|reading| adjust(address, &reading).current) else {
             return true;
         };

@@ -8,8 +8,9 @@ use language::module::ResourceBlock;
 use values::Value;
 use values::schema::Block;
 
-/// The `fresh` change with the `saved` one's values at the unset paths that both leave untouched. The apply takes these
-/// values from the fresh read. Other changes still see the fresh values, so they differ if they use one.
+/// The `fresh` change with the `saved` one's values at the unset paths that both leave untouched.
+/// The apply takes these values from the fresh read. Other changes still see the fresh values, so
+/// they differ if they use one.
 ///
 /// A replacement discards unset values, so only those that a service sets are left out.
 pub(super) fn with_saved_unset_values(

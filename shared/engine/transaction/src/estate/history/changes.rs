@@ -1,5 +1,5 @@
-//! Describes what each entry of the history changed. Descriptions name attributes and never hold values, because any value may
-//! be a secret.
+//! Describes what each entry of the history changed. Descriptions name attributes and never hold
+//! values, because any value may be a secret.
 
 use super::entry::{Change, Moment};
 use super::log::{HistoryLog, Replay, StoredEntry};
@@ -34,7 +34,8 @@ pub struct Point {
 pub struct RecordChange {
     pub subject: Subject,
     pub kind: ChangeKind,
-    /// The names of the changed attributes. Changes of other parts, such as `(status)`, are in parentheses.
+    /// The names of the changed attributes. Changes of other parts, such as `(status)`, are in
+    /// parentheses.
     pub attributes: Vec<String>,
     /// The writer, if it is not the run of the entry.
     pub by: Option<WrittenBy>,
@@ -56,7 +57,8 @@ pub enum ChangeKind {
 }
 
 impl HistoryLog {
-    /// The states in which a selected record changed, oldest first. If everything is selected, all states.
+    /// The states in which a selected record changed, oldest first. If everything is selected, all
+    /// states.
     pub fn points(&self, selection: &Selection) -> Vec<Point> {
         let mut replay = Replay::default();
         let mut points = Vec::new();

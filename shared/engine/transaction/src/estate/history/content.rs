@@ -1,4 +1,5 @@
-//! The content of a record: the part of it that belongs to the state, without claims, revisions and writers.
+//! The content of a record: the part of it that belongs to the state, without claims, revisions and
+//! writers.
 
 use super::Subject;
 use engine_model::checks::{from_forms, to_forms};

@@ -81,7 +81,8 @@ pub(super) struct Change {
     /// The record's writer, unless the entry's own run wrote it or it is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) by: Option<WrittenBy>,
-    /// The names of the changed attributes. Only the copy in a snapshot has them, in place of the content.
+    /// The names of the changed attributes. Only the copy in a snapshot has them, in place of the
+    /// content.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) attributes: Option<Vec<String>>,
 }

@@ -20,7 +20,8 @@ pub(crate) struct Head {
     /// Zero if there is no entry.
     pub(super) number: u64,
     pub(super) time: i64,
-    /// The digest of each record. `None` if entries are damaged or missing, in which case the next entry holds every record.
+    /// The digest of each record. `None` if entries are damaged or missing, in which case the next
+    /// entry holds every record.
     pub(super) index: Option<Index>,
     /// Set if entries from before this time have just been removed.
     pub(super) pruned_until: Option<i64>,
@@ -88,7 +89,8 @@ impl Estate {
         Ok(Head { index: head.index.filter(|_| is_exact), ..head })
     }
 
-    /// Reads the newest entries, back to one that lists all records. Also returns whether none was damaged or missing.
+    /// Reads the newest entries, back to one that lists all records. Also returns whether none was
+    /// damaged or missing.
     pub(super) async fn readable_head(&self, at_least: u64) -> Result<(Head, bool), EstateError> {
         let listed = self.store.list(&self.keys.history()).await?.into_iter();
         let keys: Vec<Key> = listed.map(|e| e.key).filter(|key| number_of(key).is_some()).collect();

@@ -39,7 +39,8 @@ pub struct PastState {
     pub state: State,
     /// Records whose content was purged.
     pub purged: Vec<Subject>,
-    /// Records that had vanished or were damaged at that time. The state has their last known content.
+    /// Records that had vanished or were damaged at that time. The state has their last known
+    /// content.
     pub missing: Vec<Subject>,
     /// Other transactions that were under way, and whose changes the state may have in part.
     pub concurrent: Vec<PlanId>,
@@ -202,8 +203,9 @@ impl HistoryLog {
         let position = position.checked_sub(1).ok_or_else(unknown)?;
         let previous = entries().nth(position).filter(|entry| entry.number + 1 == first.number);
         let previous = previous.ok_or_else(|| HistoryError::Incomplete(name.to_owned()))?;
-        // A run without an entry may be of an earlier release, and have started from another such run's result. The serial
-        // rules that out if it rose by no more than the two steps of one transaction.
+        // A run without an entry may be of an earlier release, and have started from another such
+        // run's result. The serial rules that out if it rose by no more than the two steps of one
+        // transaction.
         let is_only_run = first.serial.saturating_sub(previous.serial) <= 2;
         if is_only_run || entries().any(|entry| entry.run == *run) {
             Ok(position)

@@ -1,8 +1,10 @@
-//! The history of an estate's records: a numbered log of entries, each with the records that differ from the entry before.
+//! The history of an estate's records: a numbered log of entries, each with the records that differ
+//! from the entry before.
 //!
-//! An entry is computed by comparing the records with the log, never from what a run meant to do. Whatever a crashed run, an
-//! earlier release or an editor has changed therefore enters the log before the next run replaces it. Each entry carries a
-//! checksum of the whole state, so a state that is rebuilt from the log is either exact or refused.
+//! An entry is computed by comparing the records with the log, never from what a run meant to do.
+//! Whatever a crashed run, an earlier release or an editor has changed therefore enters the log
+//! before the next run replaces it. Each entry carries a checksum of the whole state, so a state
+//! that is rebuilt from the log is either exact or refused.
 
 mod changes;
 mod content;

@@ -1,5 +1,6 @@
-//! Reads the history through its snapshot, which has each entry with the names of the changed attributes in place of the values.
-//! Values are then read only from the entries that a result depends on.
+//! Reads the history through its snapshot, which has each entry with the names of the changed
+//! attributes in place of the values. Values are then read only from the entries that a result
+//! depends on.
 
 use super::content::contents;
 use super::entry::Change;
@@ -18,7 +19,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct HistoryOutline(HistoryLog);
 
 impl HistoryOutline {
-    /// The states in which a selected record changed, oldest first. If everything is selected, all states.
+    /// The states in which a selected record changed, oldest first. If everything is selected, all
+    /// states.
     pub fn points(&self, selection: &Selection) -> Vec<Point> {
         self.0.points(selection)
     }
@@ -28,7 +30,8 @@ impl HistoryOutline {
         self.0.damaged()
     }
 
-    /// The bodies for the snapshot, in key order. That of a damaged entry is empty, so it still counts as damaged.
+    /// The bodies for the snapshot, in key order. That of a damaged entry is empty, so it still
+    /// counts as damaged.
     pub(in crate::estate) fn into_records(self) -> Result<Vec<(Key, Record)>, BodyError> {
         let points = self.points(&Selection::default());
         let mut records = BTreeMap::new();
@@ -64,8 +67,8 @@ impl Change {
 }
 
 impl Estate {
-    /// Reads what the history's entries have changed. Beyond the snapshot, that takes the newer entries and those with the values
-    /// that they replaced.
+    /// Reads what the history's entries have changed. Beyond the snapshot, that takes the newer
+    /// entries and those with the values that they replaced.
     ///
     /// # Errors
     /// If the store fails, or a newer release wrote an entry. Damaged entries are no error.
@@ -83,8 +86,9 @@ impl Estate {
         Ok(HistoryOutline(log))
     }
 
-    /// The state at `RUN`, `before-RUN` or `latest`. A unique prefix of a run's ID is enough. Beyond the snapshot and the newer
-    /// entries, it reads the current records, and at most one entry for each record that has changed since.
+    /// The state at `RUN`, `before-RUN` or `latest`. A unique prefix of a run's ID is enough.
+    /// Beyond the snapshot and the newer entries, it reads the current records, and at most one
+    /// entry for each record that has changed since.
     ///
     /// # Errors
     /// If the store fails, or the history has no such state or cannot rebuild it exactly.

@@ -30,7 +30,8 @@ pub(crate) struct Checkpoint<'a> {
     pub(crate) by: &'a WrittenBy,
     /// The transactions that are about to leave the estate's list. Each raises the serial.
     pub(crate) leaving: &'a [PlanId],
-    /// The estate's record as it is about to be written, if the run sets the lineage and serial itself.
+    /// The estate's record as it is about to be written, if the run sets the lineage and serial
+    /// itself.
     pub(crate) header: Option<&'a EstateHeader>,
     pub(crate) accepted: Losses<'a>,
 }
@@ -48,8 +49,8 @@ pub(super) enum Extent {
 }
 
 impl Estate {
-    /// Makes sure that the history holds every record before a run replaces one. If `reading` matches the summary in its
-    /// header, this costs no request.
+    /// Makes sure that the history holds every record before a run replaces one. If `reading`
+    /// matches the summary in its header, this costs no request.
     pub(crate) async fn record_start(
         &self,
         reading: Option<&EstateReading>,
@@ -67,7 +68,8 @@ impl Estate {
         self.append(None, Moment::Before, Extent::Changes, &Checkpoint::of(by)).await
     }
 
-    /// Adds the state at the end of a run to the history. `known` saves reading the log, unless another run has appended since.
+    /// Adds the state at the end of a run to the history. `known` saves reading the log, unless
+    /// another run has appended since.
     pub(crate) async fn record_end(
         &self,
         known: Option<Head>,
@@ -91,7 +93,8 @@ impl Estate {
                     self.history_head(summary.map_or(0, |summary| summary.number)).await?
                 }
             };
-            // Read the records after the newest history entry, so that no entry is older than the one before it.
+            // Read the records after the newest history entry, so that no entry is older than the
+            // one before it.
             let reading = self.read_undamaged().await?.0;
             let (entry, index) = self.entry(&head, &reading, moment, extent, checkpoint).await?;
             if moment == Moment::Before && entry.changes.is_empty() && head.index.is_some() {
@@ -106,7 +109,8 @@ impl Estate {
                     return Ok(Head { number, time, index: Some(index), pruned_until: None });
                 }
                 Ok(Swapped::Lost(_)) => {}
-                // An estate must not become unchangeable because of its size. The run is then absent from the history.
+                // An estate must not become unchangeable because of its size. The run is then
+                // absent from the history.
                 Err(error @ StoreError::TooLarge { .. }) => {
                     tracing::warn!("run {} was not added to the history: {error}", entry.run);
                     return Ok(head);

@@ -24,7 +24,8 @@ impl EstateHeader {
 }
 
 impl Estate {
-    /// Sets the retention. It is stored with the estate, so that no checkout or commit can shorten it by accident.
+    /// Sets the retention. It is stored with the estate, so that no checkout or commit can shorten
+    /// it by accident.
     ///
     /// # Errors
     /// If the store fails, or the estate is sealed.
@@ -35,7 +36,8 @@ impl Estate {
         self.change_header(self.read_header().await?, set).await.map(|_| ())
     }
 
-    /// Merges the expired entries into one. That rewrites all records once, so it waits until a tenth of the retention has expired.
+    /// Merges the expired entries into one. That rewrites all records once, so it waits until a
+    /// tenth of the retention has expired.
     pub(crate) async fn expire_history(
         &self,
         header: &EstateHeader,
@@ -63,8 +65,9 @@ impl Estate {
         Ok(())
     }
 
-    /// Removes the earlier values of the selected records, and returns how many entries held any. Current values stay. If
-    /// everything is selected, the history starts again. After an interruption, the same call finishes the work.
+    /// Removes the earlier values of the selected records, and returns how many entries held any.
+    /// Current values stay. If everything is selected, the history starts again. After an
+    /// interruption, the same call finishes the work.
     ///
     /// # Errors
     /// If a transaction is under way, a record is damaged or has vanished, or the store fails.

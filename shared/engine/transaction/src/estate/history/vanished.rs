@@ -1,6 +1,7 @@
 //! Finds instances that the history knows and whose records are gone, although no run removed them.
 //!
-//! A run that removes an instance leaves a tombstone, which is cleaned up only after the history has the removal.
+//! A run that removes an instance leaves a tombstone, which is cleaned up only after the history
+//! has the removal.
 
 use super::Subject;
 use super::head::{Head, address_checksum, summary_in};
@@ -9,14 +10,15 @@ use engine_model::record_format::body::{Doubt, InstanceBody, RecordKind, decode}
 use std::collections::BTreeSet;
 use values::address::ResourceInstance;
 
-/// Whether a record says nothing about the fate of an object. A doubt is reported by itself, and has its own commands.
+/// Whether a record says nothing about the fate of an object. A doubt is reported by itself, and
+/// has its own commands.
 fn is_blank(kind: RecordKind, doubt: Option<&Doubt>) -> bool {
     kind == RecordKind::Shell && doubt.is_none()
 }
 
 impl Estate {
-    /// The managed instances whose records have vanished, or are damaged and were left out of `reading`. This costs no request
-    /// if the reading has the instances that the last run left.
+    /// The managed instances whose records have vanished, or are damaged and were left out of
+    /// `reading`. This costs no request if the reading has the instances that the last run left.
     ///
     /// # Errors
     /// If the store fails.
@@ -33,13 +35,15 @@ impl Estate {
         }
         let (head, is_exact) = self.readable_head(summary.number).await?;
         let absent = self.absent_from(&head, reading).await?;
-        // An incomplete history may lack a removal. It counts only if the summary confirms that these instances existed.
+        // An incomplete history may lack a removal. It counts only if the summary confirms that
+        // these instances existed.
         let lost = Vec::from_iter(absent.iter().cloned().map(Subject::Instance));
         if !is_exact && address_checksum(present.iter().chain(&lost)) != summary.addresses {
             return Ok(vanished);
         }
         for address in absent {
-            // The history was read after the records, so another run may have created this record in between.
+            // The history was read after the records, so another run may have created this record
+            // in between.
             let key = self.keys.instance(&address)?;
             let record = self.store.get(&key).await?;
             let body = record.and_then(|record| decode::<InstanceBody>(&key, &record.body).ok());
@@ -75,8 +79,9 @@ impl Estate {
         if absent.is_empty() {
             return Ok(absent);
         }
-        // Earlier releases clean up tombstones without writing history, but their journals name what they removed. Without the
-        // journals, which the plan function may not read on Kubernetes, the instances count as vanished.
+        // Earlier releases clean up tombstones without writing history, but their journals name
+        // what they removed. Without the journals, which the plan function may not read on
+        // Kubernetes, the instances count as vanished.
         let runs = self.history().await.unwrap_or_default();
         let attempts = runs.iter().flat_map(|run| &run.attempts);
         for entry in attempts.filter(|a| a.started > head.time).flat_map(|a| &a.entries) {

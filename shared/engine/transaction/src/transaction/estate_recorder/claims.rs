@@ -1,4 +1,5 @@
-//! Updates claims during an apply, so that each record shows its call in flight and then the outcome.
+//! Updates claims during an apply, so that each record shows its call in flight and then the
+//! outcome.
 
 use super::messages::not_begun;
 use super::{EstateRecorder, Kind, Mark, Slot, lock};
@@ -113,7 +114,8 @@ impl EstateRecorder {
             if let Err(nothing_more) = self.lease.may_begin() {
                 let state = (*slot.state).clone();
                 let slot = self.slot(address);
-                // If this write fails, the next invocation looks for the effects of a call that was never made.
+                // If this write fails, the next invocation looks for the effects of a call that was
+                // never made.
                 let _ = self.write_begin(address, &slot, state, before).await;
                 return Err(nothing_more.into());
             }
@@ -269,17 +271,18 @@ impl EstateRecorder {
         creates.map(|(address, _)| address).collect()
     }
 
-    /// Instances with an unanswered update or delete. It may still take effect, and must then make stale any plan that read
-    /// the object earlier. Creates are left out, because a late one is found when its doubt is resolved.
+    /// Instances with an unanswered update or delete. It may still take effect, and must then make
+    /// stale any plan that read the object earlier. Creates are left out, because a late one is
+    /// found when its doubt is resolved.
     pub(crate) fn unanswered_changes(&self) -> Vec<ResourceInstance> {
         let changes = self.unanswered().into_iter();
         let changes = changes.filter(|(_, claim)| claim.action != ClaimedAction::Create);
         changes.map(|(address, _)| address).collect()
     }
 
-    /// Ends the claims of unanswered calls. A create becomes a doubt. Any other object gets a new revision, which makes
-    /// dependent plans stale. Call this before the commit, once [`EstateRecorder::unanswered_changes`] can no longer take
-    /// effect.
+    /// Ends the claims of unanswered calls. A create becomes a doubt. Any other object gets a new
+    /// revision, which makes dependent plans stale. Call this before the commit, once
+    /// [`EstateRecorder::unanswered_changes`] can no longer take effect.
     pub(crate) async fn end_unanswered_claims(&self) -> Result<(), TransactionError> {
         let plan = &self.plan;
         for (address, claim) in self.unanswered() {

@@ -59,7 +59,8 @@ impl Journal {
         now: i64,
     ) {
         if !self.invocations.contains_key(id) {
-            // The action has no entry in this attempt's journal, because an earlier attempt began it.
+            // The action has no entry in this attempt's journal, because an earlier attempt began
+            // it.
             self.begin_invocation(id, shown, now);
         }
         let entry = self.invocations.get(id).and_then(|index| self.entries.get_mut(*index));

@@ -19,8 +19,8 @@ impl EstateRecorder {
         State { instances: instances.collect(), ..State::default() }
     }
 
-    /// Replaces the [known object](Self::known_object) of an instance with a newer read of it, and keeps the revision. Returns
-    /// `false` if another run has written or claimed the record.
+    /// Replaces the [known object](Self::known_object) of an instance with a newer read of it, and
+    /// keeps the revision. Returns `false` if another run has written or claimed the record.
     ///
     /// # Errors
     /// If the store fails.

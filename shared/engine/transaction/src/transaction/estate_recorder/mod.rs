@@ -31,7 +31,8 @@ use values::Value;
 use values::address::{ResourceInstance, ResourceMode};
 use values::remedy::PLUMB;
 
-/// The fallback for a result that cannot be written to the store: a file that only its owner can read.
+/// The fallback for a result that cannot be written to the store: a file that only its owner can
+/// read.
 pub trait Spill: Send + Sync {
     /// Saves a body durably. Returns its location, for messages.
     ///
@@ -40,8 +41,8 @@ pub trait Spill: Send + Sync {
     fn keep(&self, key: &Key, body: &[u8]) -> std::io::Result<String>;
 }
 
-/// Writes a transaction's results to the estate's records, each by compare-and-swap from the version that was last read or
-/// written.
+/// Writes a transaction's results to the estate's records, each by compare-and-swap from the
+/// version that was last read or written.
 pub struct EstateRecorder {
     estate: Estate,
     written_by: WrittenBy,
@@ -51,7 +52,8 @@ pub struct EstateRecorder {
     members: Arc<BTreeMap<ResourceInstance, Member>>,
     lease: Arc<Lease>,
     locks: InstanceLocks,
-    /// The estate's serial after this transaction began. `found` is the state that was read at that time.
+    /// The estate's serial after this transaction began. `found` is the state that was read at that
+    /// time.
     serial: u64,
     found: Arc<State>,
     slots: Mutex<HashMap<ResourceInstance, Arc<Slot>>>,
@@ -81,8 +83,8 @@ struct Slot {
     revision: Revision,
     state: Arc<InstanceState>,
     carried: Option<Arc<RecordFacts>>,
-    /// Set after a write to the instance's record has conflicted. Results then go to a separate record (a stray), which has this
-    /// version.
+    /// Set after a write to the instance's record has conflicted. Results then go to a separate
+    /// record (a stray), which has this version.
     stray: Option<Version>,
 }
 
@@ -150,7 +152,8 @@ impl EstateRecorder {
         self.slot(address).version.clone()
     }
 
-    /// The journal entries so far, in the order in which they began, and the outputs that were written.
+    /// The journal entries so far, in the order in which they began, and the outputs that were
+    /// written.
     pub(crate) fn journal(&self) -> (Vec<JournalEntry>, Vec<String>) {
         lock(&self.journal).contents()
     }
@@ -166,7 +169,8 @@ impl EstateRecorder {
         lock(&self.journal).written()
     }
 
-    /// Clears the sources of moves that earlier transactions left half done. Conflicts with other runs are ignored.
+    /// Clears the sources of moves that earlier transactions left half done. Conflicts with other
+    /// runs are ignored.
     pub(crate) async fn settle_moves(&self, reading: &EstateReading) {
         for (address, _) in reading.records.iter().filter(|(_, facts)| facts.is_void()) {
             let gone = InstanceState::default();
@@ -221,7 +225,8 @@ impl Recorder for EstateRecorder {
     ) -> Result<(), RecordError> {
         let guard = self.locks.end_of_call(address).await;
         let mark = self.mark(address, step);
-        // An unclaimed data source is read for a check. Several runs may write it, and any of their results will do.
+        // An unclaimed data source is read for a check. Several runs may write it, and any of their
+        // results will do.
         let kind = if mark.claim.is_none() && address.resource.mode == ResourceMode::Data {
             Kind::Refresh
         } else {
@@ -374,8 +379,8 @@ impl Recorder for EstateRecorder {
     }
 }
 
-/// Whether an output equals its recorded value. Records store sensitivity for a whole output, so it does not matter which part is
-/// sensitive.
+/// Whether an output equals its recorded value. Records store sensitivity for a whole output, so it
+/// does not matter which part is sensitive.
 fn same_output(recorded: &Value, value: &Value) -> bool {
     recorded.deep_marks() == value.deep_marks() && recorded.unmark_deep() == value.unmark_deep()
 }

@@ -12,12 +12,14 @@ const DYNAMIC: usize = 0b100;
 const END_OF_BLOCK: usize = 256;
 const FIRST_LENGTH: usize = 257;
 const LONGEST_LENGTH: usize = 285;
-/// The fixed Huffman code for literals and lengths, as runs of (number of symbols, bits per code word).
+/// The fixed Huffman code for literals and lengths, as runs of (number of symbols, bits per code
+/// word).
 const FIXED_LENGTHS: [(usize, usize); 4] = [(144, 8), (112, 9), (24, 7), (8, 8)];
 const ORDER_OF_CODE_LENGTHS: [usize; 19] =
     [16, 17, 18, 0, 8, 7, 9, 6, 10, 5, 11, 4, 12, 3, 13, 2, 14, 1, 15];
 
-/// Writes a block in the smallest of the three forms. On a tie, fixed is preferred to dynamic, and dynamic to stored.
+/// Writes a block in the smallest of the three forms. On a tie, fixed is preferred to dynamic, and
+/// dynamic to stored.
 pub(super) fn write(out: &mut Bits, tokens: &[Token], text: &[u8]) {
     let end = (Symbol::plain(END_OF_BLOCK), None);
     let symbols: Vec<_> = tokens.iter().map(symbols).chain([end]).collect();
@@ -77,8 +79,8 @@ fn symbols(token: &Token) -> (Symbol, Option<Symbol>) {
     }
 }
 
-/// Computes RFC 1951's tables of lengths and distances. A symbol encodes a number's magnitude and the `precision` bits
-/// after its leading one; the remaining bits are extra bits.
+/// Computes RFC 1951's tables of lengths and distances. A symbol encodes a number's magnitude and
+/// the `precision` bits after its leading one; the remaining bits are extra bits.
 fn logarithmic(first: usize, number: usize, precision: u32) -> Symbol {
     let extra_width = number.max(1).ilog2().saturating_sub(precision) as usize;
     let index = first + (extra_width << precision) + (number >> extra_width);
@@ -87,7 +89,8 @@ fn logarithmic(first: usize, number: usize, precision: u32) -> Symbol {
 
 /// The header of a dynamic block, which describes its two Huffman codes.
 struct Description {
-    /// Pairs of a value and its width in bits: the sizes of the alphabets, then the code lengths of `code`.
+    /// Pairs of a value and its width in bits: the sizes of the alphabets, then the code lengths of
+    /// `code`.
     fields: Vec<(usize, usize)>,
     code: Code,
     runs: Vec<Symbol>,
@@ -121,7 +124,8 @@ impl Description {
     }
 }
 
-/// Run-length encodes a code length that repeats `times` times. Each symbol covers as many repeats as it can.
+/// Run-length encodes a code length that repeats `times` times. Each symbol covers as many repeats
+/// as it can.
 fn repeated(length: usize, mut times: usize) -> Vec<Symbol> {
     let mut symbols = Vec::new();
     while times > 0 {

@@ -18,7 +18,8 @@ impl Symbol {
 
 /// A Huffman code for an alphabet.
 pub(super) struct Code {
-    /// The length in bits of each symbol's code word, or 0 if the symbol is unused. The last symbol is always used.
+    /// The length in bits of each symbol's code word, or 0 if the symbol is unused. The last symbol
+    /// is always used.
     pub(super) lengths: Vec<usize>,
     words: Vec<usize>,
 }
@@ -44,7 +45,8 @@ impl Code {
         Code { lengths, words }
     }
 
-    /// The best code for these symbols with words of at most `limit` bits, by package-merge (Larmore and Hirschberg).
+    /// The best code for these symbols with words of at most `limit` bits, by package-merge
+    /// (Larmore and Hirschberg).
     pub(super) fn optimal(symbols: &[Symbol], limit: usize) -> Code {
         let alphabet = symbols.iter().map(|symbol| symbol.index + 1).max().unwrap_or(0);
         let mut counts = vec![0_usize; alphabet];

@@ -1,5 +1,5 @@
-//! Finds repeated text with hash chains and lazy matching (RFC 1951, section 4). Every constant here affects the
-//! output, which must equal Terraform's.
+//! Finds repeated text with hash chains and lazy matching (RFC 1951, section 4). Every constant
+//! here affects the output, which must equal Terraform's.
 
 const WINDOW: usize = 1 << 15;
 const SHORTEST: usize = 4;
@@ -94,8 +94,9 @@ impl Tokens<'_> {
         best
     }
 
-    /// The oldest position that a match may refer to. Terraform buffers two windows of text, and drops the first as
-    /// soon as it needs more lookahead. Just after that, it can reach back slightly less than a full window.
+    /// The oldest position that a match may refer to. Terraform buffers two windows of text, and
+    /// drops the first as soon as it needs more lookahead. Just after that, it can reach back
+    /// slightly less than a full window.
     fn horizon(&self, at: usize) -> usize {
         let last_needed = (at + SHORTEST + LONGEST).min(self.text.len()) - 1;
         let dropped = (last_needed / WINDOW).saturating_sub(1) * WINDOW;

@@ -1,8 +1,8 @@
 //! A gzip encoder (RFC 1952, RFC 1951) whose output is identical to Terraform's.
 //!
-//! The format leaves an encoder many choices, and no library makes the same ones as Go's. They matter because the
-//! result is stored, mostly as user data. Different bytes for the same text would restart or replace machines that
-//! Terraform created.
+//! The format leaves an encoder many choices, and no library makes the same ones as Go's. They
+//! matter because the result is stored, mostly as user data. Different bytes for the same text
+//! would restart or replace machines that Terraform created.
 
 mod bits;
 mod block;

@@ -1,5 +1,6 @@
-//! `yamlencode`. It writes block style, with strings in quotes or, if they have several lines, as literal blocks. The
-//! output must equal Terraform's byte for byte, or resources that store it would show a change.
+//! `yamlencode`. It writes block style, with strings in quotes or, if they have several lines, as
+//! literal blocks. The output must equal Terraform's byte for byte, or resources that store it
+//! would show a change.
 
 use super::cursor::is_break;
 use super::scalars::ESCAPES;
@@ -46,8 +47,8 @@ impl Writer {
         self.out.push_str(&" ".repeat(indent));
     }
 
-    /// Writes a node. `indent` is the indentation of its parent. After `- `, the node's first line has already been
-    /// started.
+    /// Writes a node. `indent` is the indentation of its parent. After `- `, the node's first line
+    /// has already been started.
     fn node(&mut self, value: &Value, indent: usize, place: Place) -> Result<(), Failure> {
         let space = if place == Place::Value { " " } else { "" };
         match value.kind() {

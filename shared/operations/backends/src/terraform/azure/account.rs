@@ -39,8 +39,8 @@ impl Account {
             return Err(settings.wrong("storage_account_name", "is not a valid account name"));
         }
         let looks_up_endpoint = settings.switch("lookup_blob_endpoint")?;
-        // Only an access key or a SAS token, without an endpoint lookup, avoids a sign-in to Entra ID. A
-        // sign-in may use the deployment's identity.
+        // Only an access key or a SAS token, without an endpoint lookup, avoids a sign-in to Entra
+        // ID. A sign-in may use the deployment's identity.
         let credentials: &[&str] =
             if looks_up_endpoint { &[] } else { &["access_key", "sas_token"] };
         access.guard_endpoint(settings, "metadata_host", credentials)?;

@@ -28,7 +28,8 @@ pub(super) enum Identity {
 pub(super) enum Proof {
     ClientSecret(Secret),
     OidcToken(Secret),
-    /// An OIDC token that GitHub Actions issues, or Azure Pipelines if there is a service connection.
+    /// An OIDC token that GitHub Actions issues, or Azure Pipelines if there is a service
+    /// connection.
     Pipeline {
         url: Url,
         token: Secret,
@@ -42,7 +43,8 @@ pub(super) struct Granted {
     pub(super) subscription: Option<String>,
 }
 
-/// Reads a value from the setting `name`, the file in `NAME_file_path`, or `injected` by AKS. Fails if those that are set differ.
+/// Reads a value from the setting `name`, the file in `NAME_file_path`, or `injected` by AKS. Fails
+/// if those that are set differ.
 fn agreed(
     settings: &BackendSettings,
     access: &Access,

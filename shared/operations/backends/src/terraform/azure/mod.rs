@@ -1,4 +1,5 @@
-//! The `azurerm` backend: the blob `KEY`, and `KEYenv:WORKSPACE` for other workspaces than the default one.
+//! The `azurerm` backend: the blob `KEY`, and `KEYenv:WORKSPACE` for other workspaces than the
+//! default one.
 
 mod account;
 mod cloud;
@@ -62,7 +63,8 @@ const VARIABLES: [(&str, &[&str]); 26] = [
     ("msi_endpoint", &["ARM_MSI_ENDPOINT"]),
     ("use_cli", &["ARM_USE_CLI"]),
 ];
-/// OpenTofu's encryption settings. They are taken from the environment only to be refused. The misspelt name is OpenTofu's.
+/// OpenTofu's encryption settings. They are taken from the environment only to be refused. The
+/// misspelt name is OpenTofu's.
 const UNSUPPORTED: [(&str, &[&str]); 2] = [
     ("customer_provided_key", &["ARM_CUSTOMER_PROVIDED_KEY"]),
     ("encryption_scope", &["ARM_ENCRYPTION_SCOPE", "ARM_ENCYRPTION_SCOPE"]),
@@ -188,7 +190,8 @@ impl Container {
             account: Account::find(settings, &access).await?,
             access,
         };
-        // Terraform sends dots as they are. Only a listing shows whether the server has kept them in the blob's name.
+        // Terraform sends dots as they are. Only a listing shows whether the server has kept them
+        // in the blob's name.
         let resolved = without_dots(&container.key);
         if resolved != container.key && container.list(&container.key).await?.is_empty() {
             container.key = resolved;
@@ -241,8 +244,9 @@ impl Container {
     fn request(&self, method: Method, blob: Option<&str>, query: &[(&str, &str)]) -> Builder {
         let mut segments = vec![&*self.name];
         match blob {
-            // If the name has `.` or `..` segments, send it as one segment with escaped slashes. Otherwise the HTTP client would resolve
-            // the dots, and change the path after the request was signed.
+            // If the name has `.` or `..` segments, send it as one segment with escaped slashes.
+            // Otherwise the HTTP client would resolve the dots, and change the path after the
+            // request was signed.
             Some(blob) if without_dots(blob) != blob => segments.push(blob),
             blob => segments.extend(blob.into_iter().flat_map(|it| it.split('/'))),
         }

@@ -1,4 +1,5 @@
-//! Locks and writes a state in an `azurerm` backend. The lock is an infinite lease on the blob, described in the blob's metadata.
+//! Locks and writes a state in an `azurerm` backend. The lock is an infinite lease on the blob,
+//! described in the blob's metadata.
 
 use super::{Container, blob_name};
 use crate::terraform::state::locked;
@@ -97,15 +98,16 @@ impl AzureState {
             return Ok(());
         }
         let blob = rest::success(blob)?;
-        // An empty blob would be listed as a workspace. If it may not be deleted, it still counts as no state.
+        // An empty blob would be listed as a workspace. If it may not be deleted, it still counts
+        // as no state.
         if self.created.swap(false, Ordering::Relaxed)
             && rest::header(&blob, "content-length") == Some("0")
             && self.send(self.leased(Method::DELETE, &[])).await.and_then(rest::success).is_ok()
         {
             return Ok(());
         }
-        // Remove the lock's description. A failure is ignored: releasing the lease matters more, and the next
-        // lock overwrites the description.
+        // Remove the lock's description. A failure is ignored: releasing the lease matters more,
+        // and the next lock overwrites the description.
         let request = with_metadata(self.leased(Method::PUT, &[("comp", "metadata")]), &blob);
         let _ = self.send(request).await;
         let request =
@@ -124,7 +126,8 @@ impl AzureState {
     }
 
     async fn replace(&self, content: Bytes, over: Option<Held>) -> Result<bool, String> {
-        // Locking changes the ETag, and `over` may have been read before that, so compare the content.
+        // Locking changes the ETag, and `over` may have been read before that, so compare the
+        // content.
         let blob = rest::success(self.send(self.leased(Method::GET, &[])).await?)?;
         if *blob.body() != over.map(|held| held.content).unwrap_or_default() {
             return Ok(false);

@@ -21,7 +21,8 @@ const LIFETIME: i64 = 3600;
 /// Seconds by which Google's clock may be behind ours.
 const SKEW: i64 = 10;
 
-/// Gets a Google access token. The caller must already have filled in `settings` from the environment variables.
+/// Gets a Google access token. The caller must already have filled in `settings` from the
+/// environment variables.
 pub(super) async fn access_token(
     settings: &BackendSettings,
     access: &Access,

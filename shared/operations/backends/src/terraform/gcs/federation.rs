@@ -1,4 +1,5 @@
-//! Workload identity federation: exchanges another provider's token, or an AWS identity, for a Google token.
+//! Workload identity federation: exchanges another provider's token, or an AWS identity, for a
+//! Google token.
 
 use super::fields::{field, optional};
 use crate::aws::request::{AwsRequestError, AwsService};
@@ -67,7 +68,8 @@ async fn subject_token(access: &Access, source: &Json, audience: &str) -> Result
     }
 }
 
-/// A signed `GetCallerIdentity` request, which Google sends to AWS. It uses the identity that an `s3` backend would.
+/// A signed `GetCallerIdentity` request, which Google sends to AWS. It uses the identity that an
+/// `s3` backend would.
 async fn aws_identity(
     access: &Access,
     source: &Json,

@@ -80,7 +80,8 @@ impl Backend for Gcs {
         Bucket::connect(settings, reader.access(settings)?).await?.read(workspace).await
     }
 
-    /// The read has listed the bucket. But `prefix` is optional, so one that was left to `-backend-config` and forgotten causes no error.
+    /// The read has listed the bucket. But `prefix` is optional, so one that was left to
+    /// `-backend-config` and forgotten causes no error.
     async fn confirm_absence(
         &self,
         reader: &BackendReader,
@@ -262,7 +263,8 @@ impl Bucket {
         if let Some(held) = self.get(&object, &self.encryption).await.map_err(refused)? {
             return Ok(Some(held));
         }
-        // A missing bucket and a wrong endpoint also give 404. Only a listing shows that the state is absent.
+        // A missing bucket and a wrong endpoint also give 404. Only a listing shows that the state
+        // is absent.
         if self.list(&object).await.map_err(refused)?.contains(&object) {
             Err(refused("it is listed, but its download returned 404".to_owned()))
         } else {
@@ -282,7 +284,8 @@ impl Bucket {
         Ok(Some(Held { content: response.into_body(), version }))
     }
 
-    /// The objects and folders whose names start with `prefix` and have no slash after it, except the one that ends a folder's name.
+    /// The objects and folders whose names start with `prefix` and have no slash after it, except
+    /// the one that ends a folder's name.
     async fn list(&self, prefix: &str) -> Result<Vec<String>, String> {
         let mut names = Vec::new();
         let mut page = None::<String>;

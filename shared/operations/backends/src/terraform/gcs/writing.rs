@@ -1,4 +1,5 @@
-//! Locks and writes a state in a `gcs` backend. The lock is the object `WORKSPACE.tflock`, and its id is that object's generation.
+//! Locks and writes a state in a `gcs` backend. The lock is the object `WORKSPACE.tflock`, and its
+//! id is that object's generation.
 
 use super::{Bucket, Encryption};
 use crate::terraform::state::{holder_of, shown_id};

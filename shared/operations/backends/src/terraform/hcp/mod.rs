@@ -23,7 +23,8 @@ use values::remedy::PLUMB;
 use writing::HcpState;
 
 const USED: [&str; 4] = ["hostname", "organization", "token", "workspaces"];
-/// Settings that can come from environment variables. Only a `cloud` block reads them; the `remote` backend does not.
+/// Settings that can come from environment variables. Only a `cloud` block reads them; the `remote`
+/// backend does not.
 const VARIABLES: [(&str, &[&str]); 2] =
     [("hostname", &["TF_CLOUD_HOSTNAME"]), ("organization", &["TF_CLOUD_ORGANIZATION"])];
 const HOST: &str = "app.terraform.io";
@@ -134,8 +135,8 @@ impl Organization {
         let variables: &[_] = if settings.kind == "cloud" { &VARIABLES } else { &[] };
         let access = access.with_sources(&VARIABLES);
         let settings = &access.complete(settings, variables);
-        // Only the `token` setting needs this guard. A token from any other source was configured for this
-        // very host, so the deployment trusts the host.
+        // Only the `token` setting needs this guard. A token from any other source was configured
+        // for this very host, so the deployment trusts the host.
         if settings.string("token").is_some() && host(settings) != HOST {
             access.guard_endpoint(settings, "hostname", &["token"])?;
         }
@@ -193,7 +194,8 @@ impl Organization {
         Ok(Workspace { organization: self, name, id, runs_remotely })
     }
 
-    /// The workspaces that can be selected. With `search`, the server may leave out those whose names do not contain it.
+    /// The workspaces that can be selected. With `search`, the server may leave out those whose
+    /// names do not contain it.
     async fn workspaces(&self, search: Option<&str>) -> Result<BTreeSet<String>, BackendError> {
         let refused = |problem| BackendError::Refused { place: self.place(""), problem };
         let Some(mut filters) = self.mapping.filters() else { return Ok(BTreeSet::new()) };
@@ -235,7 +237,8 @@ impl Organization {
     async fn describe(&self, workspace: &str) -> Result<Json, String> {
         let path = format!("organizations/{}/workspaces/{}", escape(&self.name), escape(workspace));
         let response = self.get(&path).await?;
-        // The API returns 404 both for a missing workspace and for one that the token may not see, so 404 never counts as "no state".
+        // The API returns 404 both for a missing workspace and for one that the token may not see,
+        // so 404 never counts as "no state".
         if response.status() == StatusCode::NOT_FOUND {
             return Err("the workspace does not exist, or the token may not see it".to_owned());
         }

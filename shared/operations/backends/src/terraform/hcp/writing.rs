@@ -26,7 +26,8 @@ const PENDING_PAUSE: Duration = Duration::from_secs(1);
 pub(super) struct HcpState {
     workspace: Workspace,
     holder: LockHolder,
-    /// Whether this process holds the workspace's lock. The server cannot say, because a lock belongs to a user and has no id.
+    /// Whether this process holds the workspace's lock. The server cannot say, because a lock
+    /// belongs to a user and has no id.
     is_locked: AtomicBool,
 }
 
@@ -36,7 +37,8 @@ struct Outputs {
     outputs: BTreeMap<String, Output>,
 }
 
-/// A root output of a state version. The server shows these, and serves them to `terraform output` and `tfe_outputs`.
+/// A root output of a state version. The server shows these, and serves them to `terraform output`
+/// and `tfe_outputs`.
 #[derive(Deserialize, Serialize)]
 struct Output {
     #[serde(default)]
@@ -111,7 +113,8 @@ impl HcpState {
         let former = over.and_then(|held| parse::<StateVersion>(&held.content));
         let attributes = json!({
             "serial": serial,
-            // Moving a state with Terraform changes its lineage. Restoring the former lineage needs `force`.
+            // Moving a state with Terraform changes its lineage. Restoring the former lineage needs
+            // `force`.
             "force": former.is_some_and(|former| former.lineage != lineage),
             "lineage": lineage,
             "md5": hex::encode(Md5::digest(&content)),

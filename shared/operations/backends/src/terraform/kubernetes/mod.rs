@@ -97,7 +97,8 @@ impl Backend for Kubernetes {
         let problem = match cluster.has_namespace(&namespace).await {
             Ok(true) => return Ok(Absence::Proven),
             Ok(false) => "does not exist".to_owned(),
-            // Terraform needs no access to the namespace itself. Another state in it shows that it exists.
+            // Terraform needs no access to the namespace itself. Another state in it shows that it
+            // exists.
             Err(error) => match cluster.secret_labels(&namespace, STATES).await {
                 Ok(states) if !states.is_empty() => return Ok(Absence::Proven),
                 _ => format!("may not exist ({error})"),
@@ -220,7 +221,8 @@ async fn read(secret: &StateSecret) -> Result<BackendState, BackendError> {
 }
 
 impl BackendReader {
-    /// Whether the backend or the environment names a kubeconfig that a repository could supply. Its `exec` entry would run a program.
+    /// Whether the backend or the environment names a kubeconfig that a repository could supply.
+    /// Its `exec` entry would run a program.
     pub fn may_run_program(&self, backend: &BackendSettings) -> bool {
         let environment = &*self.store_environment;
         let is_absolute = |path: &str| expanded(path, Path::new(""), environment).is_absolute();

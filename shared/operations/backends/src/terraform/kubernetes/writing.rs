@@ -120,7 +120,8 @@ impl StateBackend for KubernetesState {
         {
             return Err(BackendError::InParts { place: self.place() });
         }
-        // The version is read before the content is compared, so the write fails after any change that the comparison missed.
+        // The version is read before the content is compared, so the write fails after any change
+        // that the comparison missed.
         let object = self.object(ObjectKind::Secret, &self.secret.name);
         let secret = object.read().await.map_err(|error| self.unwritable(error))?;
         if self.read().await?.map(|it| it.content) != over.map(|it| it.content) {

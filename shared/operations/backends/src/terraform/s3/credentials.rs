@@ -23,12 +23,14 @@ pub(super) const USED: [&str; 7] =
     ["profile", "access_key", "secret_key", "token", "assume_role", "sts_endpoint", "sts_region"];
 const USED_OF_ROLE: [&str; 7] =
     ["role_arn", "session_name", "external_id", "source_identity", "policy", "policy_arns", "tags"];
-/// Settings of `assume_role` that are ignored, because sessions are renewed as needed and never assume another role.
+/// Settings of `assume_role` that are ignored, because sessions are renewed as needed and never
+/// assume another role.
 const IGNORED_OF_ROLE: [&str; 2] = ["duration", "transitive_tag_keys"];
 /// The length of a session in seconds: the longest that every role allows.
 const SESSION: i32 = 60 * 60;
 
-/// The top-level settings with which Terraform 1.5 and OpenTofu assume a role, and their names in `assume_role`.
+/// The top-level settings with which Terraform 1.5 and OpenTofu assume a role, and their names in
+/// `assume_role`.
 const TOP_LEVEL_ROLE: [(&str, &str); 8] = [
     ("role_arn", "role_arn"),
     ("session_name", "session_name"),

@@ -97,7 +97,8 @@ impl LockTable {
         self.send("PutItem", put).await.map(drop)
     }
 
-    /// Every request may be repeated: those for the lock are conditional, and the digest changes only under the lock.
+    /// Every request may be repeated: those for the lock are conditional, and the digest changes
+    /// only under the lock.
     async fn send(&self, action: &str, mut input: Json) -> Result<Json, String> {
         let failed = |server: &str, error: AwsRequestError| {
             format!("dynamodb:{action} on {}{server} failed: {error}", self.name)

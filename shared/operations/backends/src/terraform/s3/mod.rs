@@ -182,10 +182,12 @@ pub struct S3Backend {
 }
 
 impl S3Backend {
-    /// Completes the settings from the environment. Assumes the backend's role and checks the account, if the settings ask for that.
+    /// Completes the settings from the environment. Assumes the backend's role and checks the
+    /// account, if the settings ask for that.
     ///
     /// # Errors
-    /// If a setting or variable cannot be used, the role cannot be assumed, or the account is not allowed.
+    /// If a setting or variable cannot be used, the role cannot be assumed, or the account is not
+    /// allowed.
     pub async fn connect(
         settings: &BackendSettings,
         environment: &dyn StoreEnvironment,
@@ -215,7 +217,8 @@ impl S3Backend {
         }
         let sdk = credentials::of(settings, sdk.build()).await?;
         credentials::check_account(settings, &sdk).await?;
-        // As in Terraform, a custom endpoint takes precedence over the variants of AWS's own. The SDK would refuse the combination.
+        // As in Terraform, a custom endpoint takes precedence over the variants of AWS's own. The
+        // SDK would refuse the combination.
         let of_bucket = match s3.endpoint {
             Some(_) => sdk.to_builder().use_fips(false).use_dual_stack(false).build(),
             None => sdk.clone(),
@@ -240,7 +243,8 @@ impl S3Backend {
         read_object(&self.connection, &self.objects.bucket, key, None).await
     }
 
-    /// The connection for the records or the artifacts of the store that is next to a workspace's state.
+    /// The connection for the records or the artifacts of the store that is next to a workspace's
+    /// state.
     pub(crate) fn store_part(
         &self,
         workspace: &str,
@@ -271,7 +275,8 @@ impl S3Backend {
     }
 }
 
-/// Reads an object, with retries. `None` if it does not exist. `owner` is the account that must own the bucket.
+/// Reads an object, with retries. `None` if it does not exist. `owner` is the account that must own
+/// the bucket.
 pub(crate) async fn read_object(
     connection: &S3Connection,
     bucket: &str,

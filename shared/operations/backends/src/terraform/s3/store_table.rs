@@ -4,8 +4,9 @@ use super::credentials;
 use crate::terraform::BackendSettings;
 
 impl BackendSettings {
-    /// The entries of a `[store.s3]` table that reach this backend's bucket, as names and TOML-compatible values. `None` if the
-    /// bucket is not known, or the backend has credentials that such a table cannot express.
+    /// The entries of a `[store.s3]` table that reach this backend's bucket, as names and
+    /// TOML-compatible values. `None` if the bucket is not known, or the backend has credentials
+    /// that such a table cannot express.
     pub fn store_table(&self) -> Option<Vec<(&'static str, serde_json::Value)>> {
         let settings = credentials::with_nested_role(self);
         let has = |name: &str| settings.settings.get(name).is_some_and(|it| !it.is_null());

@@ -3,11 +3,12 @@
 //! - It supplies a setting: [`VARIABLES`] and [`KEYS`].
 //! - It is refused: [`UNSUPPORTED`].
 //! - `aws::transport` reads it: `AWS_CA_BUNDLE` and the proxy variables.
-//! - It selects the process's credentials, in `aws::configuration`: `AWS_PROFILE`, `AWS_DEFAULT_PROFILE`, `AWS_CONFIG_FILE`,
-//!   `AWS_SHARED_CREDENTIALS_FILE`, `AWS_ENDPOINT_URL_SSO`, and those of web identities, containers and instance metadata.
-//!   If an estate has other values in a run, `aws::estate_identity` reads or refuses them.
-//! - It concerns requests that Plumbline does not send, or retries, which have one policy: `AWS_ENDPOINT_URL_IAM`, `AWS_IAM_ENDPOINT`,
-//!   `AWS_RETRY_MODE` and `AWS_MAX_ATTEMPTS`.
+//! - It selects the process's credentials, in `aws::configuration`: `AWS_PROFILE`,
+//!   `AWS_DEFAULT_PROFILE`, `AWS_CONFIG_FILE`, `AWS_SHARED_CREDENTIALS_FILE`,
+//!   `AWS_ENDPOINT_URL_SSO`, and those of web identities, containers and instance metadata. If an
+//!   estate has other values in a run, `aws::estate_identity` reads or refuses them.
+//! - It concerns requests that Plumbline does not send, or retries, which have one policy:
+//!   `AWS_ENDPOINT_URL_IAM`, `AWS_IAM_ENDPOINT`, `AWS_RETRY_MODE` and `AWS_MAX_ATTEMPTS`.
 
 use crate::StoreEnvironment;
 use crate::terraform::{BackendError, BackendSettings};
@@ -24,7 +25,8 @@ const VARIABLES: [(&str, &[&str]); 6] = [
     ("use_dualstack_endpoint", &["AWS_USE_DUALSTACK_ENDPOINT"]),
 ];
 
-/// Like [`VARIABLES`], but used only together, and only if the settings name neither keys nor a profile.
+/// Like [`VARIABLES`], but used only together, and only if the settings name neither keys nor a
+/// profile.
 const KEYS: [(&str, &[&str]); 3] = [
     ("access_key", &["AWS_ACCESS_KEY_ID", "AWS_ACCESS_KEY"]),
     ("secret_key", &["AWS_SECRET_ACCESS_KEY", "AWS_SECRET_KEY"]),

@@ -51,15 +51,15 @@ impl S3State {
         })
     }
 
-    /// Removes the state's digest from the lock table. Call it before the state changes, so that a process
-    /// that dies cannot leave a digest that does not match.
+    /// Removes the state's digest from the lock table. Call it before the state changes, so that a
+    /// process that dies cannot leave a digest that does not match.
     pub(crate) async fn remove_digest(&self) -> Result<(), BackendError> {
         let Some(table) = &self.table else { return Ok(()) };
         table.remove_digest().await.map_err(|problem| self.unwritable(problem))
     }
 
-    /// Writes the state's digest to the lock table. A failure is ignored, because the state is readable
-    /// without a digest and Terraform's next write restores it.
+    /// Writes the state's digest to the lock table. A failure is ignored, because the state is
+    /// readable without a digest and Terraform's next write restores it.
     pub(crate) async fn restore_digest(&self, state: &[u8]) {
         if let Some(table) = &self.table {
             let _ = table.set_digest(state).await;
@@ -96,7 +96,8 @@ impl S3State {
         }
     }
 
-    /// The request has no condition, so a second one could delete what another process has written since the first.
+    /// The request has no condition, so a second one could delete what another process has written
+    /// since the first.
     async fn delete_object(&self, key: &str) -> Result<(), SdkFailure> {
         retrying::send(Retries::of_write(), || async {
             let request = self.bucket.connection.s3().delete_object();

@@ -77,7 +77,8 @@ async fn the_azure_cli_supplies_the_token_and_the_subscription() {
 [ "$*" = "account get-access-token --output json --scope https://management.azure.com/.default" ] &&
 echo '{"accessToken":"cli","subscription":"s"}'"#;
     let source = scene.write("az.txt", script);
-    // Another thread's child could inherit a descriptor that this process has open for writing, and keep the file busy.
+    // Another thread's child could inherit a descriptor that this process has open for writing, and
+    // keep the file busy.
     let az = scene.folder.path().join("az");
     assert!(std::process::Command::new("cp").arg(source).arg(&az).status().unwrap().success());
     std::fs::set_permissions(az, PermissionsExt::from_mode(0o755)).unwrap();

@@ -243,7 +243,8 @@ async fn tfe_outputs_are_never_silently_stale() {
     assert_eq!((&read.value, read.diagnostics.len(), read.has_errors()), (&from_hcp, 1, false));
 }
 
-/// A project whose estate has replaced `acme/net` on a host, with the organization from the environment.
+/// A project whose estate has replaced `acme/net` on a host, with the organization from the
+/// environment.
 async fn migrated(host: &str) -> Scene {
     let scene = scene();
     let state = json!({ "version": 4, "serial": 1, "lineage": host, "outputs": {

@@ -1,4 +1,5 @@
-//! The backends `gcs`, `azurerm` and `remote`, against scripted responses in memory. tests/e2e/backends runs them against emulators.
+//! The backends `gcs`, `azurerm` and `remote`, against scripted responses in memory.
+//! tests/e2e/backends runs them against emulators.
 
 mod azure;
 mod confinement;
@@ -27,7 +28,8 @@ const STATE: &str = r#"{"version":4,"serial":1,"lineage":"l","resources":[]}"#;
 /// The status of a response that never arrives.
 const NEVER: u16 = 0;
 
-/// Answers a request with the last response that was scripted for a part of its `METHOD URL`, or else with 404.
+/// Answers a request with the last response that was scripted for a part of its `METHOD URL`, or
+/// else with 404.
 #[derive(Default)]
 struct Internet {
     responses: Mutex<Vec<(String, u16, String)>>,

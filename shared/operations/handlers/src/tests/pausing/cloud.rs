@@ -47,7 +47,8 @@ pub(super) struct World {
 }
 
 impl World {
-    /// Sets `members` in a new order, unless the object already has them. A provider that normalises a policy behaves like this.
+    /// Sets `members` in a new order, unless the object already has them. A provider that
+    /// normalises a policy behaves like this.
     fn with_members(&mut self, object: &Value) -> Value {
         if self.members.is_empty() || text(object, "members").is_some() {
             return object.clone();
@@ -161,7 +162,8 @@ impl Provider for Running {
         Ok(Response::ok(ReadResourceResponse { state, private, deferred: None, identity: None }))
     }
 
-    /// Takes 30 seconds. It fails for the thing named "missing", and outlasts the invocation for the one named "hanging".
+    /// Takes 30 seconds. It fails for the thing named "missing", and outlasts the invocation for
+    /// the one named "hanging".
     async fn read_data_source(
         &self,
         request: ReadDataSourceRequest,

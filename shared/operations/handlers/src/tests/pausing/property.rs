@@ -76,7 +76,8 @@ fn versions(dice: &mut Dice) -> [String; 2] {
     versions
 }
 
-/// The objects, records and outputs as text. Generated values are replaced by numbers, so that two applies can be compared.
+/// The objects, records and outputs as text. Generated values are replaced by numbers, so that two
+/// applies can be compared.
 async fn result(scene: &Scene) -> String {
     let state = scene.context.estate.read().await.unwrap().state;
     let mut text = format!("{:#?}\n", scene.world().things);

@@ -1,4 +1,5 @@
-//! Data sources that are read during an apply have no estimates, and may be slow, fail or never respond.
+//! Data sources that are read during an apply have no estimates, and may be slow, fail or never
+//! respond.
 
 use super::limits::limit;
 use super::{INVOCATION, PAST_THE_FIRST_THIRD, Scene, chain, errors};

@@ -1,4 +1,5 @@
-//! Messages for Slack and Microsoft Teams: runs that wait or fail, and drift findings that are new or resolved.
+//! Messages for Slack and Microsoft Teams: runs that wait or fail, and drift findings that are new
+//! or resolved.
 //!
 //! A message names estates, resources and attributes, and holds no values.
 
@@ -30,16 +31,16 @@ pub(super) struct ChatMessage {
     headline: Option<String>,
     title: String,
     lines: Vec<String>,
-    /// The lines that name the run's commit. They are kept separately, so that a combined message for several runs can show
-    /// them once.
+    /// The lines that name the run's commit. They are kept separately, so that a combined message
+    /// for several runs can show them once.
     #[serde(default)]
     source: Vec<String>,
     /// The label and the URL of a link.
     link: Option<(String, String)>,
 }
 
-/// The kind of chat notification that a run in this state triggers, if any. Plan-only runs, such as those of pull requests, trigger
-/// none.
+/// The kind of chat notification that a run in this state triggers, if any. Plan-only runs, such as
+/// those of pull requests, trigger none.
 pub(super) fn event_of(state: &Run) -> Option<ChatEvent> {
     match (state.request.mode, state.status()) {
         (Mode::Plan, _) => None,
@@ -81,8 +82,9 @@ impl ChatMessage {
         }
     }
 
-    /// Combines the chat messages of several runs of one rollout into one message. The flag with each message is true if its run has
-    /// failed, and false if it waits for approval. `link` is the URL of the rollout's page.
+    /// Combines the chat messages of several runs of one rollout into one message. The flag with
+    /// each message is true if its run has failed, and false if it waits for approval. `link` is
+    /// the URL of the rollout's page.
     pub(super) fn of_rollout(
         mut runs: Vec<(bool, ChatMessage)>,
         link: Option<String>,
@@ -114,7 +116,8 @@ impl ChatMessage {
         })
     }
 
-    /// The chat message that lists a drift check's new and resolved findings. `None` if there are none.
+    /// The chat message that lists a drift check's new and resolved findings. `None` if there are
+    /// none.
     pub(super) fn of_drift(
         report: &Report,
         new: &[Finding],

@@ -1,12 +1,12 @@
-//! The JSON that each chat service takes. Text goes only into elements that are not parsed as markup, so that it cannot become a
-//! link or a mention.
+//! The JSON that each chat service takes. Text goes only into elements that are not parsed as
+//! markup, so that it cannot become a link or a mention.
 
 use super::ChatMessage;
 use run_model::deployment::ChatService;
 use serde_json::{Value, json};
 
-/// The size limit of one line, in bytes after escaping. With it, the longest message stays below Slack's limits and the 28 KB of
-/// Teams.
+/// The size limit of one line, in bytes after escaping. With it, the longest message stays below
+/// Slack's limits and the 28 KB of Teams.
 const LONGEST_LINE: usize = 450;
 /// Slack's limit for a header, in characters.
 const LONGEST_HEADER: usize = 150;
@@ -39,7 +39,8 @@ impl ChatMessage {
             let url = line(&url.replace('|', "%7C"), usize::MAX, slack_entity);
             section(json!({"type": "mrkdwn", "text": format!("<{url}|{label}>"), "verbatim": true}))
         }));
-        // Slack shows the top-level `text` in desktop and mobile notifications, and `blocks` in the channel.
+        // Slack shows the top-level `text` in desktop and mobile notifications, and `blocks` in the
+        // channel.
         let text = line(&self.summary(), LONGEST_LINE, slack_entity);
         json!({"text": text, "mrkdwn": false, "unfurl_links": false, "blocks": blocks})
     }

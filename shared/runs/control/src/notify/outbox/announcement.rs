@@ -1,4 +1,5 @@
-//! Sends a chat channel one message about all runs of a rollout that have failed or begun to wait since the channel's last message.
+//! Sends a chat channel one message about all runs of a rollout that have failed or begun to wait
+//! since the channel's last message.
 
 use super::lease::{self, Last, Refreshed, Shared};
 use super::pacing::{Due, News};
@@ -15,8 +16,9 @@ use std::collections::BTreeSet;
 /// How many events are read at once.
 const AT_ONCE: usize = 16;
 
-/// Tells one chat channel which runs of a rollout have failed or begun to wait for approval since its last message, if any have.
-/// `secret` is the name of the secret that holds the channel's webhook URL.
+/// Tells one chat channel which runs of a rollout have failed or begun to wait for approval since
+/// its last message, if any have. `secret` is the name of the secret that holds the channel's
+/// webhook URL.
 pub(super) async fn announce(
     sender: Sender<'_>,
     secret: &str,
@@ -106,8 +108,8 @@ impl Shared for Announcement<'_> {
         let reads: Vec<_> =
             news.iter().map(|event| outbox.states.event_text(&self.tally.id, event)).collect();
         let texts: Vec<_> = iter(reads).buffered(AT_ONCE).try_collect().await?;
-        // Skip events that have no stored chat message. A run can belong to two rollouts, and its message is stored only in the rollout
-        // that caused the run, so that it is announced once.
+        // Skip events that have no stored chat message. A run can belong to two rollouts, and its
+        // message is stored only in the rollout that caused the run, so that it is announced once.
         let runs = news.iter().zip(texts).filter_map(|(event, text)| {
             Some((event.kind == EventKind::Failed, serde_json::from_slice(&text).ok()?))
         });

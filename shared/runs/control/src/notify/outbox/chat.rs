@@ -12,12 +12,13 @@ use run_model::deployment::ChatTable;
 use run_model::run::Run;
 use std::collections::BTreeMap;
 
-/// Sends the chat message about one run to every channel that subscribes to its estate and kind of event.
+/// Sends the chat message about one run to every channel that subscribes to its estate and kind of
+/// event.
 pub(super) struct ChatNotifier {
     outbox: Outbox,
     state: Run,
-    /// The channels, keyed by the name of the secret with their webhook URL. A channel that is configured several times thus gets one
-    /// message.
+    /// The channels, keyed by the name of the secret with their webhook URL. A channel that is
+    /// configured several times thus gets one message.
     channels: BTreeMap<String, ChatTable>,
 }
 

@@ -11,8 +11,8 @@ const RESPONSE: u64 = 64 << 10;
 /// The older connectors of Teams report their rate limit with status 200 and this text.
 const TEAMS_RATE_LIMIT: &str = "HTTP error 429";
 
-/// Posts `payload` to a chat webhook, whose URL is read from the secret named `secret`. The URL is a credential, so errors include
-/// neither it nor any response text that could repeat it.
+/// Posts `payload` to a chat webhook, whose URL is read from the secret named `secret`. The URL is
+/// a credential, so errors include neither it nor any response text that could repeat it.
 pub(super) async fn post(
     https: &dyn Https,
     secrets: &dyn Secrets,

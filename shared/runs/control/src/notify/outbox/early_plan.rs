@@ -1,4 +1,5 @@
-//! Adds a run's early plan to the comment of its pull request, so that one `plumb approve` covers a rollout.
+//! Adds a run's early plan to the comment of its pull request, so that one `plumb approve` covers a
+//! rollout.
 
 use super::progress::EstateUpdate;
 use super::slot::Position;
@@ -17,7 +18,8 @@ use run_store::tally::{Event, EventKind};
 use views::run_report::RunReport;
 
 impl Outbox {
-    /// Shows a waiting run's early plan once, and only when it can be approved: a comment that was written before that must not count.
+    /// Shows a waiting run's early plan once, and only when it can be approved: a comment that was
+    /// written before that must not count.
     pub(crate) async fn present_early_plan(
         &self,
         environment: &FunctionEnvironment,

@@ -1,4 +1,5 @@
-//! Records which estates are expected to report on a commit, so that its status is not a success before all their runs have ended.
+//! Records which estates are expected to report on a commit, so that its status is not a success
+//! before all their runs have ended.
 
 use super::message::{Body, Message};
 use super::progress::Progress;
@@ -13,9 +14,9 @@ use run_model::source::Commit;
 use run_store::states::{RunStateError, RunStates};
 use run_store::tally::TallyId;
 
-/// Records that these estates are expected to report on a commit, each with its new run if that is known. In plan-only mode, every
-/// estate that is deployed from the commit's branch is expected too.
-/// Returns all that it has recorded.
+/// Records that these estates are expected to report on a commit, each with its new run if that is
+/// known. In plan-only mode, every estate that is deployed from the commit's branch is expected
+/// too. Returns all that it has recorded.
 pub(crate) async fn record_expected(
     states: &RunStates,
     deployment: &Deployment,
@@ -57,10 +58,11 @@ pub async fn expect_estates(
     Ok(Some(DeliveryInvocation::of(message.store(states).await?, now)))
 }
 
-/// Records that a pull request's commit does not affect these estates, so that its status and comment do not wait for them. `request`
-/// is the ID of the webhook's request.
+/// Records that a pull request's commit does not affect these estates, so that its status and
+/// comment do not wait for them. `request` is the ID of the webhook's request.
 ///
-/// If each estate has its own status, this returns the message that sets those, and the caller must start an execution to send it.
+/// If each estate has its own status, this returns the message that sets those, and the caller must
+/// start an execution to send it.
 pub(crate) async fn pass_unaffected(
     states: &RunStates,
     deployment: &Deployment,

@@ -1,7 +1,8 @@
 //! Lets one run at a time write a status, a comment or a chat message that all estates share.
 //!
-//! Each of these has a record of what was last sent. A run that finds it outdated takes a lease, sends the current
-//! content, and then checks again, because other runs leave their updates to the lease holder.
+//! Each of these has a record of what was last sent. A run that finds it outdated takes a lease,
+//! sends the current content, and then checks again, because other runs leave their updates to the
+//! lease holder.
 
 use super::DeliveryError;
 use async_trait::async_trait;
@@ -11,20 +12,24 @@ use run_store::states::{RunStateError, RunStates};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 
-/// How long one run may hold the right to send a shared status or comment, in seconds. It is longer than the time limit for sending.
+/// How long one run may hold the right to send a shared status or comment, in seconds. It is longer
+/// than the time limit for sending.
 const LEASE: i64 = 120;
-/// The most times that one run repeats the cycle of checking for newer content and sending it, before it gives up with an error.
+/// The most times that one run repeats the cycle of checking for newer content and sending it,
+/// before it gives up with an error.
 const ROUNDS: u32 = 8;
 
 /// A status, comment or chat message that several runs keep up to date.
 #[async_trait]
 pub(super) trait Shared: Sync {
-    /// What is remembered about the last message that was sent, in order to decide whether another one is needed.
+    /// What is remembered about the last message that was sent, in order to decide whether another
+    /// one is needed.
     type Sent: Clone + Default + Serialize + DeserializeOwned + Send + Sync;
     type Update: Send;
 
-    /// The update that needs to be sent, if any. `is_recheck` is true if this run has already sent one and is checking for newer
-    /// changes. It must not call the recipient, because all runs that end together check at once.
+    /// The update that needs to be sent, if any. `is_recheck` is true if this run has already sent
+    /// one and is checking for newer changes. It must not call the recipient, because all runs that
+    /// end together check at once.
     async fn update(
         &self,
         last: &Last<Self::Sent>,
@@ -41,8 +46,8 @@ pub(super) trait Shared: Sync {
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct Last<T> {
     pub(super) sent: T,
-    /// The lease of the run that is sending right now. After a failed attempt, an expired lease is left here to show that it is unknown
-    /// whether the message arrived.
+    /// The lease of the run that is sending right now. After a failed attempt, an expired lease is
+    /// left here to show that it is unknown whether the message arrived.
     lease: Option<Lease>,
 }
 
@@ -53,8 +58,8 @@ struct Lease {
 }
 
 impl<T: Default + DeserializeOwned> Last<T> {
-    /// Whether the git host or chat channel may show something other than `sent`, because the last attempt to send has failed or was
-    /// interrupted.
+    /// Whether the git host or chat channel may show something other than `sent`, because the last
+    /// attempt to send has failed or was interrupted.
     pub(super) fn is_in_doubt(&self) -> bool {
         self.lease.is_some()
     }
@@ -110,15 +115,16 @@ pub(super) async fn refresh<S: Shared>(
         let sent = match shared.send(update, &last).await {
             Ok(sent) => sent,
             Err(error) => {
-                // Mark the lease as expired, so that another run can try at once. If this write fails too, the lease times out by
-                // itself.
+                // Mark the lease as expired, so that another run can try at once. If this write
+                // fails too, the lease times out by itself.
                 let _ = put(states, key, &until(0), &version).await;
                 return Err(error);
             }
         };
         if put(states, key, &Last { sent, lease: None }, &version).await?.is_none() {
-            // Another run took over the lease while this one was sending, so this message may have overwritten a newer one. Leave a
-            // lease in the record, which marks the content as unknown and makes the next check send it again.
+            // Another run took over the lease while this one was sending, so this message may have
+            // overwritten a newer one. Leave a lease in the record, which marks the content as
+            // unknown and makes the next check send it again.
             let (mut last, version) = Last::<S::Sent>::read(states, key).await?;
             last.lease.get_or_insert_with(|| Lease { holder: holder.clone(), expires: 0 });
             put(states, key, &last, &version).await?;
@@ -128,7 +134,8 @@ pub(super) async fn refresh<S: Shared>(
     Err(RunStateError::Contended { run: holder.clone() }.into())
 }
 
-/// Writes the record of the last sent message, and returns its new version. `None` if it no longer has the version `expected`.
+/// Writes the record of the last sent message, and returns its new version. `None` if it no longer
+/// has the version `expected`.
 async fn put<T: Serialize + Sync>(
     states: &RunStates,
     key: &Key,

@@ -21,7 +21,8 @@ use vcs::markers::reply_marker;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Message {
-    /// The recipient: a repository's name, or for a chat message the name of the secret that holds the webhook's URL.
+    /// The recipient: a repository's name, or for a chat message the name of the secret that holds
+    /// the webhook's URL.
     pub(super) destination: String,
     /// When the message was first due to be sent, in seconds since the epoch.
     pub(super) created: i64,
@@ -31,8 +32,8 @@ pub(super) struct Message {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Body {
-    /// The commit status of a standalone run, such as a plan that a person submitted or a destroy. A message that an earlier release
-    /// stored may also include a pull request comment.
+    /// The commit status of a standalone run, such as a plan that a person submitted or a destroy.
+    /// A message that an earlier release stored may also include a pull request comment.
     Run { position: Position, update: Box<HostUpdate> },
     /// The passing statuses of the estates that a pull request's commit does not affect.
     Unaffected { position: Position, commit: Commit, estates: Vec<EstateReference> },
@@ -42,26 +43,29 @@ pub(super) enum Body {
     Adoption { pull_request: u64, comment: u64 },
     /// The body of a request to a chat webhook.
     Chat { run: RunId, payload: String },
-    /// A request to update a commit's statuses and pull request comments after one of its runs has made progress.
+    /// A request to update a commit's statuses and pull request comments after one of its runs has
+    /// made progress.
     Progress { progress: Box<Progress>, estate: Option<Box<EstateUpdate>> },
     /// The chat message for an event of a run.
     Announcement(Box<Progress>),
-    /// A timer that limits how long a commit's notifications are held back for slower estates. It fires at the message's `created` time.
+    /// A timer that limits how long a commit's notifications are held back for slower estates. It
+    /// fires at the message's `created` time.
     Timer { tally: TallyId, number: usize, repository: Option<String> },
     /// One update for the recent events of a large tally. It is sent at the `created` time.
     Refresh { tally: TallyId, repository: Option<String> },
 }
 
 impl Message {
-    /// Makes one attempt to send the message. Statuses and comments that were already delivered are not sent again.
+    /// Makes one attempt to send the message. Statuses and comments that were already delivered are
+    /// not sent again.
     pub(super) async fn send(&self, sender: Sender<'_>) -> Result<(), DeliveryError> {
         let states = sender.states();
         let hosts = &*sender.outbox.hosts;
         match &self.body {
             Body::Progress { progress, estate } => progress.send(sender, estate.as_deref()).await,
             Body::Announcement(progress) => {
-                // Store the run's event before announcing it. The message for the git host normally does that, but may have timed out
-                // first.
+                // Store the run's event before announcing it. The message for the git host normally
+                // does that, but may have timed out first.
                 progress.record(states).await?;
                 for id in &progress.tallies {
                     let Some(tally) = sender.tally_for(progress, id).await? else { continue };
@@ -76,15 +80,17 @@ impl Message {
                 chat_webhook::post(&**sender.https, &*hosts.secrets, &self.destination, payload)
                     .await
             }
-            // Drop the message if the repository no longer has credentials. They may have been removed after the message was stored.
+            // Drop the message if the repository no longer has credentials. They may have been
+            // removed after the message was stored.
             _ if !can_write(&hosts.deployment, &self.destination) => Ok(()),
             Body::Run { position, update } => {
                 let host = &*sender.host(&self.destination).await?;
                 let status =
                     slot::publish_status(sender, host, position, &update.commit, &update.status)
                         .await;
-                // After a transient failure such as a rate limit, stop here, because the comment would fail too. After a permanent
-                // failure, still try the comment: a token that may not set statuses may be allowed to comment.
+                // After a transient failure such as a rate limit, stop here, because the comment
+                // would fail too. After a permanent failure, still try the comment: a token that
+                // may not set statuses may be allowed to comment.
                 if status.as_ref().is_err_and(DeliveryError::is_transient) {
                     return status;
                 }
@@ -119,8 +125,9 @@ impl Message {
         }
     }
 
-    /// Stores the message for a later attempt and returns its ID. The ID is derived from the recipient and the subject, such as the run,
-    /// so storing a second message about the same subject keeps the first.
+    /// Stores the message for a later attempt and returns its ID. The ID is derived from the
+    /// recipient and the subject, such as the run, so storing a second message about the same
+    /// subject keeps the first.
     pub(super) async fn store(&self, states: &RunStates) -> Result<String, StoreError> {
         let subject = match &self.body {
             Body::Run { position, update } => format!("{} {}", position.run, update.status.context),
@@ -129,8 +136,9 @@ impl Message {
             Body::Adoption { comment, .. } => format!("adoption {comment}"),
             Body::Chat { run, .. } => format!("chat {run}"),
             Body::Progress { progress, .. } | Body::Announcement(progress) => {
-                // Include the time in the ID, because a run can have the same event twice. The ID also names the execution that sends
-                // the message, and an execution's name cannot be used again.
+                // Include the time in the ID, because a run can have the same event twice. The ID
+                // also names the execution that sends the message, and an execution's name cannot
+                // be used again.
                 let event =
                     progress.event.as_ref().map(|it| format!("{} {}", it.name(), self.created));
                 format!("progress {} {}", progress.holder, event.unwrap_or_default())

@@ -1,11 +1,14 @@
-//! Delivers commit statuses, comments and replies to the Git host, in order and with retries. Chat messages get the same retries.
+//! Delivers commit statuses, comments and replies to the Git host, in order and with retries. Chat
+//! messages get the same retries.
 //!
-//! The `report` Lambda function retries for a short time itself. If a run's last report still has not arrived, it stores the message and
-//! returns a [`Delivery`], and the state machine invokes `report` with it until the git host accepts. The `api` Lambda function holds no
-//! repository token, so it stores its replies to comments the same way and starts an execution for each.
+//! The `report` Lambda function retries for a short time itself. If a run's last report still has
+//! not arrived, it stores the message and returns a [`Delivery`], and the state machine invokes
+//! `report` with it until the git host accepts. The `api` Lambda function holds no repository
+//! token, so it stores its replies to comments the same way and starts an execution for each.
 //!
-//! The runs of one commit share a comment, a chat message and optionally a status. [`progress`] derives them from the commit's tally
-//! (the record of how far each estate's run has come), [`pacing`] decides when to send them, and [`lease`] lets one run send each.
+//! The runs of one commit share a comment, a chat message and optionally a status. [`progress`]
+//! derives them from the commit's tally (the record of how far each estate's run has come),
+//! [`pacing`] decides when to send them, and [`lease`] lets one run send each.
 
 mod announcement;
 mod chat;
@@ -64,22 +67,26 @@ use vcs::host::{RateLimitedHttps, RepositoryHost, RepositoryHosts};
 use vcs::markers::Signature;
 use vcs::webhook::CommandComment;
 
-/// The total pause between retries in one invocation, in seconds, if the state machine can retry afterwards.
+/// The total pause between retries in one invocation, in seconds, if the state machine can retry
+/// afterwards.
 const SHORT_WAIT: i64 = 3;
 /// The most attempts to send a message within one Lambda invocation.
 const ATTEMPTS: u32 = 5;
-/// The shortest and the longest delay, in seconds, before the state machine retries a message. The recipient may ask for a longer one.
+/// The shortest and the longest delay, in seconds, before the state machine retries a message. The
+/// recipient may ask for a longer one.
 const PAUSES: (i64, i64) = (10, 15 * 60);
-/// The retry limits for messages to the Git host. `long_wait` is enough to outlast a rate limit that resets after one minute.
+/// The retry limits for messages to the Git host. `long_wait` is enough to outlast a rate limit
+/// that resets after one minute.
 const HOST_RETRIES: RetryConfig =
     RetryConfig { long_wait: 65, time_limit: Duration::from_secs(90), give_up_after: 6 * 60 * 60 };
-/// The retry limits for chat messages. They are much shorter than those for git hosts, because retries keep a drift check's execution
-/// running, and a drift scan cannot finish until all its checks' executions have.
+/// The retry limits for chat messages. They are much shorter than those for git hosts, because
+/// retries keep a drift check's execution running, and a drift scan cannot finish until all its
+/// checks' executions have.
 const CHAT_RETRIES: RetryConfig =
     RetryConfig { long_wait: 10, time_limit: Duration::from_secs(15), give_up_after: 15 * 60 };
 
-/// The retry limits for one kind of recipient. The `time_limit` for git hosts and that for chat must together fit into one Lambda
-/// invocation.
+/// The retry limits for one kind of recipient. The `time_limit` for git hosts and that for chat
+/// must together fit into one Lambda invocation.
 struct RetryConfig {
     /// The total pause between retries, in seconds, if no execution can retry the message later.
     long_wait: i64,
@@ -101,7 +108,8 @@ impl Message {
 /// Which execution retries a message if this invocation cannot deliver it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Retry {
-    /// The execution that has invoked the `report` Lambda function. It is free to do so only after its run has ended.
+    /// The execution that has invoked the `report` Lambda function. It is free to do so only after
+    /// its run has ended.
     ThisExecution,
     NewExecution,
     Never,
@@ -139,13 +147,15 @@ impl DeliveryInvocation {
     }
 }
 
-/// The response of the `report` Lambda function to the state machine, including any notification that has to be retried.
+/// The response of the `report` Lambda function to the state machine, including any notification
+/// that has to be retried.
 #[derive(Debug, Serialize)]
 pub struct OutboxResponse {
     /// The response for the run, if the invocation was for one.
     #[serde(flatten)]
     pub answer: Option<Answer>,
-    /// The message that is still to be sent. The state machine waits until it is due, then invokes `report` with it.
+    /// The message that is still to be sent. The state machine waits until it is due, then invokes
+    /// `report` with it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub delivery: Option<Delivery>,
 }
@@ -185,18 +195,20 @@ impl DeliveryError {
     }
 }
 
-/// Sends the notifications of one invocation of the `report` Lambda function, and collects those that have to be retried later.
+/// Sends the notifications of one invocation of the `report` Lambda function, and collects those
+/// that have to be retried later.
 #[derive(Clone)]
 pub struct Outbox {
     hosts: Arc<RepositoryHosts>,
     states: RunStates,
-    /// The stored messages that the current execution will retry: the time when each is due, by message ID.
+    /// The stored messages that the current execution will retry: the time when each is due, by
+    /// message ID.
     deferred: Arc<Mutex<BTreeMap<String, i64>>>,
-    /// The stored messages that a new execution has to retry, because the current one is still busy with its run: the time when each is
-    /// due, by message ID.
+    /// The stored messages that a new execution has to retry, because the current one is still busy
+    /// with its run: the time when each is due, by message ID.
     detached: Arc<Mutex<BTreeMap<String, i64>>>,
-    /// The timers to start at the end of this invocation. Each makes sure that the notifications held back for one commit's runs are
-    /// sent eventually.
+    /// The timers to start at the end of this invocation. Each makes sure that the notifications
+    /// held back for one commit's runs are sent eventually.
     timers: Arc<Mutex<BTreeMap<TallyId, Message>>>,
     pace: Pace,
     /// The address that links to pages start with.
@@ -232,7 +244,8 @@ fn locked<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Outbox {
-    /// Creates an outbox that sends notifications to the git hosts and chat channels in the deployment's settings.
+    /// Creates an outbox that sends notifications to the git hosts and chat channels in the
+    /// deployment's settings.
     ///
     /// # Errors
     /// If the store of runs cannot be opened.
@@ -256,22 +269,24 @@ impl Outbox {
         }
     }
 
-    /// Sets the base address for links to run pages to `api`, unless the deployment's settings already name an address for the pages.
+    /// Sets the base address for links to run pages to `api`, unless the deployment's settings
+    /// already name an address for the pages.
     #[must_use]
     pub fn linking_to(self, api: Option<&str>) -> Outbox {
         Outbox { pages: self.pages.or(api.map(str::to_owned)), ..self }
     }
 
-    /// Turns on batching, so that the runs of all estates for one commit share a few notifications. The caller must then call
-    /// [`Outbox::note_order`] whenever a run is held, allowed to plan or followed up, and [`Outbox::start_executions`] at the end of
-    /// each invocation.
+    /// Turns on batching, so that the runs of all estates for one commit share a few notifications.
+    /// The caller must then call [`Outbox::note_order`] whenever a run is held, allowed to plan or
+    /// followed up, and [`Outbox::start_executions`] at the end of each invocation.
     #[must_use]
     pub fn batching(self) -> Outbox {
         Outbox { pace: Pace::Batched, ..self }
     }
 
-    /// Records that a run has to wait for other estates, may plan, or has started its follow-up runs, and updates its commit's statuses
-    /// and comments accordingly. Returns the notifications that failed.
+    /// Records that a run has to wait for other estates, may plan, or has started its follow-up
+    /// runs, and updates its commit's statuses and comments accordingly. Returns the notifications
+    /// that failed.
     pub async fn note_order(
         &self,
         run: &RunReference,
@@ -294,8 +309,9 @@ impl Outbox {
         Ok(tally_notifier::publish(self, progress, pending, Retry::NewExecution).await.err())
     }
 
-    /// Starts a state machine execution for each timer that this invocation has requested, and for each failed message that the current
-    /// execution cannot retry because its run is still in progress.
+    /// Starts a state machine execution for each timer that this invocation has requested, and for
+    /// each failed message that the current execution cannot retry because its run is still in
+    /// progress.
     pub async fn start_executions(&self, executions: &dyn Executions) -> Option<NotifyError> {
         let unscheduled = |error: StepError| NotifyError {
             to: "the repository or the chat channels".to_owned(),
@@ -317,8 +333,8 @@ impl Outbox {
         combined(results)
     }
 
-    /// All recipients of a run's report. Unlike [`recipients`](super::recipients), this includes the chat channels, and notifies the git
-    /// host through this outbox, with retries.
+    /// All recipients of a run's report. Unlike [`recipients`](super::recipients), this includes
+    /// the chat channels, and notifies the git host through this outbox, with retries.
     pub async fn recipients(
         &self,
         sdk: &SdkConfig,
@@ -340,8 +356,8 @@ impl Outbox {
                 .push(Ok(Box::new(TallyNotifier { outbox: self.clone(), state: state.clone() })));
         }
         let https = self.hosts.https.clone();
-        // A drift check outside a scheduled scan reports its findings to SNS and the webhook itself. The next scan would not report
-        // them, because by then they are no longer new.
+        // A drift check outside a scheduled scan reports its findings to SNS and the webhook
+        // itself. The next scan would not report them, because by then they are no longer new.
         if state.kind().is_check() && state.kind() != RunKind::ScheduledCheck {
             let wrap = |listener| SingleCheckNotifier::boxed(listener, &self.states, state);
             let listeners = listeners(&self.hosts, https, sdk).await;
@@ -361,8 +377,8 @@ impl Outbox {
         Ok(combined(try_join_all(ids.map(|id| self.send_stored(id))).await?))
     }
 
-    /// The response of the invocation, with the messages that still have to be retried. If there are several, all are retried when
-    /// the last one is due.
+    /// The response of the invocation, with the messages that still have to be retried. If there
+    /// are several, all are retried when the last one is due.
     pub fn response(&self, answer: Option<Answer>) -> OutboxResponse {
         let deferred = locked(&self.deferred);
         let mut ids = deferred.keys().cloned();
@@ -380,8 +396,8 @@ impl Outbox {
         Some(format!("{}/rollouts/{}", self.pages.as_ref()?.trim_end_matches('/'), commit.sha))
     }
 
-    /// Chooses who retries a message that cannot be delivered now. The run's own execution can do so only if the run has ended.
-    /// Otherwise a new execution does, if this outbox can start one.
+    /// Chooses who retries a message that cannot be delivered now. The run's own execution can do
+    /// so only if the run has ended. Otherwise a new execution does, if this outbox can start one.
     fn retry_for(&self, status: Status) -> Retry {
         match self.pace {
             _ if status.is_final() => Retry::ThisExecution,
@@ -415,15 +431,17 @@ impl Outbox {
         if matches!(message.body, Body::Chat { .. } | Body::Announcement(_)) {
             return Ok(Err(failure(&message, problem)));
         }
-        // Fail the execution, because a required status check may stay pending without this message.
+        // Fail the execution, because a required status check may stay pending without this
+        // message.
         let host = message.destination;
         let problem = format!("was not updated: {problem}");
         Err(RepositoryError::from(HostError { host, problem, kind: HostErrorKind::Permanent })
             .into())
     }
 
-    /// Sends a message, retrying transient failures with pauses of at most `wait` seconds in total. An error comes with the number of
-    /// seconds that the recipient has asked to wait because of its rate limit.
+    /// Sends a message, retrying transient failures with pauses of at most `wait` seconds in total.
+    /// An error comes with the number of seconds that the recipient has asked to wait because of
+    /// its rate limit.
     async fn try_to_send(
         &self,
         message: &Message,
@@ -460,8 +478,8 @@ impl Outbox {
         sent.unwrap_or(Err(DeliveryError::TimedOut)).map_err(|error| (error, https.pause()))
     }
 
-    /// Hands a message to the state machine for a later retry, if its failure is transient. The pauses grow with the
-    /// message's age.
+    /// Hands a message to the state machine for a later retry, if its failure is transient. The
+    /// pauses grow with the message's age.
     async fn defer(
         &self,
         queue: &Mutex<BTreeMap<String, i64>>,
@@ -499,8 +517,8 @@ fn combined(results: Vec<Result<(), NotifyError>>) -> Option<NotifyError> {
     })
 }
 
-/// Stores a reply to a pull request comment, to be posted later. To post it, the caller must start an execution of the state machine
-/// with the result as its input.
+/// Stores a reply to a pull request comment, to be posted later. To post it, the caller must start
+/// an execution of the state machine with the result as its input.
 pub async fn store_reply(
     states: &RunStates,
     repository: &str,
@@ -524,8 +542,8 @@ pub async fn store_adoption(
     Ok(DeliveryInvocation::of(Message { destination, created, body }.store(states).await?, created))
 }
 
-/// Sets the commit status of a standalone run, such as a plan that a person submitted or a destroy. Such a run is not part of the
-/// comment or the status that all estates of a commit share.
+/// Sets the commit status of a standalone run, such as a plan that a person submitted or a destroy.
+/// Such a run is not part of the comment or the status that all estates of a commit share.
 struct StatusNotifier {
     outbox: Outbox,
     position: Position,

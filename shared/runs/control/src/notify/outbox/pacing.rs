@@ -1,4 +1,5 @@
-//! Decides when to send the updates for a commit, so that it costs a few messages however many estates it has.
+//! Decides when to send the updates for a commit, so that it costs a few messages however many
+//! estates it has.
 //!
 //! Updates wait until no run of the commit can continue without a person. A timer limits that wait.
 
@@ -9,12 +10,15 @@ use run_store::states::{RunStateError, RunStates};
 use run_store::tally::{Phase, Tally};
 use serde::{Deserialize, Serialize};
 
-/// How long, in seconds, a commit's notifications are held back so that the results of slower estates can be included.
+/// How long, in seconds, a commit's notifications are held back so that the results of slower
+/// estates can be included.
 const BATCH_DELAY: i64 = 5 * 60;
-/// How long, in seconds, further edits of a pull request's plan comment are held back after the first `BATCH_DELAY` has passed. It is
-/// longer because a review counts only if it is given after the comment's last edit.
+/// How long, in seconds, further edits of a pull request's plan comment are held back after the
+/// first `BATCH_DELAY` has passed. It is longer because a review counts only if it is given after
+/// the comment's last edit.
 const PREVIEW_BATCH_DELAY: i64 = 30 * 60;
-/// How many of a commit's runs that were waiting for approval are read to find out whether they have been approved since.
+/// How many of a commit's runs that were waiting for approval are read to find out whether they
+/// have been approved since.
 const SAMPLED: usize = 4;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -41,7 +45,8 @@ pub(super) enum Due {
     Now,
     /// Hold the update back, but start a timer so that it is sent even if no other run reports.
     Soon,
-    /// Hold the update back without a timer. It is reconsidered when the next run of the commit reports.
+    /// Hold the update back without a timer. It is reconsidered when the next run of the commit
+    /// reports.
     Later,
 }
 
@@ -66,8 +71,9 @@ impl Pace {
         })
     }
 
-    /// Whether a run that has just sent a shared comment or chat message may at once send another, to include runs that have reported
-    /// meanwhile. With batching, it may not while some run of the commit is still working, because that run will report later.
+    /// Whether a run that has just sent a shared comment or chat message may at once send another,
+    /// to include runs that have reported meanwhile. With batching, it may not while some run of
+    /// the commit is still working, because that run will report later.
     pub(super) async fn may_repeat(
         self,
         states: &RunStates,
@@ -82,7 +88,8 @@ pub(super) fn batch_delay(tally: &Tally) -> i64 {
     if tally.id.is_preview && tally.ended_timers() > 0 { PREVIEW_BATCH_DELAY } else { BATCH_DELAY }
 }
 
-/// Whether any run of the commit is still working, and so will report again without any action by a person.
+/// Whether any run of the commit is still working, and so will report again without any action by a
+/// person.
 async fn is_busy(states: &RunStates, tally: &Tally) -> Result<bool, RunStateError> {
     let is_running = |phase: Phase| match phase {
         Phase::Expected | Phase::Running => true,
@@ -92,8 +99,9 @@ async fn is_busy(states: &RunStates, tally: &Tally) -> Result<bool, RunStateErro
     if tally.estates.values().any(|(_, phase)| is_running(*phase)) {
         return Ok(true);
     }
-    // The commit's progress record (`tally`) does not show approvals, so read the run states of those that it lists as waiting. A few
-    // are enough, because people usually approve all runs of a commit together.
+    // The commit's progress record (`tally`) does not show approvals, so read the run states of
+    // those that it lists as waiting. A few are enough, because people usually approve all runs of
+    // a commit together.
     let waiting = tally.estates.iter().filter(|(_, (_, phase))| *phase == Phase::Waiting);
     for (estate, (run, _)) in waiting.take(SAMPLED) {
         let (Ok(estate), Some(run)) = (EstateName::new(estate), run) else { continue };

@@ -1,4 +1,5 @@
-//! Adds a run's events to the progress records of its commits, and brings those commits' statuses and comments up to date.
+//! Adds a run's events to the progress records of its commits, and brings those commits' statuses
+//! and comments up to date.
 
 use super::combined_status::{self, CombinedStatus};
 use super::lease::{self, Refreshed};
@@ -16,17 +17,20 @@ use run_store::states::{RunStateError, RunStates};
 use run_store::tally::{Event, Note, Tally, TallyId};
 use serde::{Deserialize, Serialize};
 
-/// A request to update the statuses, comments and chat messages of some commits, usually because one of their runs has made progress.
+/// A request to update the statuses, comments and chat messages of some commits, usually because
+/// one of their runs has made progress.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Progress {
-    /// The ID of the run or timer that sends these updates. It is recorded as the lease holder while a shared status or comment is
-    /// written.
+    /// The ID of the run or timer that sends these updates. It is recorded as the lease holder
+    /// while a shared status or comment is written.
     pub(super) holder: RunId,
-    /// The repository of the run's own commit, whose progress record is the last in `tallies`. Comments go to its pull requests.
+    /// The repository of the run's own commit, whose progress record is the last in `tallies`.
+    /// Comments go to its pull requests.
     pub(super) repository: Option<String>,
     pub(super) tallies: Vec<TallyId>,
     pub(super) event: Option<Event>,
-    /// The chat message about `event`, as JSON. If the run belongs to several rollouts, only the first one in `tallies` announces it.
+    /// The chat message about `event`, as JSON. If the run belongs to several rollouts, only the
+    /// first one in `tallies` announces it.
     pub(super) announcement: String,
     pub(super) is_overdue: bool,
     /// Whether each run of a commit makes such a request.
@@ -64,7 +68,8 @@ impl Progress {
         Ok(())
     }
 
-    /// Makes one attempt to send the statuses and comments. Those that were already delivered are not sent again.
+    /// Makes one attempt to send the statuses and comments. Those that were already delivered are
+    /// not sent again.
     pub(super) async fn send(
         &self,
         sender: Sender<'_>,
@@ -73,8 +78,9 @@ impl Progress {
         let deployment = &sender.outbox.hosts.deployment;
         // The repository's token may have been removed after the message was stored.
         let estate = estate.filter(|it| can_write(deployment, &it.commit.repository));
-        // Store the estate's section of the pull request comment before recording the run's event. Otherwise another run could see this
-        // run as ended, and post the comment without its result.
+        // Store the estate's section of the pull request comment before recording the run's event.
+        // Otherwise another run could see this run as ended, and post the comment without its
+        // result.
         let mut result = Ok(());
         if let Some(estate) = estate {
             result = self.add_section(sender, estate).await;
@@ -124,8 +130,9 @@ impl Progress {
         Ok(states.add_event(id, &event.commented(number), "").await?)
     }
 
-    /// Sets the commit status for this one estate. A repository that is configured for one status for all estates skips this, unless the
-    /// list of estates to expect for the commit is missing, or a status for this estate was already posted and must be kept current.
+    /// Sets the commit status for this one estate. A repository that is configured for one status
+    /// for all estates skips this, unless the list of estates to expect for the commit is missing,
+    /// or a status for this estate was already posted and must be kept current.
     async fn send_own_status(
         &self,
         sender: Sender<'_>,
@@ -222,9 +229,9 @@ impl Progress {
 
 type Sent = Result<(), DeliveryError>;
 
-/// Sorts the result of one request to the git host. A transient failure, such as a rate limit, becomes the outer error, so that the
-/// caller skips its remaining requests. A permanent failure stays in the inner result: a token that may not set statuses may still
-/// comment.
+/// Sorts the result of one request to the git host. A transient failure, such as a rate limit,
+/// becomes the outer error, so that the caller skips its remaining requests. A permanent failure
+/// stays in the inner result: a token that may not set statuses may still comment.
 fn continued(result: Sent) -> Result<Sent, DeliveryError> {
     match result {
         Err(error) if error.is_transient() => Err(error),

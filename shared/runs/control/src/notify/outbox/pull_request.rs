@@ -30,7 +30,8 @@ use vcs::markers::{MERGED, PLANS};
 const GITHUB_ROOM: usize = 65_000;
 const GITLAB_ROOM: usize = 500_000;
 
-/// Access to what Plumbline stores about one pull request: each estate's section of the comment, and what was posted.
+/// Access to what Plumbline stores about one pull request: each estate's section of the comment,
+/// and what was posted.
 #[derive(Clone, Copy)]
 pub(crate) struct PullRequest<'a> {
     pub(crate) states: &'a RunStates,
@@ -47,7 +48,8 @@ struct StoredSection {
 impl Document for StoredSection {}
 
 impl StoredSection {
-    /// Newer sections rank higher. Within one second, the order of the pull request's deliveries decides.
+    /// Newer sections rank higher. Within one second, the order of the pull request's deliveries
+    /// decides.
     fn rank(&self, pushes: &Pushes) -> (i64, Option<usize>) {
         (self.position.requested, pushes.position(&self.section.commit.sha))
     }
@@ -56,8 +58,8 @@ impl StoredSection {
 /// What is remembered about the last posted version of a pull request's comment.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct Posted {
-    /// A digest of what the comment was built from: the versions of the estates' sections, and the estates without a result. The comment
-    /// is rebuilt if this changes.
+    /// A digest of what the comment was built from: the versions of the estates' sections, and the
+    /// estates without a result. The comment is rebuilt if this changes.
     inputs: String,
     /// The digest of its text.
     text: String,
@@ -89,8 +91,8 @@ pub(super) struct WaitingPlan {
     pub(super) plan_digest: String,
     #[serde(default)]
     pub(super) is_early: bool,
-    /// Since when the comment has continuously shown the plan, in seconds since the epoch. `None` if the plan is left
-    /// out or shortened.
+    /// Since when the comment has continuously shown the plan, in seconds since the epoch. `None`
+    /// if the plan is left out or shortened.
     pub(super) shown: Option<i64>,
 }
 
@@ -111,8 +113,8 @@ impl PullRequest<'_> {
         keys::shared_comment(&self.subject(), &digest(marker.as_bytes()))
     }
 
-    /// The key of the record that lists the plans shown by a comment with exactly this text. The text is trimmed before it is hashed,
-    /// because git hosts trim comments too.
+    /// The key of the record that lists the plans shown by a comment with exactly this text. The
+    /// text is trimmed before it is hashed, because git hosts trim comments too.
     fn text_key(&self, text: &str) -> Result<Key, StoreError> {
         keys::comment_text(&self.subject(), &digest(text.trim().as_bytes()))
     }
@@ -126,7 +128,8 @@ impl PullRequest<'_> {
         }
     }
 
-    /// Stores an estate's section of the pull request comment, unless a newer run of that estate has already stored one.
+    /// Stores an estate's section of the pull request comment, unless a newer run of that estate
+    /// has already stored one.
     pub(super) async fn add(
         &self,
         position: &Position,
@@ -152,8 +155,9 @@ impl PullRequest<'_> {
         self.states.change_document(&key, replace).await.map(drop)
     }
 
-    /// Given the text of a pull request comment, returns the plan-only runs whose plans it shows in full, by estate. `None` if Plumbline
-    /// never posted exactly this text, for example because someone has edited the comment.
+    /// Given the text of a pull request comment, returns the plan-only runs whose plans it shows in
+    /// full, by estate. `None` if Plumbline never posted exactly this text, for example because
+    /// someone has edited the comment.
     pub(crate) async fn previews_in(
         &self,
         text: &str,
@@ -177,8 +181,9 @@ impl PullRequest<'_> {
         }
     }
 
-    /// Reads the estates' sections of the comment, and returns the newest one and the full list. `is_preview` selects the plans from
-    /// before the merge instead of the runs after it. Of those plans, only the ones for the newest section's commit are returned.
+    /// Reads the estates' sections of the comment, and returns the newest one and the full list.
+    /// `is_preview` selects the plans from before the merge instead of the runs after it. Of those
+    /// plans, only the ones for the newest section's commit are returned.
     async fn sections(
         &self,
         is_preview: bool,
@@ -198,7 +203,8 @@ impl PullRequest<'_> {
     }
 }
 
-/// The pull request comment that all estates share. It shows their plans before the merge, or the runs that apply them after it.
+/// The pull request comment that all estates share. It shows their plans before the merge, or the
+/// runs that apply them after it.
 pub(super) struct Comment<'a> {
     pub(super) sender: Sender<'a>,
     pub(super) pull_request: PullRequest<'a>,
@@ -215,9 +221,9 @@ impl Comment<'_> {
         keeps_reviewed_comments(&self.sender.outbox.hosts.deployment, self.pull_request.repository)
     }
 
-    /// The marker by which the comment is found again. Runs after the merge normally use the same marker as the pull request's plans,
-    /// and so overwrite that comment. If reviews can approve plans, it must stay as proof of what was reviewed, so they post a second
-    /// comment.
+    /// The marker by which the comment is found again. Runs after the merge normally use the same
+    /// marker as the pull request's plans, and so overwrite that comment. If reviews can approve
+    /// plans, it must stay as proof of what was reviewed, so they post a second comment.
     pub(super) fn marker(&self) -> &'static str {
         if !self.tally.id.is_preview && self.keeps_previews() { MERGED } else { PLANS }
     }
@@ -307,8 +313,8 @@ impl Shared for Comment<'_> {
                 Comments::read(self.sender, &*host, self.pull_request, &signature).await?;
             let existing = comments.own(marker).await?.map(|own| own.id);
             shown_before = existing.and(shown_before);
-            // Post no new comment if the pull request affects no estate. Still update an existing one, which shows the plans of an
-            // earlier commit.
+            // Post no new comment if the pull request affects no estate. Still update an existing
+            // one, which shows the plans of an earlier commit.
             if existing.is_some() || sections.iter().any(Section::is_worth_a_comment) {
                 host.put_comment(number, existing, &comment.text).await?;
             }

@@ -1,8 +1,10 @@
-//! Makes sure that a commit status or a comment ends up showing the newest run's content, even if runs write it concurrently.
+//! Makes sure that a commit status or a comment ends up showing the newest run's content, even if
+//! runs write it concurrently.
 //!
-//! Git hosts have no conditional writes. So each status and each comment has a slot: a record with the content that it should
-//! have. A run first puts its content into the slot, unless a newer run has. It then writes to the git host and reads the slot again. If
-//! the slot changed meanwhile, the run may have overwritten newer content on the git host, so it writes that newer content again.
+//! Git hosts have no conditional writes. So each status and each comment has a slot: a record with
+//! the content that it should have. A run first puts its content into the slot, unless a newer run
+//! has. It then writes to the git host and reads the slot again. If the slot changed meanwhile, the
+//! run may have overwritten newer content on the git host, so it writes that newer content again.
 
 use super::{DeliveryError, Sender};
 use crate::notify::host_update::StatusUpdate;
@@ -22,7 +24,8 @@ use vcs::host::RepositoryHost;
 /// How many times a status's or comment's record is read while other runs keep changing it.
 const ATTEMPTS: u32 = 8;
 
-/// Orders the run reports that write the same status or comment, so that an older report never replaces a newer one.
+/// Orders the run reports that write the same status or comment, so that an older report never
+/// replaces a newer one.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Position {
     pub(super) run: RunId,
@@ -35,7 +38,8 @@ pub(super) struct Position {
     /// even within one second.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     follows_preview: bool,
-    /// Whether the run only plans, as for a pull request. `None` in a record that an earlier release has written.
+    /// Whether the run only plans, as for a pull request. `None` in a record that an earlier
+    /// release has written.
     is_preview: Option<bool>,
 }
 
@@ -69,9 +73,10 @@ impl Position {
         }
     }
 
-    /// Whether this report is older than `other`, and so must not replace it. A plan-only run always counts as older than a run that
-    /// applies, even if its webhook came later: its success must not mark an unapplied commit as successful. Of two other runs that were
-    /// requested in the same second, neither is older.
+    /// Whether this report is older than `other`, and so must not replace it. A plan-only run
+    /// always counts as older than a run that applies, even if its webhook came later: its success
+    /// must not mark an unapplied commit as successful. Of two other runs that were requested in
+    /// the same second, neither is older.
     pub(super) fn is_before(&self, other: &Position) -> bool {
         // A start that is delivered late must not leave the status pending for good.
         let is_late_start = self.is_start && !other.is_start && self.requested == other.requested;
@@ -121,7 +126,8 @@ fn key(subject: &str, name: &str) -> Result<Key, StoreError> {
     keys::slot(subject, &digest(name.as_bytes()))
 }
 
-/// Whether any run has already set, or begun to set, the commit status named `context` on this commit.
+/// Whether any run has already set, or begun to set, the commit status named `context` on this
+/// commit.
 pub(super) async fn has_status(
     states: &RunStates,
     commit: &Commit,
@@ -144,7 +150,8 @@ pub(super) async fn publish_status(
     publish(sender.states(), place, position, &named, write).await
 }
 
-/// Calls `write` to make the git host show `content` in the status or comment `name`, unless a newer run has already written it.
+/// Calls `write` to make the git host show `content` in the status or comment `name`, unless a
+/// newer run has already written it.
 pub(super) async fn publish<T, F>(
     states: &RunStates,
     (subject, name): (String, &str),
@@ -191,7 +198,8 @@ impl<T: PartialEq> Slot<T> {
     }
 }
 
-/// Changes the record of a status or comment by compare-and-swap. A record that cannot be decoded counts as missing.
+/// Changes the record of a status or comment by compare-and-swap. A record that cannot be decoded
+/// counts as missing.
 async fn update<T: Serialize + DeserializeOwned>(
     states: &RunStates,
     key: &Key,

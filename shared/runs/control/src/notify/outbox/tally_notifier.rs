@@ -1,5 +1,5 @@
-//! Turns the progress of one run into updates of the commit status, pull request comment and chat message that it shares with the other
-//! runs of its commit.
+//! Turns the progress of one run into updates of the commit status, pull request comment and chat
+//! message that it shares with the other runs of its commit.
 
 use super::expecting::record_expected;
 use super::message::{Body, Message};
@@ -25,8 +25,8 @@ use run_store::tally::{Event, EventKind, TallyId};
 use std::collections::BTreeSet;
 use vcs::repository::CommitState;
 
-/// Notifies the git host and the chat channels about a run that is reported together with the other estates' runs of its commit: a pull
-/// request's plan, or a run of a rollout.
+/// Notifies the git host and the chat channels about a run that is reported together with the other
+/// estates' runs of its commit: a pull request's plan, or a run of a rollout.
 pub(super) struct TallyNotifier {
     pub(super) outbox: Outbox,
     pub(super) state: Run,
@@ -44,8 +44,8 @@ pub(super) fn progress(state: &Run, kind: EventKind) -> Progress {
     }
 }
 
-/// Sends the commit statuses and comments for `progress` to the git host. If it concerns a rollout, this then notifies each chat
-/// channel.
+/// Sends the commit statuses and comments for `progress` to the git host. If it concerns a rollout,
+/// this then notifies each chat channel.
 pub(super) async fn publish(
     outbox: &Outbox,
     progress: Progress,

@@ -25,7 +25,8 @@ fn settings(count: usize, repository: &str, table: &str) -> String {
     )
 }
 
-/// A deployment that knows what each estate uses. Only two are really planned: the others share a directory with the second.
+/// A deployment that knows what each estate uses. Only two are really planned: the others share a
+/// directory with the second.
 async fn service(count: usize, is_combined: bool) -> Service {
     let table = format!("token = 't'\ncombined_status = {is_combined}");
     let others = (1..count).map(|it| format!("[estates.other{it}]\ndirectory = 'other'\n"));

@@ -1,4 +1,5 @@
-//! Which estates a push or a pull request starts: what their plans have used, and what finding that out costs.
+//! Which estates a push or a pull request starts: what their plans have used, and what finding that
+//! out costs.
 
 mod checks;
 mod enabling;

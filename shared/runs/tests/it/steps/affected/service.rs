@@ -36,7 +36,8 @@ pub(super) struct Service {
     started: Mutex<Vec<(String, Value)>>,
     /// How many of them have been run.
     finished: usize,
-    /// The waiting runs that were superseded and have yet to end. A run's reference is its task token.
+    /// The waiting runs that were superseded and have yet to end. A run's reference is its task
+    /// token.
     superseded: Mutex<Vec<RunReference>>,
 }
 
@@ -197,7 +198,8 @@ impl Service {
             .await
     }
 
-    /// Takes a run to its end, or until it waits for an approval. Returns whether its commit was found to affect it.
+    /// Takes a run to its end, or until it waits for an approval. Returns whether its commit was
+    /// found to affect it.
     pub(super) async fn run(&self, run: RunReference) -> Result<bool, StepError> {
         let mut answer = self.fetch(&run).await?;
         let is_affected = !matches!(answer, Answer::NothingToDo { .. });

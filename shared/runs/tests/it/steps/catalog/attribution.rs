@@ -1,4 +1,5 @@
-//! A resource's history must not blame a change on the person whose run has only carried or recorded it.
+//! A resource's history must not blame a change on the person whose run has only carried or
+//! recorded it.
 
 use super::{Estates, url_of, with_input};
 use engine_model::plan::changes::Action;
@@ -8,7 +9,8 @@ use serde_json::{Value, json};
 const A: &str = "terraform_data.a";
 
 impl Estates {
-    /// Publishes a run again as if its changes had been drift that its refresh found, and not changes that it applied.
+    /// Publishes a run again as if its changes had been drift that its refresh found, and not
+    /// changes that it applied.
     async fn found_by_refresh(&self, run: &RunReference) {
         self.publish_edited(run, |plan, _| {
             plan.drift = plan.changes.resources.clone();

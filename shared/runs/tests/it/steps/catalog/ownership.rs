@@ -1,5 +1,5 @@
-//! Plans that import or destroy the objects of other estates. `terraform_data` has no ARN, so the tests add one to its schema, its
-//! records and its planned changes.
+//! Plans that import or destroy the objects of other estates. `terraform_data` has no ARN, so the
+//! tests add one to its schema, its records and its planned changes.
 
 use super::{Estates, ONLY_SERVICE};
 
@@ -145,7 +145,8 @@ async fn a_destroy_warns_of_an_import_that_another_commit_has_planned() {
     assert!(!text.contains("another estate"), "{text}");
 }
 
-/// The `value` of an `aws_ssm_parameter` is always sensitive, and is often the name or the ARN of another object.
+/// The `value` of an `aws_ssm_parameter` is always sensitive, and is often the name or the ARN of
+/// another object.
 #[tokio::test]
 async fn an_object_has_an_owner_even_if_a_sensitive_value_repeats_its_names() {
     for secret in ["111122223333", "data.q"] {

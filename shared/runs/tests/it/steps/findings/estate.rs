@@ -1,4 +1,5 @@
-//! The fixture for tests of drift findings: one applied estate, with its drift checks and API requests.
+//! The fixture for tests of drift findings: one applied estate, with its drift checks and API
+//! requests.
 
 use crate::steps::{DEPLOYMENT, PLUMB, Scene, scene, success};
 use async_trait::async_trait;
@@ -134,7 +135,8 @@ impl Estate {
         self.scene.report(run, Outcome::Applied, None).await
     }
 
-    /// Reports a check of the whole estate twice, as after a crash. Returns the run that follows from it.
+    /// Reports a check of the whole estate twice, as after a crash. Returns the run that follows
+    /// from it.
     pub(super) async fn finds(&self, findings: &[Finding]) -> Option<RunReference> {
         let run = self.begin(Mode::Drift).await;
         let at = self.scene.environment.clock.seconds();
@@ -149,7 +151,8 @@ impl Estate {
         self.follow_up(&run).await
     }
 
-    /// Runs the step that starts a run's successors twice, and returns the run that it started. It must start at most one.
+    /// Runs the step that starts a run's successors twice, and returns the run that it started. It
+    /// must start at most one.
     pub(super) async fn follow_up(&self, run: &RunReference) -> Option<RunReference> {
         let coordinator = Coordinator::open(&self.scene.environment, &self.machine).await.unwrap();
         for _ in 0..2 {

@@ -12,7 +12,8 @@ use serde_json::json;
 use views::findings::{ConfigurationEdit, Finding, FindingKind, classify};
 
 const ENABLED: &str = "auto_revert = true\n";
-/// The configuration of the objects that really exist. On the branch, and in the plans' record of `a`, the input is `recorded` instead.
+/// The configuration of the objects that really exist. On the branch, and in the plans' record of
+/// `a`, the input is `recorded` instead.
 const REAL: &str = r#"
 resource "terraform_data" "base" { input = "base" }
 resource "terraform_data" "a" {

@@ -158,7 +158,8 @@ async fn parts_are_made_only_of_a_locked_archive_and_never_for_a_preview() {
     assert_eq!(it.cold_program(&preview).await, "other");
     assert_eq!(it.parts().await, []);
 
-    // An estate without a lock file accepts the other archive. Its parts still do not pass for the first.
+    // An estate without a lock file accepts the other archive. Its parts still do not pass for the
+    // first.
     it.allow("other/*", "");
     it.fetched("r3", Mode::Deploy, None).await;
     assert_eq!(it.parts().await.len(), 1);

@@ -1,4 +1,5 @@
-//! An estate reaches the head of its branch, whatever has happened to earlier runs, and runs replace each other.
+//! An estate reaches the head of its branch, whatever has happened to earlier runs, and runs
+//! replace each other.
 
 use super::files::{Layout, Place};
 use super::git::{Commit, GUARDED, OPEN, REVIEWED};

@@ -1,5 +1,5 @@
-//! Invokes the functions in the order of `run.asl.json`. A function that dies or has a transient failure is invoked again, unless the
-//! host is down for longer than the state machine retries.
+//! Invokes the functions in the order of `run.asl.json`. A function that dies or has a transient
+//! failure is invoked again, unless the host is down for longer than the state machine retries.
 
 use super::Team;
 use super::git::{position, sha};

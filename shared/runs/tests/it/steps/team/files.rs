@@ -213,7 +213,8 @@ fn literal(input: u64) -> String {
     if input == BROKEN { "=".to_owned() } else { input.to_string() }
 }
 
-/// The expression for an estate's second input, and the path and content of the file that it refers to.
+/// The expression for an estate's second input, and the path and content of the file that it refers
+/// to.
 fn second_input(place: Place, directory: &str, b: String) -> (String, Option<(String, String)>) {
     let read = |path: String| (format!("tonumber(file(\"${{path.module}}/../{path}\"))"), path);
     let ((expression, path), content) = match place {

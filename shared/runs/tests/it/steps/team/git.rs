@@ -1,4 +1,5 @@
-//! A repository in memory. A commit gives each estate two numbers, which its output shows once they are applied.
+//! A repository in memory. A commit gives each estate two numbers, which its output shows once they
+//! are applied.
 
 use super::files::Layout;
 

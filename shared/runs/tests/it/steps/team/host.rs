@@ -1,4 +1,5 @@
-//! A repository host in memory, with pull requests, reviews, comments and statuses. [`github`] and [`gitlab`] are its APIs.
+//! A repository host in memory, with pull requests, reviews, comments and statuses. [`github`] and
+//! [`gitlab`] are its APIs.
 
 mod github;
 mod gitlab;

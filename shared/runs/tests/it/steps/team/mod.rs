@@ -1,5 +1,6 @@
-//! A team and its deployment, with the real API, steps and host client. [`simulation`] lets the team act at random, and
-//! [`scenarios`] follow scripts. In both, the [`oracle`] checks every approval, apply and status.
+//! A team and its deployment, with the real API, steps and host client. [`simulation`] lets the
+//! team act at random, and [`scenarios`] follow scripts. In both, the [`oracle`] checks every
+//! approval, apply and status.
 
 mod conformance;
 mod convergence;
@@ -67,11 +68,13 @@ enum Faults {
     None,
     /// Webhooks are lost, the host fails and functions die, at random.
     Random,
-    /// Every function dies after its first write, its retry after the second, and so on until it finishes.
+    /// Every function dies after its first write, its retry after the second, and so on until it
+    /// finishes.
     EveryWrite,
 }
 
-/// The stages of a rollout. `own_approval` says whether each stage after the first needs its own approval.
+/// The stages of a rollout. `own_approval` says whether each stage after the first needs its own
+/// approval.
 #[derive(Clone, Copy, Debug, Default)]
 struct Stages {
     estates: &'static [&'static [usize]],
@@ -192,7 +195,8 @@ struct Team {
     names: Names,
     /// The runs that have failed, or were rejected or cancelled.
     unsuccessful: Vec<RunReference>,
-    /// The runs that people have started as retries, each with the requester of the run that it repeats.
+    /// The runs that people have started as retries, each with the requester of the run that it
+    /// repeats.
     retries: BTreeMap<String, Option<Person>>,
     /// How often each function has died, by its name and subject.
     crashes: RefCell<BTreeMap<(&'static str, String), usize>>,
@@ -443,7 +447,8 @@ impl Team {
             // A rejection that was interrupted has to be repeated.
             let is_decided = self.approve(&run, BYSTANDER) || self.approve(&run, MERGER)
                 || self.approve(&run, APPROVER)
-                // The second attempt follows a refusal that has reported a rollback in an earlier stage.
+                // The second attempt follows a refusal that has reported a rollback in an earlier
+                // stage.
                 || (0..2).any(|_| self.approve_overriding(&run, APPROVER))
                 || (self.oracle.may_be_rejected(&run.run.to_string())
                     && self.reject(&run, APPROVER));

@@ -1,4 +1,5 @@
-//! The test's own record of who wrote, reviewed and approved what, and the rules of the documentation in those terms.
+//! The test's own record of who wrote, reviewed and approved what, and the rules of the
+//! documentation in those terms.
 //!
 //! It reads no ledger, authorship or approval of the deployment. From a run it takes only the
 //! subject: see [`Run`]. Further rules are in [`contents`], [`holds`], [`stages`] and
@@ -54,7 +55,8 @@ struct Move {
 struct Push {
     pusher: Person,
     commits: Vec<usize>,
-    /// The executions that may have yet to fetch this push. The pusher counts as an author once none is left.
+    /// The executions that may have yet to fetch this push. The pusher counts as an author once
+    /// none is left.
     unfetched: BTreeSet<String>,
 }
 
@@ -95,7 +97,8 @@ struct RunHistory {
 
 #[derive(Default)]
 struct EstateHistory {
-    /// The last commit that was applied in full. The first commit is never applied, and stands for none.
+    /// The last commit that was applied in full. The first commit is never applied, and stands for
+    /// none.
     applied: usize,
     /// The commits that were applied, or whose plan had no changes.
     settled: BTreeSet<usize>,
@@ -220,7 +223,8 @@ impl Oracle {
         }
     }
 
-    /// The deployment now has the estate for the first time or under a new name, with no records and no runs.
+    /// The deployment now has the estate for the first time or under a new name, with no records
+    /// and no runs.
     pub(super) fn renamed(&mut self, estate: usize) {
         let history = &mut self.estates[estate];
         let head = self.host.lock().git.head;
@@ -285,7 +289,8 @@ impl Oracle {
         own.map(|commit| format!("{who} is an author of commit {commit}"))
     }
 
-    /// Whether an estate of an earlier stage has never had the run's commit, a later one, or the same inputs.
+    /// Whether an estate of an earlier stage has never had the run's commit, a later one, or the
+    /// same inputs.
     fn is_ahead(&self, run: &Run) -> bool {
         let git = &self.host.lock().git;
         let has_had = |estate: usize| {
@@ -313,8 +318,9 @@ impl Oracle {
         self.history(&run.id).is_overridden = true;
     }
 
-    /// Notes an early approval, and asserts that a forbidden one was not accepted. `is_accepted` is false if the `api`
-    /// function crashed. Whether the approver is an author is checked again when the run is applied.
+    /// Notes an early approval, and asserts that a forbidden one was not accepted. `is_accepted` is
+    /// false if the `api` function crashed. Whether the approver is an author is checked again when
+    /// the run is applied.
     pub(super) fn approved_early(&mut self, run: &Run, who: Person, is_accepted: bool) {
         let is_premature = self.has_own_approval(run) && self.is_ahead(run);
         let objection =
@@ -364,8 +370,8 @@ impl Oracle {
         self.history(&run.id).presented.get_or_insert(now);
     }
 
-    /// The last commit in a run's plan that changes its estate, or the merge commit of that commit's pull request if it has one. If no
-    /// commit changes the estate, the run's own commit.
+    /// The last commit in a run's plan that changes its estate, or the merge commit of that
+    /// commit's pull request if it has one. If no commit changes the estate, the run's own commit.
     fn last_merge(&self, hosted: &Hosted, run: &Run) -> usize {
         let git = &hosted.git;
         let is_edit = |it: &usize| git.changes(*it, run.estate);
@@ -375,7 +381,8 @@ impl Oracle {
         request.map_or(edit, |request| request.merge.unwrap().commit)
     }
 
-    /// Whether the estate was last changed by a reviewed merge, and each changed resource is as someone other than its authors has reviewed it.
+    /// Whether the estate was last changed by a reviewed merge, and each changed resource is as
+    /// someone other than its authors has reviewed it.
     fn is_reviewed(&self, run: &Run) -> bool {
         let hosted = self.host.lock();
         let git = &hosted.git;
@@ -448,8 +455,8 @@ impl Oracle {
         self.check_involved(run, who);
     }
 
-    /// A comment approves only the plans of its own pull request's merge that were shown before it. Each run comes with
-    /// whether it has no final plan yet.
+    /// A comment approves only the plans of its own pull request's merge that were shown before it.
+    /// Each run comes with whether it has no final plan yet.
     pub(super) fn commented(
         &mut self,
         command: &Command,
@@ -546,8 +553,8 @@ impl Oracle {
             && inputs(run.commit) != inputs(applied)
     }
 
-    /// Asserts that an applied run had the approval that it needs, and that a run of an older commit was labelled as a
-    /// rollback.
+    /// Asserts that an applied run had the approval that it needs, and that a run of an older
+    /// commit was labelled as a rollback.
     pub(super) fn applied(&mut self, run: &Run, is_labelled: bool) {
         let is_rollback = run.is_full && self.is_rollback(run);
         let RunHistory {

@@ -1,5 +1,5 @@
-//! The actions of simulated people. An action at the repository host returns a webhook event, which reaches the
-//! deployment only if the simulation delivers it.
+//! The actions of simulated people. An action at the repository host returns a webhook event, which
+//! reaches the deployment only if the simulation delivers it.
 
 use super::Team;
 use super::git::{Commit, Person, Tree};
@@ -93,7 +93,8 @@ impl Team {
         request.reviews.push(Review { by, verdict, commit, submitted });
     }
 
-    /// Lands pull requests in one push, as a merge queue does. The host links them to their commits after `delay` seconds.
+    /// Lands pull requests in one push, as a merge queue does. The host links them to their commits
+    /// after `delay` seconds.
     pub(super) fn merge(
         &mut self,
         numbers: &[usize],

@@ -1,8 +1,9 @@
 //! Runs a function like a process that can be killed after any write to a store.
 //!
-//! Functions open their own stores, so a test cannot wrap those. But a directory store does all its I/O on the runtime's blocking
-//! threads. Each function gets a runtime with one such thread, which takes turns with the function. Between two turns nothing
-//! runs, so a seed always has the same crashes.
+//! Functions open their own stores, so a test cannot wrap those. But a directory store does all its
+//! I/O on the runtime's blocking threads. Each function gets a runtime with one such thread, which
+//! takes turns with the function. Between two turns nothing runs, so a seed always has the same
+//! crashes.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -18,7 +19,8 @@ const MAX_TURNS: usize = 100_000;
 pub(super) struct Crash {
     /// The number of writes that it makes first. Concurrent writes count as one.
     pub(super) writes: usize,
-    /// The turns that it takes after those, in which it can delete a record, or call the host or the state machine.
+    /// The turns that it takes after those, in which it can delete a record, or call the host or
+    /// the state machine.
     pub(super) turns: usize,
 }
 
@@ -43,7 +45,8 @@ pub(super) fn run_until<T>(
     })
 }
 
-/// Whether a file was created in one of these folders since the last call. A store creates a temporary file for every write.
+/// Whether a file was created in one of these folders since the last call. A store creates a
+/// temporary file for every write.
 fn take_modified(folders: &[PathBuf]) -> bool {
     let mut is_modified = false;
     for folder in folders {
@@ -75,7 +78,8 @@ fn run_while<T>(function: impl Future<Output = T>, mut lives: impl FnMut() -> bo
     })
 }
 
-/// Ends a pause of the blocking thread and waits for its queued work. The thread then pauses until the result is dropped.
+/// Ends a pause of the blocking thread and waits for its queued work. The thread then pauses until
+/// the result is dropped.
 fn finish_io(pause: Option<Sender<()>>) -> Sender<()> {
     let (finished, has_finished) = channel();
     let (next_pause, resumed) = channel();

@@ -421,7 +421,8 @@ fn a_stage_waits_for_an_earlier_commit_but_not_for_a_later_one() {
         team.deliver(push);
         team.step();
         team.slow = Some(team.machine.at(&Stage::Check).pop().unwrap().run.to_string());
-        // A delivery would also replace the run of `open`, whose files are unknown until it has planned.
+        // A delivery would also replace the run of `open`, whose files are unknown until it has
+        // planned.
         team.push("ada", "ada", team.changing(&[GUARDED], 5));
         team.submit(PLANNER, GUARDED, json!({"ref": "main"}));
         team.work();

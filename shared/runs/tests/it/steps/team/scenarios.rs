@@ -1,4 +1,5 @@
-//! Sequences that the simulation reaches rarely or never, and outcomes that it permits but does not demand.
+//! Sequences that the simulation reaches rarely or never, and outcomes that it permits but does not
+//! demand.
 
 use super::git::{Commit, GUARDED, OPEN, Person, REVIEWED, Tree, sha};
 use super::host::Verdict;

@@ -1,6 +1,6 @@
-//! A seeded simulation. A seed selects the host, the settings and the layout of the files. People then take random [`actions`], while
-//! deliveries are lost, late and repeated, the host fails or lags, and any function can die after any write.
-//! `TEAM_SEEDS=FIRST..END` runs other seeds.
+//! A seeded simulation. A seed selects the host, the settings and the layout of the files. People
+//! then take random [`actions`], while deliveries are lost, late and repeated, the host fails or
+//! lags, and any function can die after any write. `TEAM_SEEDS=FIRST..END` runs other seeds.
 
 mod actions;
 mod decisions;

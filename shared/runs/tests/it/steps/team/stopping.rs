@@ -53,7 +53,8 @@ impl Team {
     }
 }
 
-/// Two resources change. The apply dies after each number of writes, and is stopped before it is invoked again.
+/// Two resources change. The apply dies after each number of writes, and is stopped before it is
+/// invoked again.
 #[test]
 fn a_stopped_apply_loses_nothing_and_continues_only_if_a_person_asks() {
     stacker::grow(STACK, || {

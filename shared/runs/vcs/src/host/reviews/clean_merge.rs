@@ -1,6 +1,8 @@
-//! Proves that a merge commit at GitHub only combines its parents, so that the person who made it has changed nothing.
+//! Proves that a merge commit at GitHub only combines its parents, so that the person who made it
+//! has changed nothing.
 //!
-//! Its committer and signature cannot show that: GitHub also signs the conflict resolutions that people type into its editor.
+//! Its committer and signature cannot show that: GitHub also signs the conflict resolutions that
+//! people type into its editor.
 
 use crate::host::api::Api;
 use crate::host::github_compare;
@@ -37,7 +39,8 @@ struct Edit<'a> {
     lacks_last_newline: bool,
 }
 
-/// Whether `merge` has exactly the changes of both parents, and those do not conflict. False if that cannot be shown.
+/// Whether `merge` has exactly the changes of both parents, and those do not conflict. False if
+/// that cannot be shown.
 pub(super) async fn is_clean(
     api: &Api,
     repository: &str,
@@ -74,8 +77,8 @@ async fn changes(api: &Api, path: &str) -> Result<Option<Changes>, HostError> {
     Ok(files.map(|files| files.into_iter().flat_map(paths).collect()))
 }
 
-/// Whether the merge adds exactly the first parent's edits of a file to the second parent's version. `None` if they conflict, or
-/// a patch is missing.
+/// Whether the merge adds exactly the first parent's edits of a file to the second parent's
+/// version. `None` if they conflict, or a patch is missing.
 fn is_combined(path: &str, changes: [&Changes; 3]) -> Option<bool> {
     let [by_first, by_second, from_second] = changes.map(|it| edits(it.get(path)?.as_deref()?));
     let mut by_first = by_first?;
@@ -122,7 +125,8 @@ fn edits(patch: &str) -> Option<Vec<Edit<'_>>> {
     Some(edits).filter(|edits| !edits.is_empty())
 }
 
-/// The line of the old file at which a hunk starts. The header of a hunk without old lines names the line before it.
+/// The line of the old file at which a hunk starts. The header of a hunk without old lines names
+/// the line before it.
 fn first_line(header: &str) -> Option<usize> {
     let old = header.strip_prefix("@ -")?.split(' ').next()?;
     let (start, count) = old.split_once(',').unwrap_or((old, "1"));

@@ -11,9 +11,11 @@ use std::collections::BTreeSet;
 
 /// The account that commits, and signs, what people do on GitHub's pages.
 const GITHUB: &str = "web-flow";
-/// The committer's name on an Enterprise server, which may have no such account and signs only if it is set up to.
+/// The committer's name on an Enterprise server, which may have no such account and signs only if
+/// it is set up to.
 const ENTERPRISE_SERVER: &str = "GitHub Enterprise";
-/// The most merge commits of one pull request that are examined, with four requests each. Any others count as changes.
+/// The most merge commits of one pull request that are examined, with four requests each. Any
+/// others count as changes.
 const MAX_MERGES: usize = 20;
 
 #[derive(Deserialize)]
@@ -92,7 +94,8 @@ impl ListedCommit {
     }
 }
 
-/// All commits of the pull request at `path`. Its own list ends after 250, and a comparison does not.
+/// All commits of the pull request at `path`. Its own list ends after 250, and a comparison does
+/// not.
 async fn commits(
     api: &Api,
     repository: &str,
@@ -127,8 +130,8 @@ async fn commits(
     Ok(listed)
 }
 
-/// The commit that merged a pull request into its branch, if a person has made and pushed it. GitHub's own never resolves a
-/// conflict.
+/// The commit that merged a pull request into its branch, if a person has made and pushed it.
+/// GitHub's own never resolves a conflict.
 async fn merge_by_hand(
     api: &Api,
     repository: &str,

@@ -102,7 +102,8 @@ pub(crate) async fn discussion(
     Ok(Discussion { comments, reviews })
 }
 
-/// A note with the time of its last edit, so that an emoji does not void a review that was given before it.
+/// A note with the time of its last edit, so that an emoji does not void a review that was given
+/// before it.
 async fn without_reactions(
     api: &Api,
     Note { id, mut comment, .. }: Note,
@@ -110,7 +111,8 @@ async fn without_reactions(
 ) -> Result<PostedComment, HostError> {
     if reviews.iter().any(|review| review.submitted <= comment.updated) {
         let written = note_edits::written(api, id, &comment.body).await?;
-        // GraphQL reports whole seconds and REST milliseconds, so the edit may be up to a second later.
+        // GraphQL reports whole seconds and REST milliseconds, so the edit may be up to a second
+        // later.
         let written = written.and_then(|time| time.checked_add(ALMOST_A_SECOND).ok());
         comment.updated = written.map_or(comment.updated, |time| time.min(comment.updated));
     }
@@ -122,8 +124,8 @@ fn is_push(note: &str) -> bool {
     words.next() == Some("added") && matches!(words.nth(1), Some("commit" | "commits"))
 }
 
-/// Each reviewer's latest verdict. `approvals` says which approvals still hold. The times come from system notes, the
-/// only source that has them in every version of GitLab.
+/// Each reviewer's latest verdict. `approvals` says which approvals still hold. The times come from
+/// system notes, the only source that has them in every version of GitLab.
 fn latest_verdicts(notes: &[Note], approvals: &Approvals, url: &str) -> Vec<Review> {
     let approvers: BTreeSet<&str> =
         approvals.approved_by.iter().map(|approver| approver.user.username.as_str()).collect();

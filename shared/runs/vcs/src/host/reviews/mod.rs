@@ -26,12 +26,14 @@ pub struct MergedPullRequest {
     pub head: String,
     /// When it was merged.
     pub merged: Timestamp,
-    /// The logins and addresses of the person who opened it, and of the authors, co-authors and committers of its commits.
-    /// At GitHub, a merge from the base branch counts only if it changes something.
+    /// The logins and addresses of the person who opened it, and of the authors, co-authors and
+    /// committers of its commits. At GitHub, a merge from the base branch counts only if it changes
+    /// something.
     pub authors: BTreeSet<String>,
     /// The hashes of the commits of its source branch.
     pub commits: BTreeSet<String>,
-    /// The comment that starts with the requested marker. For an estate's marker, the comment of all estates if there is one.
+    /// The comment that starts with the requested marker. For an estate's marker, the comment of
+    /// all estates if there is one.
     pub comment: Option<PostedComment>,
     /// Each reviewer's latest verdict.
     pub reviews: Vec<Review>,

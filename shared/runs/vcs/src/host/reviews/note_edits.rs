@@ -1,6 +1,7 @@
 //! When the text of a GitLab note was last changed.
 //!
-//! The REST API has only `updated_at`, which an emoji reaction changes too. GraphQL reports edits separately.
+//! The REST API has only `updated_at`, which an emoji reaction changes too. GraphQL reports edits
+//! separately.
 
 use crate::host::api::Api;
 use jiff::Timestamp;
@@ -8,7 +9,8 @@ use run_model::host_error::HostError;
 use serde_json::Value;
 use values::quote::percent_encoded;
 
-/// When a note got the text `body`. `None` if the server does not report that, or the note has another text by now.
+/// When a note got the text `body`. `None` if the server does not report that, or the note has
+/// another text by now.
 pub(super) async fn written(
     rest: &Api,
     note: u64,

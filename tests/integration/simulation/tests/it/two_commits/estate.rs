@@ -58,7 +58,8 @@ impl Clock for StoppedClock {
         Duration::ZERO
     }
 
-    /// The short pauses of a transaction that waits for another one end at once. Heartbeats never come.
+    /// The short pauses of a transaction that waits for another one end at once. Heartbeats never
+    /// come.
     fn sleep(&self, duration: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         assert!(self.pauses.fetch_add(1, Ordering::Relaxed) < 10_000, "an apply waits for ever");
         if duration < Duration::from_secs(1) {
@@ -69,7 +70,8 @@ impl Clock for StoppedClock {
     }
 }
 
-/// Delays each request for a random number of turns, so that those of concurrent applies interleave.
+/// Delays each request for a random number of turns, so that those of concurrent applies
+/// interleave.
 struct Interleaving {
     records: MemoryStore,
     random: Arc<Seeded>,

@@ -1,5 +1,6 @@
 //! Two commits, consecutive or on separate branches, are planned against one state, and applied in
-//! either order or at once. The [oracle] then looks at the cloud. Independent plans must both apply.
+//! either order or at once. The [oracle] then looks at the cloud. Independent plans must both
+//! apply.
 //!
 //! `TWO_COMMITS_SEEDS=FIRST..END` selects the seeds. With a single seed, the commits are printed.
 

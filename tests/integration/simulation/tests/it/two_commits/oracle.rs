@@ -103,7 +103,8 @@ impl Outcome<'_> {
     pub(super) fn check(&self) -> Checked {
         self.check_references()?;
         self.check_changes()?;
-        // A rename without `moved` may give an unnamed object a twin, which a tag cannot tell apart.
+        // A rename without `moved` may give an unnamed object a twin, which a tag cannot tell
+        // apart.
         let tags = self.after.tags();
         if BTreeSet::from_iter(&tags).len() == tags.len() {
             let is_serial = self.last.iter().any(|plan| self.wrote_current_values(plan, &tags));

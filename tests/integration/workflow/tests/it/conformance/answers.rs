@@ -61,8 +61,8 @@ fn without_nulls(values: &Value) -> Value {
     }
 }
 
-/// Normalizes a summary, so that it is the same for every program and run. The members of a cycle, for example, have no
-/// order.
+/// Normalizes a summary, so that it is the same for every program and run. The members of a cycle,
+/// for example, have no order.
 pub(super) fn usual(summary: &str) -> String {
     let summary = ["Plumbline", "plumb"]
         .iter()
@@ -80,7 +80,8 @@ pub(super) fn usual(summary: &str) -> String {
     }
 }
 
-/// The distinct summaries of the errors and warnings in a message stream, and the changes that it reports.
+/// The distinct summaries of the errors and warnings in a message stream, and the changes that it
+/// reports.
 pub(super) fn said(stream: &str) -> (BTreeSet<String>, Vec<String>) {
     let mut summaries = BTreeSet::new();
     let mut done = Vec::new();

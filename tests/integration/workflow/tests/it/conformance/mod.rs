@@ -1,5 +1,5 @@
-//! Runs the configurations in `tests/data/conformance`, and checks that `plumb` reports the same as Terraform did at
-//! every step.
+//! Runs the configurations in `tests/data/conformance`, and checks that `plumb` reports the same as
+//! Terraform did at every step.
 
 mod answers;
 mod scene;

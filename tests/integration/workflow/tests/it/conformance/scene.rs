@@ -22,7 +22,8 @@ struct Ran {
     stderr: String,
 }
 
-/// Splits a command into words. Single quotes group words, and double quotes are ordinary characters.
+/// Splits a command into words. Single quotes group words, and double quotes are ordinary
+/// characters.
 fn words(command: &str) -> Vec<String> {
     let mut words = vec![String::new()];
     let mut quoted = false;

@@ -1,4 +1,5 @@
-//! Parses the transcripts of test cases. `tests/data/conformance/configurations.py` describes their format.
+//! Parses the transcripts of test cases. `tests/data/conformance/configurations.py` describes their
+//! format.
 
 #[derive(Default)]
 pub(super) struct Case {

@@ -5,7 +5,8 @@ use crate::estate::Estate;
 use serde_json::json;
 use std::collections::BTreeSet;
 
-/// A resource block whose objects have its name. `depends_on` keeps the arguments the same whatever happens to a dependency.
+/// A resource block whose objects have its name. `depends_on` keeps the arguments the same whatever
+/// happens to a dependency.
 fn thing(name: &str, dependency: Option<&str>, more: &str) -> String {
     let on = dependency.map(|name| format!("test_thing.{name}")).unwrap_or_default();
     format!(

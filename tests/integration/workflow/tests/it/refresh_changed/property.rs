@@ -1,4 +1,5 @@
-//! After any sequence of edits and applies without drift, `-refresh=changed` gives the same plan as a full refresh.
+//! After any sequence of edits and applies without drift, `-refresh=changed` gives the same plan as
+//! a full refresh.
 
 use crate::estate::Estate;
 use crate::soak::{self, Random};
@@ -126,7 +127,8 @@ fn check(seed: u64) -> usize {
         (0..random.below(3)).for_each(|_| model.edit(random, &estate));
         let main = model.write(&estate);
         let changed = estate.succeed(&["plan", "-refresh=changed", "-out=changed.bin"]);
-        // Make the full plan on a copy of the estate, so that it does not update the index of unchanged instances.
+        // Make the full plan on a copy of the estate, so that it does not update the index of
+        // unchanged instances.
         let copy = estate.copy();
         let providers = estate.path().join(".terraform");
         let full = copy

@@ -1,4 +1,5 @@
-//! For a provider with a list of credentials, the list decides what may differ from the plan, and marks do not.
+//! For a provider with a list of credentials, the list decides what may differ from the plan, and
+//! marks do not.
 
 use super::add_unmanaged;
 use crate::estate::{Estate, Ran};

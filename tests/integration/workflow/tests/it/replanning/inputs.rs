@@ -1,4 +1,5 @@
-//! Inputs that the planned values do not show are compared too: files, and values behind unknown arguments.
+//! Inputs that the planned values do not show are compared too: files, and values behind unknown
+//! arguments.
 
 use super::{add_unmanaged, assert_holds, assert_refused, save_plan, validate};
 use crate::estate::{Estate, eventually};

@@ -47,7 +47,8 @@ fn change_digest(estate: &Estate, file: &str) -> String {
     shown["plumbline_sets"]["change_digest"].as_str().unwrap().to_owned()
 }
 
-/// The findings of the stages `resources` and `upstream` with one outcome, as `address.path: message`.
+/// The findings of the stages `resources` and `upstream` with one outcome, as
+/// `address.path: message`.
 fn findings(ran: &Ran, outcome: &str) -> Vec<String> {
     let document = ran.json();
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
@@ -61,7 +62,8 @@ fn findings(ran: &Ran, outcome: &str) -> Vec<String> {
         .collect()
 }
 
-/// Asserts that validation accepts the saved plan, and returns its messages about differences that do not matter.
+/// Asserts that validation accepts the saved plan, and returns its messages about differences that
+/// do not matter.
 #[track_caller]
 fn assert_holds(estate: &Estate, arguments: &[&str]) -> Vec<String> {
     let ran = validate(estate, arguments);
@@ -69,7 +71,8 @@ fn assert_holds(estate: &Estate, arguments: &[&str]) -> Vec<String> {
     findings(&ran, "pass")
 }
 
-/// Asserts that there is one refusal, that it is about `place`, and that `apply` refuses too and changes nothing.
+/// Asserts that there is one refusal, that it is about `place`, and that `apply` refuses too and
+/// changes nothing.
 #[track_caller]
 fn assert_refused(estate: &Estate, place: &str, says: &str) {
     let ran = validate(estate, &[]);

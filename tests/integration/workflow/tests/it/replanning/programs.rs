@@ -1,4 +1,5 @@
-//! A data source's program runs once. Its files must have the planned content, and are built again only if they are missing.
+//! A data source's program runs once. Its files must have the planned content, and are built again
+//! only if they are missing.
 
 use super::add_unmanaged;
 use crate::estate::{Estate, Ran, eventually};

@@ -1,10 +1,12 @@
-//! For random configurations and random drift, a saved plan is accepted if and only if a new plan has the same change digest
-//! and the same inputs behind unknown values.
+//! For random configurations and random drift, a saved plan is accepted if and only if a new plan
+//! has the same change digest and the same inputs behind unknown values.
 //!
-//! Validation reads only the write set and the read set, so it cannot know of changes that a new plan would add for other
-//! resources. The resources that these plans leave alone therefore ignore their own drift.
+//! Validation reads only the write set and the read set, so it cannot know of changes that a new
+//! plan would add for other resources. The resources that these plans leave alone therefore ignore
+//! their own drift.
 //!
-//! The digest covers the unset `zone` of an updated object, which validation disregards. The new plan does not see its drift.
+//! The digest covers the unset `zone` of an updated object, which validation disregards. The new
+//! plan does not see its drift.
 
 use super::property_review::reviewed_changes;
 use super::{add_unmanaged, change_digest, remove, save_plan, validate};
@@ -54,7 +56,8 @@ fn expression(random: &mut Random, objects: &[String], depth: usize) -> String {
     }
 }
 
-/// Every `changed` resource is created, updated, replaced or destroyed when `generation` goes from 1 to 2.
+/// Every `changed` resource is created, updated, replaced or destroyed when `generation` goes from
+/// 1 to 2.
 fn configuration(random: &mut Random) -> String {
     let mut text = "variable \"generation\" {\n  default = 1\n}\n".to_owned();
     let mut objects = vec!["data.test_thing.linked".to_owned()];

@@ -1,16 +1,18 @@
-//! Generates flows: pieces of configuration that lead one input through random expressions to one destination.
+//! Generates flows: pieces of configuration that lead one input through random expressions to one
+//! destination.
 //!
-//! The input of the flow `in3` is the text `in3-old`, which an edit turns into `in3-new`. The tables use these placeholders:
+//! The input of the flow `in3` is the text `in3-old`, which an edit turns into `in3-new`. The
+//! tables use these placeholders:
 //!
-//! | Placeholder | Stands for |
-//! |---|---|
-//! | `$in` | The expression so far |
-//! | `$name`, `$step` | The name of the flow, and a name for this step of it |
-//! | `$zone`, `$all`, `$one` | Values that are unknown in the plan: `"zone-a"`, a list of those, and `1` |
+//! - `$in`: the expression so far.
+//! - `$name`, `$step`: the name of the flow, and a name for this step of it.
+//! - `$zone`, `$all`, `$one`: values that are unknown in the plan: `"zone-a"`, a list of those, and
+//!   `1`.
 
 use crate::soak::Random;
 
-/// Blocks that all flows share. The plan replaces both resources, so their computed attributes are unknown.
+/// Blocks that all flows share. The plan replaces both resources, so their computed attributes are
+/// unknown.
 pub(super) const SHARED: &str = r#"
 variable "generation" {
   default = 1
@@ -141,7 +143,8 @@ const DROPPING_BLOCKS: &[(&str, &str)] = &[
     (PASS, "module.$step.both.zone"),
 ];
 
-/// A data source that passes its input on. With an unknown argument it is read during the apply, which is a change of its own.
+/// A data source that passes its input on. With an unknown argument it is read during the apply,
+/// which is a change of its own.
 const DATA_SOURCE: (&str, &str) =
     ("data \"test_ticket\" \"$step\" {\nmethod = $in\n}", "data.test_ticket.$step.method");
 
@@ -159,14 +162,16 @@ pub(super) enum Source {
     FileName,
     Data,
     Upstream,
-    /// A literal in the configuration. Saved plans contain their configuration, so only a new plan can differ in it.
+    /// A literal in the configuration. Saved plans contain their configuration, so only a new plan
+    /// can differ in it.
     Literal,
 }
 
 impl Source {
     pub(super) const FILES: &[Source] = &[Source::File, Source::Template, Source::FileName];
 
-    /// The block that declares this kind of input, if it needs one, and the expression that reads the input.
+    /// The block that declares this kind of input, if it needs one, and the expression that reads
+    /// the input.
     fn text(self) -> (&'static str, &'static str) {
         match self {
             Source::File => ("", r#"file("$name.txt")"#),
@@ -193,7 +198,8 @@ pub(super) enum Reach {
     /// The provider receives the input as a credential.
     Credential,
     Output,
-    /// Nothing receives the input, but the plan cannot know that, because it depends on an unknown value.
+    /// Nothing receives the input, but the plan cannot know that, because it depends on an unknown
+    /// value.
     Undecided,
     Nothing,
 }
@@ -350,8 +356,8 @@ pub(super) struct Flow {
 /// Starts the names of the locals, modules and data sources between an input and its destination.
 pub(super) const STEP_PREFIX: &str = "step_";
 
-/// Builds the configuration of a [`Flow`]. It starts with the expression that reads the input, and wraps it step by
-/// step.
+/// Builds the configuration of a [`Flow`]. It starts with the expression that reads the input, and
+/// wraps it step by step.
 struct Builder<'a> {
     name: &'a str,
     is_isolated: bool,
@@ -403,8 +409,8 @@ fn pick<T: Copy>(random: &mut Random, choices: &[T]) -> T {
 }
 
 impl Flow {
-    /// Generates a random flow. `number` selects the entry of `DESTINATIONS` in rotation, so that a few seeds cover all
-    /// entries.
+    /// Generates a random flow. `number` selects the entry of `DESTINATIONS` in rotation, so that a
+    /// few seeds cover all entries.
     pub(super) fn generate(random: &mut Random, number: usize, sources: &[Source]) -> Flow {
         let name = format!("in{number}");
         let (destination, mut reach) = DESTINATIONS[number % DESTINATIONS.len()];

@@ -1,5 +1,6 @@
-//! If an input changes after a plan was saved, either the plan is refused before any change, or its apply sends providers exactly what it
-//! would have sent otherwise. Only credentials may have their new values.
+//! If an input changes after a plan was saved, either the plan is refused before any change, or its
+//! apply sends providers exactly what it would have sent otherwise. Only credentials may have their
+//! new values.
 
 use super::property_flows::{Flow, Reach, Source};
 use super::property_trials::{COVERING_SEEDS, Planned, Received, for_seeds, try_to_apply};

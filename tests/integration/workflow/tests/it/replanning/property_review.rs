@@ -1,8 +1,8 @@
-//! If a review treats two plans as the same, their applies send providers the same values. Edits that affect
-//! no planned change keep a review valid.
+//! If a review treats two plans as the same, their applies send providers the same values. Edits
+//! that affect no planned change keep a review valid.
 //!
-//! The review digest is computed inside the service, so this compares the parts of the plan files that it is made of.
-//! `tests/e2e/review-once` covers the way from these to an approval.
+//! The review digest is computed inside the service, so this compares the parts of the plan files
+//! that it is made of. `tests/e2e/review-once` covers the way from these to an approval.
 
 use super::property_flows::{Flow, Reach, STEP_PREFIX, Source};
 use super::property_trials::{COVERING_SEEDS, Planned, apply, for_seeds, plan};
@@ -39,7 +39,8 @@ pub(super) fn reviewed_changes(estate: &Estate) -> BTreeMap<String, String> {
     changes.chain(outputs).collect()
 }
 
-/// Plans again in `estate`, and returns the names of the changes that differ from the reviewed ones.
+/// Plans again in `estate`, and returns the names of the changes that differ from the reviewed
+/// ones.
 fn differences(planned: &Planned, estate: &Estate, case: &str) -> Vec<String> {
     plan(estate, case);
     let [reviewed, now] = [&planned.estate, estate].map(reviewed_changes);
@@ -66,7 +67,8 @@ fn is_approved(planned: &Planned, flows: &[&Flow]) -> bool {
 fn assert_layout_does_not_matter(planned: &Planned) {
     let (estate, mut case) = planned.edited(&[]);
     for flow in &planned.flows {
-        // Rename only locals. Renaming a data source would change an address in the plan, and a renamed module must be installed again.
+        // Rename only locals. Renaming a data source would change an address in the plan, and a
+        // renamed module must be installed again.
         let text = flow.text.replace(&format!("local.{STEP_PREFIX}"), "local.renamed_");
         let text = text.replace(&format!("\n{STEP_PREFIX}"), "\nrenamed_");
         let text = text.replace('\n', " # A comment.\n\n  ");

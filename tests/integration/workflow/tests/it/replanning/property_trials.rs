@@ -1,4 +1,5 @@
-//! An estate with generated [flows](super::property_flows), a saved plan, and a record of what its apply delivers.
+//! An estate with generated [flows](super::property_flows), a saved plan, and a record of what its
+//! apply delivers.
 
 use super::add_unmanaged;
 use super::property_flows::{DESTINATION_COUNT, Flow, Reach, SHARED, SHARED_FILES, Source};
@@ -36,7 +37,8 @@ pub(super) fn for_seeds<T: Send>(count: usize, check: fn(usize) -> Vec<T>) -> Ve
     results
 }
 
-/// Everything that an apply gave to the provider, the provisioners and the outputs, as sorted lines.
+/// Everything that an apply gave to the provider, the provisioners and the outputs, as sorted
+/// lines.
 #[derive(Debug, PartialEq)]
 pub(super) struct Received(Vec<String>);
 
@@ -82,7 +84,8 @@ impl Received {
 /// A line of the provider's log, if it is a change. Each has the configuration of its provider.
 fn change(estate: &Estate, line: &str) -> Option<String> {
     let mut call: Value = serde_json::from_str(line).unwrap();
-    // The generated resources ignore changes of `token`. The provider sees the configured value but writes the planned one.
+    // The generated resources ignore changes of `token`. The provider sees the configured value but
+    // writes the planned one.
     if call["call"] == "update" {
         let written = estate.thing(call["arguments"]["name"].as_str().unwrap());
         call["arguments"]["token"] = written["token"].clone();
@@ -187,7 +190,8 @@ impl Planned {
         Planned { seed, estate, flows, received }
     }
 
-    /// The sets of inputs to change: each one separately, except that those that reach nothing change together.
+    /// The sets of inputs to change: each one separately, except that those that reach nothing
+    /// change together.
     pub(super) fn edits(&self) -> Vec<Vec<&Flow>> {
         let (unused, used): (Vec<_>, Vec<_>) =
             self.flows.iter().partition(|flow| flow.reach == Reach::Nothing);

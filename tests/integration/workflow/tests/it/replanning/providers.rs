@@ -5,8 +5,8 @@ use crate::estate::{Estate, THING};
 use serde_json::json;
 use test_provider::World;
 
-/// A configuration whose second provider is configured with a folder name. The name stands for a token, which
-/// is valid until the folder is renamed.
+/// A configuration whose second provider is configured with a folder name. The name stands for a
+/// token, which is valid until the folder is renamed.
 const CLUSTER: &str = r#"
 data "test_thing" "login" {
   name = "login"
@@ -91,8 +91,8 @@ fn a_plan_that_is_applied_at_once_reads_its_data_sources_once() {
     );
 }
 
-/// An estate whose second provider keeps its objects in the folder that the expression `world` gives. The
-/// folder stands for a cloud account.
+/// An estate whose second provider keeps its objects in the folder that the expression `world`
+/// gives. The folder stands for a cloud account.
 fn in_account(world: &str) -> Estate {
     let estate = Estate::new(&format!(
         r#"

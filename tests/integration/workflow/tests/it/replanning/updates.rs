@@ -1,10 +1,12 @@
-//! An update starts from the object as it is now. The test provider writes the whole object, as many real ones do.
+//! An update starts from the object as it is now. The test provider writes the whole object, as
+//! many real ones do.
 
 use super::{SIZE, assert_holds, assert_refused, save_plan};
 use crate::estate::Estate;
 use serde_json::{Value, json};
 
-/// An estate with a thing `server` that has these arguments, and a saved plan that changes its size.
+/// An estate with a thing `server` that has these arguments, and a saved plan that changes its
+/// size.
 fn resizing(arguments: &str, flags: &[&str]) -> Estate {
     let estate = Estate::new(&server(arguments));
     estate.succeed(&["apply", "-auto-approve"]);

@@ -1,4 +1,5 @@
-//! Data sources that return something else on every read. The test provider replaces `{now}` in a tag with the time.
+//! Data sources that return something else on every read. The test provider replaces `{now}` in a
+//! tag with the time.
 
 use super::{add_unmanaged, assert_refused, findings, save_plan, validate};
 use crate::estate::Estate;

@@ -1,4 +1,5 @@
-//! The planted secrets, searched for in the output of every command and of every refusal of a saved plan.
+//! The planted secrets, searched for in the output of every command and of every refusal of a saved
+//! plan.
 
 use super::{SENSITIVE, Scene};
 use std::collections::BTreeSet;
@@ -79,8 +80,8 @@ fn no_command_prints_a_secret() {
         ("state push", &["-force pulled.json"], &["main.tf"]),
         ("state rm", &["ADDRESS"], &["ADDRESS"]),
         ("import", &["ADDRESS ID"], &["ADDRESS ID"]),
-        // An import does not evaluate the configuration, so the next apply records the attributes that the
-        // configuration makes sensitive.
+        // An import does not evaluate the configuration, so the next apply records the attributes
+        // that the configuration makes sensitive.
         ("apply", &["-auto-approve -var=size=2"], &[]),
         ("state history", &["", "-json", "ADDRESS"], &[]),
         ("state restore", &["-dry-run -to=RUN"], &["-to=absent"]),

@@ -68,7 +68,8 @@ fn show(estate: &Estate, addresses: &[String]) {
     for flag in ["-reads", "-html", "-summary"] {
         run(estate, &["show", flag, "saved"], 0);
     }
-    // Check only the read and write sets. As in Terraform, the rest of the plan's JSON has sensitive values.
+    // Check only the read and write sets. As in Terraform, the rest of the plan's JSON has
+    // sensitive values.
     let sets =
         estate.succeed(&["show", "-json", "-reads", "saved"]).json()["plumbline_sets"].to_string();
     assert!(sets.contains("read_set") && !sets.contains("canary"), "{sets}");

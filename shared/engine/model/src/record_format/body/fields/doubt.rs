@@ -14,7 +14,8 @@ pub struct Candidate {
     /// Its import ID, unless that is unknown or contains a sensitive value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
-    /// Why it was not adopted, as a clause that follows "because". It names attributes, and never quotes their values.
+    /// Why it was not adopted, as a clause that follows "because". It names attributes, and never
+    /// quotes their values.
     pub reason: String,
     #[serde(default)]
     basis: Basis,
@@ -95,10 +96,12 @@ impl Candidate {
 /// The part of a doubt that earlier releases do not know.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct DoubtDetails {
-    /// The doubt's transaction. Earlier releases keep this field when they end a doubt, so it may belong to an older one.
+    /// The doubt's transaction. Earlier releases keep this field when they end a doubt, so it may
+    /// belong to an older one.
     pub(crate) transaction: PlanId,
     pub(crate) candidates: Vec<Candidate>,
-    /// Until this time, in seconds since the epoch, a takeover may be updating the found object in order to adopt it.
+    /// Until this time, in seconds since the epoch, a takeover may be updating the found object in
+    /// order to adopt it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reserved_until: Option<i64>,
 }

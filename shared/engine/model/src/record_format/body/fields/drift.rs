@@ -20,10 +20,12 @@ pub struct ValueDrift {
     /// The values that were set outside.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub unaccepted: BTreeSet<String>,
-    /// Accepted values that the record lacks: an outside change has replaced them, or an apply has not recorded them yet.
+    /// Accepted values that the record lacks: an outside change has replaced them, or an apply has
+    /// not recorded them yet.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub accepted: BTreeSet<String>,
-    /// The JSON of the value before the first outside change, for reports. `None` if it is sensitive or large.
+    /// The JSON of the value before the first outside change, for reports. `None` if it is
+    /// sensitive or large.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<String>,
 }

@@ -15,7 +15,8 @@ pub struct HistorySummary {
     pub since: i64,
 }
 
-/// The first half of a SHA-256, or a sum of such halves. A sum does not depend on the order, and can be updated.
+/// The first half of a SHA-256, or a sum of such halves. A sum does not depend on the order, and
+/// can be updated.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
 pub struct Digest(u128);

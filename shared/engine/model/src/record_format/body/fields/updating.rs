@@ -9,7 +9,8 @@ use values::{Path, PathStep, Value};
 pub struct Updating {
     /// The field describes only this transaction's claim.
     pub transaction: PlanId,
-    /// Each is the name of an attribute, followed by a key if only that member of a map or an object changes.
+    /// Each is the name of an attribute, followed by a key if only that member of a map or an
+    /// object changes.
     parts: Vec<Vec<String>>,
 }
 

@@ -1,7 +1,7 @@
 //! The JSON form of an [`ObjectBody`].
 //!
-//! Concealed paths have their own field. An earlier release ignores it, so it neither treats them as sensitive nor exports
-//! them to a state file.
+//! Concealed paths have their own field. An earlier release ignores it, so it neither treats them
+//! as sensitive nor exports them to a state file.
 
 use crate::object::concealment::CONCEALED_STEP;
 use crate::record_format::body::{IdentityBody, ObjectBody, ObjectStatusBody, PathBody, StepBody};

@@ -192,8 +192,8 @@ impl ObjectBody {
         })
     }
 
-    /// A copy without attributes, for an object that is too large for the store. It keeps enough to find and delete the
-    /// object.
+    /// A copy without attributes, for an object that is too large for the store. It keeps enough to
+    /// find and delete the object.
     #[must_use]
     pub fn minimal(&self) -> ObjectBody {
         ObjectBody {

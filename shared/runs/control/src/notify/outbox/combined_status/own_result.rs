@@ -37,9 +37,9 @@ pub(super) struct CommitRuns<'a> {
 }
 
 impl CommitRuns<'_> {
-    /// Whether any of these estates still lists this commit as unapplied in its ledger. The runs' results are not enough to know that:
-    /// if a later commit's webhook arrived first, this commit's run ends as "estate not affected" although its changes are not applied
-    /// yet.
+    /// Whether any of these estates still lists this commit as unapplied in its ledger. The runs'
+    /// results are not enough to know that: if a later commit's webhook arrived first, this
+    /// commit's run ends as "estate not affected" although its changes are not applied yet.
     async fn is_unapplied_in(&self, estates: Vec<String>) -> Result<bool, DeliveryError> {
         let estates: Vec<_> = estates.into_iter().filter_map(|it| it.try_into().ok()).collect();
         if estates.is_empty() {
@@ -49,8 +49,9 @@ impl CommitRuns<'_> {
         Ok(ledgers.values().any(|ledger| ledger.is_unapplied(&self.commit.sha)))
     }
 
-    /// The estates whose run of this commit did not succeed, and that have applied only other files in its place. That happens because
-    /// the runs that follow from a rollout plan the head of the branch.
+    /// The estates whose run of this commit did not succeed, and that have applied only other files
+    /// in its place. That happens because the runs that follow from a rollout plan the head of the
+    /// branch.
     async fn skipped_by(&self, events: &[Event]) -> Result<BTreeSet<String>, DeliveryError> {
         let states = self.sender.states();
         let deployment = &self.sender.outbox.hosts.deployment;
@@ -151,8 +152,8 @@ impl CommitRuns<'_> {
     }
 }
 
-/// The state and description of the status for all estates. The description has no counts until every run has ended, so that it need
-/// not be sent again after each run.
+/// The state and description of the status for all estates. The description has no counts until
+/// every run has ended, so that it need not be sent again after each run.
 fn summary(phases: &BTreeMap<String, Phase>, done: &str) -> (CommitState, String) {
     let failed = phases.iter().filter(|(_, phase)| **phase == Phase::Failed);
     let failed: Vec<&str> = failed.map(|(estate, _)| estate.as_str()).collect();

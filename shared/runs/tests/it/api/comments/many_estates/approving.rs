@@ -60,7 +60,8 @@ impl RecordStore for SlowStore {
 }
 
 impl Fleet {
-    /// Gives each estate a run with an early plan. Returns the plans as a comment's record has them.
+    /// Gives each estate a run with an early plan. Returns the plans as a comment's record has
+    /// them.
     async fn plan_early(&self) -> Value {
         let plan = EarlyPlan { digest: Some(DIGEST.to_owned()), ..EarlyPlan::default() };
         let mut waiting = json!({});

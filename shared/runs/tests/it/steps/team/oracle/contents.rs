@@ -1,4 +1,5 @@
-//! The rules about which contents reach an estate. They compare the files of commits with what was applied and what people did.
+//! The rules about which contents reach an estate. They compare the files of commits with what was
+//! applied and what people did.
 
 use super::super::git::{BROKEN, ESTATES, Git, Inputs, position};
 use super::{Oracle, Run};
@@ -89,15 +90,17 @@ impl Oracle {
         self.count(if is_added { "applies of an added estate" } else { "applies after a rename" });
     }
 
-    /// Asserts, when all is quiet, that a run waits for an approval only with the content of the head, unless a person has asked for it.
+    /// Asserts, when all is quiet, that a run waits for an approval only with the content of the
+    /// head, unless a person has asked for it.
     pub(in super::super) fn check_waiting(&self, run: &Run) {
         let git = &self.host.lock().git;
         let is_current = git.tree(run.commit)[run.estate] == git.tree(git.head)[run.estate];
         assert!(is_current || run.is_requested, "an outdated run still waits: {run:?}");
     }
 
-    /// Asserts that the estate has the content of the head, or is shown as behind with a run that needs a person. `real` is what its
-    /// outputs show, if it has records. `list` is the API's list of its runs.
+    /// Asserts that the estate has the content of the head, or is shown as behind with a run that
+    /// needs a person. `real` is what its outputs show, if it has records. `list` is the API's list
+    /// of its runs.
     pub(in super::super) fn check_converged(
         &mut self,
         estate: usize,
@@ -148,7 +151,8 @@ impl Oracle {
                 "failed" => (wanted.contains(&BROKEN), "behind: broken"),
                 "cancelled" => (is_among(&history.rejected), "behind: cancelled"),
                 "declined" => (is_among(&history.rejected), "behind: rejected"),
-                // A stale plan is repeated once, unless a person has applied another commit meanwhile.
+                // A stale plan is repeated once, unless a person has applied another commit
+                // meanwhile.
                 "rejected" => (history.is_submitted || !run["cause"].is_null(), "behind: stale"),
                 _ => return None,
             };

@@ -46,8 +46,8 @@ impl Team {
         tree
     }
 
-    /// Changes an input of an estate to a new number, or breaks the estate. The next edit repairs it. With stages, most edits
-    /// change every estate.
+    /// Changes an input of an estate to a new number, or breaks the estate. The next edit repairs
+    /// it. With stages, most edits change every estate.
     pub(super) fn edit(&self, tree: Tree, estate: usize) -> Tree {
         if !self.oracle.setup.stages.estates.is_empty() && self.pick(3) > 0 {
             (0..ESTATES.len()).fold(tree, |tree, estate| self.edit_one(tree, estate))
@@ -123,7 +123,8 @@ impl Team {
         self.send(event);
     }
 
-    /// Opens a pull request, to which a second person may add a commit. Most get a review after their plan is shown.
+    /// Opens a pull request, to which a second person may add a commit. Most get a review after
+    /// their plan is shown.
     fn propose(&mut self) -> usize {
         let opener = self.one_of(&DEVELOPERS);
         let (number, mut event) = self.open(opener, self.proposal(self.head(), opener));
@@ -205,7 +206,8 @@ impl Team {
         self.slow = None;
     }
 
-    /// Submits a commit of the branch, preferably a merge, on whose pull request people can comment.
+    /// Submits a commit of the branch, preferably a merge, on whose pull request people can
+    /// comment.
     fn submit_commit(&mut self, requester: Person, estate: usize, commits: &[usize]) {
         let candidates = [self.one_of(commits), self.one_of(commits), self.one_of(commits)];
         let is_merge =
@@ -224,7 +226,8 @@ impl Team {
         self.send(event);
     }
 
-    /// Moves an estate's second input to another file, and changes it there, often before the move is planned.
+    /// Moves an estate's second input to another file, and changes it there, often before the move
+    /// is planned.
     fn move_file(&mut self, estate: usize) {
         let mut layout = self.layout();
         if layout.places[estate] != Place::SharedFile && !self.oracle.setup.has_shared_directory {
@@ -236,7 +239,8 @@ impl Team {
         self.push_directly(self.with_new_input(estate, 1));
     }
 
-    /// Renames an estate in the deployment's settings and in the repository. It keeps its directory.
+    /// Renames an estate in the deployment's settings and in the repository. It keeps its
+    /// directory.
     fn rename(&mut self, estate: usize) {
         // An estate without records has nothing that a rename could create twice.
         if !self.oracle.has_records(estate) {
@@ -250,7 +254,8 @@ impl Team {
         self.rearrange(Layout { names: self.names, ..self.layout() });
     }
 
-    /// Resets the branch, or replaces its last commits. In most cases the branch is then restored, and its last commit may be reverted.
+    /// Resets the branch, or replaces its last commits. In most cases the branch is then restored,
+    /// and its last commit may be reverted.
     fn force_push(&mut self, estate: usize) {
         self.push_directly(self.edit(self.tree(), estate));
         self.pass_time(self.one_of(&[3, 20, 30]));
@@ -391,7 +396,8 @@ impl Team {
             27 | 28 => self.roll_back_change(self.one_of(&[estate, downstream, downstream])),
             29 | 30 => self.retry_last(requester),
             31 | 32 => self.move_file(estate),
-            // Another estate may read the outputs of `guarded`, and could not be planned without them.
+            // Another estate may read the outputs of `guarded`, and could not be planned without
+            // them.
             33 => self.rename(self.one_of(&[REVIEWED, OPEN, OPEN])),
             38..=41 => self.push_several(estate),
             42..=44 => self.decline_change(estate),

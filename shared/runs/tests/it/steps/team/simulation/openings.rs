@@ -1,4 +1,5 @@
-//! How a seed begins. Random actions rarely line up for some situations, so each is the opening of every twentieth seed.
+//! How a seed begins. Random actions rarely line up for some situations, so each is the opening of
+//! every twentieth seed.
 
 use super::super::git::{BROKEN, Commit, GUARDED, OPEN, REVIEWED, Tree};
 use super::super::people::Method;
@@ -64,7 +65,8 @@ impl Team {
         self.push_own("ada", tree);
     }
 
-    /// Approves two stages at once. The first stage's change is one that no other estate reads from its outputs.
+    /// Approves two stages at once. The first stage's change is one that no other estate reads from
+    /// its outputs.
     fn approve_early(&mut self) {
         let mut tree = self.with_new_inputs(&[REVIEWED]);
         self.layout().set(&mut tree, GUARDED, 1, self.new_input());
