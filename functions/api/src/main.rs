@@ -37,7 +37,7 @@ async fn handle(function: Arc<Function>, event: LambdaEvent<Value>) -> Result<Va
     let executions = StepFunctions::of(&sdk, machine.cloned().unwrap_or_default());
     let secrets = SecretsManager::of(&sdk);
     let open = || Api::open(&function.environment, &executions, &secrets);
-    match Trigger::of(payload) {
+    match Trigger::from_payload(payload) {
         Trigger::CloudTrail(events) => {
             let environment = &function.environment;
             let states = environment.run_states().await;
@@ -97,7 +97,7 @@ async fn respond(
         }
     };
     let has_verified_token = request::has_verified_token(&request);
-    let mut request = request::of(request);
+    let mut request = request::from_event(request);
     let answer = async {
         let mut api = api?;
         if has_verified_token {

@@ -13,7 +13,7 @@ pub(crate) fn has_verified_token(event: &ApiGatewayV2httpRequest) -> bool {
 }
 
 /// Converts an event to a request. The caller's identity comes only from API Gateway's authorizer.
-pub(crate) fn of(event: ApiGatewayV2httpRequest) -> ApiRequest {
+pub(crate) fn from_event(event: ApiGatewayV2httpRequest) -> ApiRequest {
     let context = event.request_context;
     let authorizer = context.authorizer;
     let principal = authorizer.and_then(|authorizer| {
@@ -65,7 +65,7 @@ mod tests {
     fn cookies_become_a_header_and_name_no_principal() {
         let context = json!({"timeEpoch": 0, "http": {"method": "GET"}});
         let event = json!({"cookies": ["a=1", "b=2"], "requestContext": context});
-        let request = super::of(serde_json::from_str(&event.to_string()).unwrap());
+        let request = super::from_event(serde_json::from_str(&event.to_string()).unwrap());
         assert_eq!(request.headers["cookie"], "a=1; b=2");
         assert_eq!(request.principal, None);
     }
@@ -77,7 +77,7 @@ mod tests {
             "queryStringParameters": {"address": "a.b[\"x,y\"]", "q": "1,2 +3"},
             "requestContext": {"timeEpoch": 0, "http": {"method": "GET"}},
         });
-        let request = super::of(serde_json::from_str(&event.to_string()).unwrap());
+        let request = super::from_event(serde_json::from_str(&event.to_string()).unwrap());
         assert_eq!(request.query["address"], "a.b[\"x,y\"]");
         assert_eq!(request.query["q"], "1,2 +3");
     }
@@ -97,7 +97,7 @@ mod tests {
             (json!(null), None),
         ] {
             let event = json!({"requestContext": {"authorizer": authorizer, "timeEpoch": 0, "http": {"method": "GET"}}});
-            let request = super::of(serde_json::from_str(&event.to_string()).unwrap());
+            let request = super::from_event(serde_json::from_str(&event.to_string()).unwrap());
             assert_eq!(request.principal.as_ref().map(|principal| principal.as_str()), expected);
         }
     }

@@ -11,7 +11,7 @@ pub(crate) enum Trigger {
 }
 
 impl Trigger {
-    pub(crate) fn of(payload: Value) -> Trigger {
+    pub(crate) fn from_payload(payload: Value) -> Trigger {
         if let Some(messages) = payload["Records"].as_array() {
             return Trigger::CloudTrail(messages.iter().map(event_in).collect());
         }

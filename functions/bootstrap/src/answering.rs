@@ -221,7 +221,7 @@ mod tests {
         }
     }
 
-    fn of(seconds: u64) -> (i64, Duration) {
+    fn time_left(seconds: u64) -> (i64, Duration) {
         let mut context = Context::default();
         context.deadline = (43_200 + seconds) * 1_000;
         let deadline = deadline(&context, &Noon);
@@ -230,11 +230,11 @@ mod tests {
 
     #[test]
     fn an_invocation_keeps_time_for_its_answer() {
-        assert_eq!(of(900), (898, Duration::from_secs(45)));
+        assert_eq!(time_left(900), (898, Duration::from_secs(45)));
         // A short invocation starts work only in its first half.
-        assert_eq!(of(42), (40, Duration::from_secs(20)));
+        assert_eq!(time_left(42), (40, Duration::from_secs(20)));
         // An invocation that has no time left starts nothing.
-        assert_eq!(of(1), (-1, Duration::ZERO));
+        assert_eq!(time_left(1), (-1, Duration::ZERO));
     }
 
     #[test]

@@ -28,7 +28,7 @@ impl Failure {
     }
 
     /// Like [`Failure::error`], with `error` turned into a sentence as the detail.
-    pub(crate) fn of(summary: impl Into<String>, error: &dyn std::error::Error) -> Failure {
+    pub(crate) fn from_error(summary: impl Into<String>, error: &dyn std::error::Error) -> Failure {
         Failure::error(summary, sentence(&error.to_string()))
     }
 }

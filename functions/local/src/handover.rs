@@ -34,7 +34,7 @@ pub(crate) async fn open(
         );
         return Box::pin(session.backends().open(settings, workspace.as_str(), holder)).await;
     }
-    let Some(file) = LocalState::of(&session.directory, settings, workspace) else {
+    let Some(file) = LocalState::locate(&session.directory, settings, workspace) else {
         let problem = format!(
             "it is in Terragrunt's cache, which may be deleted at any time. Give the unit a backend outside the cache, then run `{PLUMB} init -keep-records` and this command again"
         );
@@ -59,7 +59,7 @@ pub(crate) async fn lock(
 pub(crate) async fn content(session: &Session, settings: &BackendSettings) -> Option<Bytes> {
     if settings.kind == BackendSettings::LOCAL {
         Some(
-            LocalState::of(&session.directory, settings, &session.workspace)?
+            LocalState::locate(&session.directory, settings, &session.workspace)?
                 .read()
                 .await
                 .ok()??
@@ -82,9 +82,9 @@ pub(crate) fn failure(summary: &str, error: HandoverError) -> Failure {
     match error {
         HandoverError::Records(error) => error.into(),
         error @ HandoverError::Backend(BackendError::Locked { .. }) => {
-            Failure::of("Error acquiring the state lock", &error)
+            Failure::from_error("Error acquiring the state lock", &error)
         }
-        error => Failure::of(summary, &error),
+        error => Failure::from_error(summary, &error),
     }
 }
 

@@ -95,6 +95,6 @@ impl LocalServer {
             return Ok(None);
         }
         let token = self.deployment.token(&principal(session));
-        token.map_err(|error| Failure::of("Failed to read your token", &error))
+        token.map_err(|error| Failure::from_error("Failed to read your token", &error))
     }
 }

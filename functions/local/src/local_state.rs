@@ -26,7 +26,7 @@ pub(crate) struct LocalState {
 impl LocalState {
     /// The file of a module whose backend is `local`. `None` if it is in Terragrunt's cache, which
     /// may be deleted at any time.
-    pub(crate) fn of(
+    pub(crate) fn locate(
         directory: &WorkingDirectory,
         settings: &BackendSettings,
         workspace: &WorkspaceName,

@@ -161,5 +161,5 @@ fn read(directory: &Path, home: Option<&Path>) -> Result<(PathBuf, String), Fail
 
 /// The error for an invalid workspace name.
 pub(crate) fn invalid_workspace(error: WorkspaceError) -> Failure {
-    Failure::of("Invalid workspace name", &error)
+    Failure::from_error("Invalid workspace name", &error)
 }

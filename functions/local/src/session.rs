@@ -273,7 +273,7 @@ impl Session {
     /// The source of AWS and Kubernetes credentials for stores.
     pub(crate) fn store_environment(&self) -> Arc<dyn StoreEnvironment> {
         let process = ProcessStoreEnvironment(self.environment.clone());
-        self.store_environment.get_or_init(|| Arc::new(RememberedProfiles::of(process))).clone()
+        self.store_environment.get_or_init(|| Arc::new(RememberedProfiles::new(process))).clone()
     }
 
     /// Reads AWS's files again for each store, as a server must. Call it before any store opens.

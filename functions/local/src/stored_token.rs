@@ -18,12 +18,12 @@ pub(crate) struct StoredToken {
     host: HostName,
     /// The host name as the user typed it, in lower case.
     name: String,
-    place: Place,
+    place: TokenLocation,
     /// Whether a token is stored. Always true for a credentials helper, which is not asked.
     pub(crate) exists: bool,
 }
 
-enum Place {
+enum TokenLocation {
     File(PathBuf),
     Helper(CredentialsHelper),
 }
@@ -31,8 +31,10 @@ enum Place {
 impl fmt::Display for StoredToken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.place {
-            Place::File(path) => write!(f, "the file {}", path.display()),
-            Place::Helper(helper) => write!(f, "the credentials helper {:?}", helper.name()),
+            TokenLocation::File(path) => write!(f, "the file {}", path.display()),
+            TokenLocation::Helper(helper) => {
+                write!(f, "the credentials helper {:?}", helper.name())
+            }
         }
     }
 }
@@ -75,12 +77,14 @@ impl StoredToken {
         let helper = session.cli_config()?.credentials_helper.filter(|_| !in_file);
         let helper = helper.map(|helper| cli_config::credentials_helper(helper, environment));
         if let Some(Err(missing)) = helper.as_ref().map(CredentialsHelper::program) {
-            return Err(Failure::of("Credentials helper not available", &missing));
+            return Err(Failure::from_error("Credentials helper not available", &missing));
         }
         let name = name.to_lowercase();
         Ok(match helper {
-            Some(helper) => StoredToken { host, name, place: Place::Helper(helper), exists: true },
-            None => StoredToken { host, name, place: Place::File(file), exists: in_file },
+            Some(helper) => {
+                StoredToken { host, name, place: TokenLocation::Helper(helper), exists: true }
+            }
+            None => StoredToken { host, name, place: TokenLocation::File(file), exists: in_file },
         })
     }
 
@@ -100,7 +104,7 @@ impl StoredToken {
             );
             objections.push(Diagnostic::warning("The stored token is not used", detail));
         }
-        if let (Place::File(file), Some(named)) =
+        if let (TokenLocation::File(file), Some(named)) =
             (&self.place, environment.get("TF_CLI_CONFIG_FILE"))
             && Path::new(named) != file
         {
@@ -119,10 +123,10 @@ impl StoredToken {
     /// If the file or the helper fails.
     pub(crate) async fn store(&self, token: &Token) -> Result<(), Failure> {
         match &self.place {
-            Place::File(path) => self.write(path, Some(token)),
-            Place::Helper(helper) => {
+            TokenLocation::File(path) => self.write(path, Some(token)),
+            TokenLocation::Helper(helper) => {
                 let stored = helper.store(&self.host, token).await;
-                stored.map_err(|error| Failure::of("Failed to save API token", &error))
+                stored.map_err(|error| Failure::from_error("Failed to save API token", &error))
             }
         }
     }
@@ -133,10 +137,10 @@ impl StoredToken {
     /// If the file or the helper fails, so that the token may still be stored.
     pub(crate) async fn forget(&self) -> Result<(), Failure> {
         match &self.place {
-            Place::File(path) => self.write(path, None),
-            Place::Helper(helper) => {
+            TokenLocation::File(path) => self.write(path, None),
+            TokenLocation::Helper(helper) => {
                 let forgotten = helper.forget(&self.host).await;
-                forgotten.map_err(|error| Failure::of("Failed to remove API token", &error))
+                forgotten.map_err(|error| Failure::from_error("Failed to remove API token", &error))
             }
         }
     }

@@ -62,7 +62,7 @@ pub(crate) struct RememberedProfiles {
 }
 
 impl RememberedProfiles {
-    pub(crate) fn of(process: ProcessStoreEnvironment) -> RememberedProfiles {
+    pub(crate) fn new(process: ProcessStoreEnvironment) -> RememberedProfiles {
         RememberedProfiles { process, loaded: Mutex::default() }
     }
 }

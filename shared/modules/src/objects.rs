@@ -59,7 +59,7 @@ impl ObjectLocation {
     ///
     /// # Errors
     /// If the URL does not name a bucket and key.
-    pub(super) fn of(url: &PackageUrl) -> Result<ObjectLocation, PackageError> {
+    pub(super) fn from_url(url: &PackageUrl) -> Result<ObjectLocation, PackageError> {
         let mut url = url.clone();
         let path = url.unescaped_path();
         let path = path.strip_prefix('/').unwrap_or(&path);

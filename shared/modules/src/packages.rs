@@ -259,7 +259,7 @@ impl PackageSources<'_> {
                 return Ok(Fetched::Redirect(named));
             }
             DownloadMethod::Git if self.git.is_none() && self.reach == Reach::Networks => {
-                let files = GitHubRevision::of(url, self)?.download().await?;
+                let files = GitHubRevision::from_url(url, self)?.download().await?;
                 files.write_to(to)?;
                 files.left_out().to_vec()
             }
@@ -293,7 +293,7 @@ impl PackageSources<'_> {
     async fn archive(&self, way: DownloadMethod, url: &PackageUrl) -> Result<Bytes, PackageError> {
         match way {
             DownloadMethod::S3 => {
-                self.objects.get(&ObjectLocation::of(url)?, LARGEST_ARCHIVE).await
+                self.objects.get(&ObjectLocation::from_url(url)?, LARGEST_ARCHIVE).await
             }
             DownloadMethod::File => {
                 let path = url.unescaped_path();
@@ -317,7 +317,7 @@ impl PackageSources<'_> {
 
     /// Downloads all objects under a prefix, as if they were the files of a folder.
     async fn objects_under(&self, url: &PackageUrl) -> Result<BundleFiles, PackageError> {
-        let location = ObjectLocation::of(url)?;
+        let location = ObjectLocation::from_url(url)?;
         let limit = usize::try_from(self.bounds.entries).unwrap_or(usize::MAX);
         let keys = self.objects.list(&location, limit).await?;
         let mut files = Vec::new();

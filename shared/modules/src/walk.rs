@@ -176,7 +176,7 @@ impl<'a> Walk<'a> {
                         "The manifest in {} cannot be written: {error}.",
                         self.installer.directory.display()
                     );
-                    self.refuse(Refusal::of(call, "Failed to update module manifest", detail));
+                    self.refuse(Refusal::new(call, "Failed to update module manifest", detail));
                     return None;
                 }
                 let installed = match &source {
@@ -283,7 +283,7 @@ impl<'a> Walk<'a> {
                 call.name,
                 self.place(call)
             );
-            return Err(Refusal::of(call, "Unreadable module directory", detail));
+            return Err(Refusal::new(call, "Unreadable module directory", detail));
         };
         let identity = Identity::Folder(directory.clone());
         Ok((directory, None, identity))
@@ -296,7 +296,7 @@ impl<'a> Walk<'a> {
         path: &ModulePath,
         module: &RegistryModule,
     ) -> Installation {
-        let error = |summary: &str, detail: String| Refusal::of(call, summary, detail);
+        let error = |summary: &str, detail: String| Refusal::new(call, summary, detail);
         let name = &call.name;
         let place = self.place(call);
         let host = &module.host;
@@ -374,7 +374,7 @@ impl<'a> Walk<'a> {
         remote: &RemoteModule,
         version: Option<Version>,
     ) -> Installation {
-        let error = |summary: &str, detail: String| Refusal::of(call, summary, detail);
+        let error = |summary: &str, detail: String| Refusal::new(call, summary, detail);
         // Check for a cycle before fetching anything.
         let identity = Identity::Package(remote.clone());
         check_for_cycle(caller, call, &identity)?;
@@ -474,7 +474,7 @@ impl From<Diagnostic> for Refusal {
 }
 
 impl Refusal {
-    fn of(call: &ModuleCall, summary: &str, detail: String) -> Refusal {
+    fn new(call: &ModuleCall, summary: &str, detail: String) -> Refusal {
         Diagnostic::error(summary, detail).at(call.span).into()
     }
 
@@ -496,7 +496,7 @@ fn check_for_cycle(
     call: &ModuleCall,
     identity: &Identity,
 ) -> Result<(), Refusal> {
-    let refused = |detail: String| Err(Refusal::of(call, "Module calls itself", detail));
+    let refused = |detail: String| Err(Refusal::new(call, "Module calls itself", detail));
     let is_root = matches!(identity, Identity::Folder(folder) if folder == Path::new("."));
     let same = |caller: &&Arc<Caller<'_>>| match &caller.source {
         Some((_, known)) => known == identity,

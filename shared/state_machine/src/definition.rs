@@ -350,7 +350,7 @@ impl TryFrom<WrittenProcessor> for ItemProcessor {
     type Error = DefinitionError;
 
     fn try_from(written: WrittenProcessor) -> Result<ItemProcessor, DefinitionError> {
-        Definition::of(written.start_at, written.states).map(ItemProcessor)
+        Definition::from_states(written.start_at, written.states).map(ItemProcessor)
     }
 }
 
@@ -427,10 +427,10 @@ impl Definition {
     pub fn parse(text: &str) -> Result<Definition, DefinitionError> {
         let wrong = |error: serde_json::Error| DefinitionError(format!("cannot parse it: {error}"));
         let written: Written = serde_json::from_str(text).map_err(wrong)?;
-        Definition::of(written.start_at, written.states)
+        Definition::from_states(written.start_at, written.states)
     }
 
-    fn of(
+    fn from_states(
         start_at: String,
         written: BTreeMap<String, Value>,
     ) -> Result<Definition, DefinitionError> {

@@ -165,7 +165,7 @@ fn push_dangerous(plan: &PlanReport, out: &mut String) {
 
 /// Rejections and warnings. An approver accepts the warnings too, so they must be shown.
 fn push_verdicts(verdicts: &[Verdict], limits: Limits, out: &mut String) {
-    if let Some(refusal) = Refusal::of(verdicts) {
+    if let Some(refusal) = Refusal::from_verdicts(verdicts) {
         let causes = refusal.causes.iter().flat_map(|cause| cause_lines(cause, limits));
         push_list("The plan failed validation, so nothing was changed", causes, limits, out);
         let remedy = |text: &&str| format!("- {}", code_within(text, limits.sentence));
@@ -223,7 +223,8 @@ fn compared(subject: &Subject<'_>, limits: Limits) -> String {
 
 fn warning(verdict: &Verdict, limits: Limits) -> String {
     let code = |text: &str| code_within(text, limits.sentence);
-    let mut line = finding(verdict.stage, &verdict.message, &Subject::of(verdict), limits);
+    let mut line =
+        finding(verdict.stage, &verdict.message, &Subject::from_verdict(verdict), limits);
     if let Some(by) = &verdict.waived_by {
         line.push_str(&format!("; accepted by {}", code(by.as_str())));
     }

@@ -26,7 +26,7 @@ pub(crate) struct Subject<'a> {
 
 impl<'a> Refusal<'a> {
     /// Returns `None` if no verdict rejects the plan.
-    pub fn of(verdicts: &'a [Verdict]) -> Option<Self> {
+    pub fn from_verdicts(verdicts: &'a [Verdict]) -> Option<Self> {
         let rejections = || verdicts.iter().filter(|it| it.is_reject());
         // A run that changed a record also changed its object. Both have the same cause.
         let stale: HashSet<&str> = rejections().filter_map(rewritten_record).collect();
@@ -49,7 +49,7 @@ impl<'a> Refusal<'a> {
             });
             let shown = rewritten_record(verdict).and_then(|address| differences.remove(address));
             let shown = shown.unwrap_or_else(|| vec![verdict]);
-            causes[position].subjects.extend(shown.into_iter().map(Subject::of));
+            causes[position].subjects.extend(shown.into_iter().map(Subject::from_verdict));
         }
         let mut seen = HashSet::new();
         let remedies = others.iter().filter_map(|it| it.remedy.as_deref());
@@ -104,7 +104,7 @@ impl Cause<'_> {
 }
 
 impl<'a> Subject<'a> {
-    pub(crate) fn of(verdict: &'a Verdict) -> Self {
+    pub(crate) fn from_verdict(verdict: &'a Verdict) -> Self {
         let address = verdict.address.clone().unwrap_or_default();
         let values = verdict.planned.as_deref().zip(verdict.actual.as_deref());
         Subject {

@@ -145,7 +145,7 @@ pub(crate) struct Dependencies {
 }
 
 impl Dependencies {
-    pub(crate) fn of(state: &ShownState) -> Dependencies {
+    pub(crate) fn from_state(state: &ShownState) -> Dependencies {
         let mut direct = BTreeMap::<ConfigResource, BTreeSet<ConfigResource>>::new();
         for instance in &state.instances {
             let of = direct.entry(instance.address.config()).or_default();

@@ -61,7 +61,7 @@ fn push_values(state: &ShownState, out: &mut String) {
             tree.push(&instance.address.module, (instance, deposed, object));
         }
     }
-    let dependencies = Dependencies::of(state);
+    let dependencies = Dependencies::from_state(state);
     tree.write(fields.key("root_module"), &mut |(instance, deposed, object), out| {
         push_resource(instance, *deposed, object, &dependencies, out);
     });

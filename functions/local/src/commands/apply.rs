@@ -133,7 +133,7 @@ pub(super) async fn apply(session: &Session, flags: &Flags, kind: Kind) -> Resul
             return Ok(1);
         }
         if let Some(code) = planned.refused() {
-            return Ok(verdict_exit_code::of(flags, Some(code)));
+            return Ok(verdict_exit_code::for_rejection(flags, Some(code)));
         }
         let applyable = PlanView::new(planned.outcome.plan()).is_applyable();
         // A refresh-only apply also completes the outputs that its plan does not know.
@@ -362,7 +362,7 @@ fn conclude(session: &Session, outcome: &ApplyOutcome, kind: Kind, flags: &Flags
     let Some(applied) = applied else {
         reporter.diagnostics(&diagnostics, sources);
         let doubt = (!outcome.in_doubt.is_empty()).then_some(RejectCode::InDoubt);
-        return verdict_exit_code::of(flags, view.code().or(doubt));
+        return verdict_exit_code::for_rejection(flags, view.code().or(doubt));
     };
     reporter.diagnostics(&diagnostics, sources);
     // A saved destroy plan is reported like any other apply.

@@ -202,7 +202,7 @@ pub(super) async fn complete(line: &str, environment: ProcessEnvironment) -> u8 
     } else {
         before.pop().unwrap_or_default()
     };
-    let answer = Place::of(before.get(1..).unwrap_or_default(), &current);
+    let answer = Completion::at_cursor(before.get(1..).unwrap_or_default(), &current);
     let mut out = String::new();
     for (candidate, about) in &answer.offered {
         if about.is_empty() {
@@ -237,7 +237,7 @@ pub(super) async fn complete(line: &str, environment: ProcessEnvironment) -> u8 
 
 /// What can be completed at the cursor.
 #[derive(Default)]
-struct Place {
+struct Completion {
     /// Command or flag names, each with its description.
     offered: Vec<(String, &'static str)>,
     kind: Candidates,
@@ -246,9 +246,10 @@ struct Place {
     invocation: Invocation,
 }
 
-impl Place {
-    fn of(before: &[String], current: &str) -> Place {
-        let mut place = Place { typed: (String::new(), current.to_owned()), ..Place::default() };
+impl Completion {
+    fn at_cursor(before: &[String], current: &str) -> Completion {
+        let mut place =
+            Completion { typed: (String::new(), current.to_owned()), ..Completion::default() };
         let mut before = before.iter().map(String::as_str).peekable();
         while let Some(flag) = before.next_if(|word| word.starts_with('-')) {
             match flag.trim_start_matches('-').split_once('=') {

@@ -26,7 +26,7 @@ pub(super) fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u
         Ok(begun) => begun,
         Err(code) => return code,
     };
-    let mut work = Work::of(&flags);
+    let mut work = Work::from_flags(&flags);
     let from_stdin = flags.positional.first().is_some_and(|first| first == "-");
     let listed = work.list && !from_stdin;
     if from_stdin {
@@ -67,7 +67,7 @@ struct Work {
 }
 
 impl Work {
-    fn of(flags: &Flags) -> Work {
+    fn from_flags(flags: &Flags) -> Work {
         Work {
             check: flags.switch("check", false),
             diff: flags.switch("diff", false),

@@ -123,7 +123,10 @@ async fn takes_tokens(services: &Services, host: &HostName) -> Result<Option<Url
             Err(DiscoveryError::Unusable { .. }) if service == "login.v1" => return Ok(None),
             Err(DiscoveryError::NotOffered { .. } | DiscoveryError::OtherVersion { .. }) => {}
             Err(error) => {
-                return Err(Failure::of(format!("Service discovery failed for {host}"), &error));
+                return Err(Failure::from_error(
+                    format!("Service discovery failed for {host}"),
+                    &error,
+                ));
             }
         }
     }

@@ -74,7 +74,7 @@ pub(super) async fn migrate(
     let place = match flags.value("state") {
         Some(file) => {
             Box::pin(session.refuse_second_copy(Intent::Restore)).await?;
-            Place::File(file.to_owned())
+            StateLocation::File(file.to_owned())
         }
         None => {
             let place = configured(session)?;
@@ -85,10 +85,10 @@ pub(super) async fn migrate(
         }
     };
     let settings = match &place {
-        Place::Backend(settings) => settings.clone(),
-        Place::File(_) => session.estate_backend()?,
+        StateLocation::Backend(settings) => settings.clone(),
+        StateLocation::File(_) => session.estate_backend()?,
     };
-    let is_file = matches!(place, Place::File(_));
+    let is_file = matches!(place, StateLocation::File(_));
     // If the state cannot be read either, that error has the better advice.
     let must_lock = matches!(mode, Mode::OneOfAll { .. })
         && handover::content(session, &settings).await.is_some();
@@ -268,7 +268,7 @@ async fn hand_over(
     let (pointer, missing) = match locked {
         Some(Ok(backend)) => match point_to(session, &**backend, &to, is_file).await? {
             Ok(message) => (message, None),
-            Err(error) => (None, Some(MissingPointer::of(&error))),
+            Err(error) => (None, Some(MissingPointer::from_error(&error))),
         },
         Some(Err(error)) => (None, Some(MissingPointer::of_backend(error))),
         None => (None, None),
@@ -378,16 +378,16 @@ async fn record(
 }
 
 /// Where Terraform keeps a state.
-enum Place {
+enum StateLocation {
     File(String),
     Backend(BackendSettings),
 }
 
 /// Reads the state, and returns its name for messages and its content.
-async fn read(session: &Session, place: Place) -> Result<(String, Vec<u8>), Failure> {
+async fn read(session: &Session, place: StateLocation) -> Result<(String, Vec<u8>), Failure> {
     let cannot = |detail: String| Failure::error(FAILED, detail);
     match place {
-        Place::File(name) => match std::fs::read(session.directory.path.join(&name)) {
+        StateLocation::File(name) => match std::fs::read(session.directory.path.join(&name)) {
             Ok(file) => Ok((name, file)),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Err(cannot(format!(
                 "{}.\n\nA configuration that was never applied needs no migration. If the state is elsewhere, give its path with -state=FILE.",
@@ -397,7 +397,7 @@ async fn read(session: &Session, place: Place) -> Result<(String, Vec<u8>), Fail
                 "{name}: {error}. Give the path of the Terraform state file with -state=FILE."
             ))),
         },
-        Place::Backend(settings) => {
+        StateLocation::Backend(settings) => {
             let workspace = session.workspace.as_str();
             let state = session.backends().read(&settings, workspace).await;
             let state = match state {
@@ -423,9 +423,9 @@ async fn with_workspaces(session: &Session, problem: String) -> Result<String, F
 }
 
 /// The location of the state according to the configuration.
-fn configured(session: &Session) -> Result<Place, Failure> {
+fn configured(session: &Session) -> Result<StateLocation, Failure> {
     let file = |path: &str, workspaces: &str| {
-        Ok(Place::File(session.workspace.state_file(path, workspaces)))
+        Ok(StateLocation::File(session.workspace.state_file(path, workspaces)))
     };
     if !session.directory.has_configuration() {
         return file(DEFAULT, WORKSPACES_BESIDE);
@@ -435,7 +435,7 @@ fn configured(session: &Session) -> Result<Place, Failure> {
         ConfiguredBackend::None => file(DEFAULT, WORKSPACES_BESIDE),
         ConfiguredBackend::Local { path, workspace_dir } => file(path, workspace_dir),
         ConfiguredBackend::Remote { .. } | ConfiguredBackend::Cloud => {
-            Ok(Place::Backend(session.backend()?.settings()?))
+            Ok(StateLocation::Backend(session.backend()?.settings()?))
         }
     }
 }

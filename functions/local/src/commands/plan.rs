@@ -41,7 +41,7 @@ async fn plan(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     }
     if refused.is_some() {
         // A plan that the policy rejects is not saved.
-        return Ok(verdict_exit_code::of(flags, refused));
+        return Ok(verdict_exit_code::for_rejection(flags, refused));
     }
     if out.is_some() {
         session.add_answer_to(&mut outcome.saved).await?;

@@ -14,7 +14,7 @@ pub(super) fn rejections(verdicts: &[Verdict]) -> Diagnostics {
         kinds.entry((verdict.stage, code)).or_default().push(without_repeated_offer(verdict));
     }
     let errors = kinds.iter().filter_map(|((stage, code), verdicts)| {
-        let detail = Refusal::of(verdicts)?.text("Nothing was changed.");
+        let detail = Refusal::from_verdicts(verdicts)?.text("Nothing was changed.");
         Some(Diagnostic::error(format!("Plan rejected by the {stage} check{code}"), detail))
     });
     errors.collect()

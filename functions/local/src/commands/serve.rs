@@ -103,7 +103,7 @@ async fn serve(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let functions =
         LocalFunctions { slots: slots.clone(), log: log.clone(), steps: Arc::new(steps) };
     let definition = Definition::parse(DEFINITION)
-        .map_err(|error| Failure::of("Invalid state machine definition", &error))?;
+        .map_err(|error| Failure::from_error("Invalid state machine definition", &error))?;
     let workflow = LocalExecutions::new(
         definition,
         executions,
@@ -264,7 +264,7 @@ fn tokens(
     let principals = principals.filter(|name| !settings.is_group(name));
     let tokens = AccessTokens::open(&local.tokens(), principals, &*session.random);
     ignore(local);
-    tokens.map_err(|error| Failure::of("Failed to load the tokens", &error))
+    tokens.map_err(|error| Failure::from_error("Failed to load the tokens", &error))
 }
 
 /// Keeps the folder out of version control: it holds sensitive values and keys.
@@ -295,7 +295,7 @@ async fn alone(executions: &dyn RecordStore, local: &LocalDeployment) -> Result<
 }
 
 fn cannot_be_kept(error: records::StoreError) -> Failure {
-    Failure::of("Failed to open the execution store", &error)
+    Failure::from_error("Failed to open the execution store", &error)
 }
 
 /// Returns a function that creates the environment for a step, given the name of its scratch

@@ -151,5 +151,5 @@ async fn stages(session: &Session, path: &str, flags: &Flags) -> Result<u8, Fail
         let sources = source::sources_of(&outcome.diagnostics, &saved.bundle);
         session.reporter.diagnostics(&outcome.diagnostics, &sources);
     }
-    Ok(if outcome.passes { 0 } else { verdict_exit_code::of(flags, view.code()) })
+    Ok(if outcome.passes { 0 } else { verdict_exit_code::for_rejection(flags, view.code()) })
 }

@@ -8,7 +8,7 @@ use engine_model::verdict::RejectCode;
 const NAME: &str = "verdict-exitcode";
 
 /// The exit code for a rejected plan: the reason's own code if the flag was given, and 1 otherwise.
-pub(super) fn of(flags: &Flags, code: Option<RejectCode>) -> u8 {
+pub(super) fn for_rejection(flags: &Flags, code: Option<RejectCode>) -> u8 {
     match code.filter(|_| flags.switch(NAME, false)) {
         None => 1,
         Some(RejectCode::Stale) => 3,
@@ -33,5 +33,5 @@ pub(super) fn conclude(
         _ => None,
     };
     let code = session.conclude(result, command);
-    refused.map_or(code, |refused| of(flags, Some(refused)))
+    refused.map_or(code, |refused| for_rejection(flags, Some(refused)))
 }

@@ -213,7 +213,7 @@ async fn delete(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     };
     // Delete Terraform's state first. Without the records, it would become the current state.
     delete_state(Some(&estate)).await?;
-    estate.remove().await.map_err(|error| Failure::of(NOT_DELETED, &error))?;
+    estate.remove().await.map_err(|error| Failure::from_error(NOT_DELETED, &error))?;
     let default = session.workspace_estate(&WorkspaceName::default(), Opening::Existing).await?;
     if let Some((estate, _)) = default {
         estate.forget_workspace(workspace.as_str()).await.map_err(RunError::from)?;

@@ -29,7 +29,7 @@ pub(super) struct Answer {
 }
 
 impl Answer {
-    pub(super) fn of(resolution: &Resolution) -> Result<Answer, Failure> {
+    pub(super) fn from_resolution(resolution: &Resolution) -> Result<Answer, Failure> {
         let Resolution { module, location } = resolution;
         Ok(Answer {
             estate: module.name()?.to_string(),

@@ -55,7 +55,7 @@ impl Session {
         };
         let kind = BackendSettings::of_storage(storage.as_ref()).kind;
         let Ok(project) = self.default_project() else {
-            return Backend::of(
+            return Backend::from_block(
                 &self.directory,
                 storage.as_ref(),
                 BackendSettings::empty(&kind),
@@ -78,13 +78,13 @@ impl Session {
                 || self.directory.backend_note_file(&own).is_file());
         let terraform = (!is_shared && !has_own).then_some(BackendNote::Terraform);
         let notes = terraform.into_iter().chain([own]).collect();
-        Backend::of(&self.directory, storage.as_ref(), defined, notes)
+        Backend::from_block(&self.directory, storage.as_ref(), defined, notes)
     }
 }
 
 impl Backend {
     /// Combines the block with the newest of the saved settings in `notes`.
-    fn of(
+    fn from_block(
         directory: &WorkingDirectory,
         storage: Option<&Storage>,
         defined: BackendSettings,

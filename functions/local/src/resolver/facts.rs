@@ -57,7 +57,8 @@ impl Caller for CommandFacts<'_> {
     }
 
     fn rivals(&self) -> Vec<String> {
-        self.rivals.map_or_else(|| rivals::of(self.session, &self.resolution.module), <[_]>::to_vec)
+        self.rivals
+            .map_or_else(|| rivals::find(self.session, &self.resolution.module), <[_]>::to_vec)
     }
 
     fn sees_all_estates(&self) -> bool {
@@ -99,6 +100,10 @@ impl Caller for CommandFacts<'_> {
 
     fn local_state(&self) -> Option<Box<dyn StateBackend>> {
         let module = &self.resolution.module;
-        Some(Box::new(LocalState::of(&self.session.directory, &module.backend, &module.workspace)?))
+        Some(Box::new(LocalState::locate(
+            &self.session.directory,
+            &module.backend,
+            &module.workspace,
+        )?))
     }
 }

@@ -12,7 +12,7 @@ use project_settings::{EstateTable, Project};
 use std::path::Path;
 
 /// The other estates that lead to the module's state.
-pub(super) fn of(session: &Session, module: &RootModule) -> Vec<String> {
+pub(super) fn find(session: &Session, module: &RootModule) -> Vec<String> {
     let Some(own) = module.backend.state_digest(&module.workspace, &module.directory) else {
         return Vec::new();
     };

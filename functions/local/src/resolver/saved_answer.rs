@@ -241,7 +241,7 @@ pub(crate) async fn save(session: &Session, command: &str) {
 /// Only `init` saves an answer for an estate without records. Other commands keep one up to date.
 async fn update(session: &Session, is_init: bool) -> Result<(), Failure> {
     let resolution = session.locate(&session.workspace).await?;
-    let answer = Answer::of(&resolution)?;
+    let answer = Answer::from_resolution(&resolution)?;
     let mut entries = read(session)?;
     let old = entries.iter().rfind(|entry| entry.is_of_workspace(session, &resolution)).cloned();
     if old.as_ref().is_some_and(|old| old.has_records() && old.answer == answer) {
@@ -344,7 +344,8 @@ fn read(session: &Session) -> Result<Vec<Entry>, Failure> {
 }
 
 fn write(session: &Session, entries: &[Entry]) -> Result<(), Failure> {
-    let text = serde_json::to_vec_pretty(entries)
-        .map_err(|error| Failure::of("Failed to save the record store's location", &error))?;
+    let text = serde_json::to_vec_pretty(entries).map_err(|error| {
+        Failure::from_error("Failed to save the record store's location", &error)
+    })?;
     working_directory::write(&session.directory.store_note_file(), &text, Readers::Everybody)
 }

@@ -159,7 +159,7 @@ impl Session {
     /// # Errors
     /// As [`Session::resolve`].
     pub(crate) async fn add_answer_to(&self, plan: &mut SavedPlan) -> Result<(), Failure> {
-        Answer::of(&self.resolve().await?)?.add_to(&mut plan.bundle);
+        Answer::from_resolution(&self.resolve().await?)?.add_to(&mut plan.bundle);
         Ok(())
     }
 
@@ -200,7 +200,7 @@ impl Session {
         plan: &SavedPlan,
         resolution: &Resolution,
     ) -> Result<Option<Diagnostic>, Failure> {
-        let now = Answer::of(resolution)?;
+        let now = Answer::from_resolution(resolution)?;
         let Some(planned) = Answer::of_plan(plan).filter(|it| *it != now) else { return Ok(None) };
         let origin = self.resolver().origin(&resolution.location).await?;
         let has_same_lineage = origin.is_some_and(|it| Some(&it.lineage) == plan.lineage.as_ref());
@@ -318,7 +318,7 @@ impl Session {
             state
                 .delete(held)
                 .await
-                .map_err(|error| Failure::of("Failed to delete the pointer", &error))?;
+                .map_err(|error| Failure::from_error("Failed to delete the pointer", &error))?;
         }
         Ok(())
     }

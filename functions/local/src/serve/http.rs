@@ -168,7 +168,9 @@ impl Responder {
             return Ok(response);
         }
         // A webhook is authenticated by its body. No other body is read before its sender is known.
-        if !Route::of(&request.method, &request.path)?.is_webhook() && request.principal.is_none() {
+        if !Route::parse(&request.method, &request.path)?.is_webhook()
+            && request.principal.is_none()
+        {
             return Err(ApiError::Nobody);
         }
         let body = Limited::new(body, LARGEST_BODY).collect();

@@ -6,7 +6,7 @@ use values::convert::convert;
 use values::schema::{Attribute, AttributeType, Block, NestedAttributes, Nesting};
 use values::{ObjectType, Type, Value};
 
-use super::{Place, dynamic};
+use super::{DynamicContext, dynamic};
 use crate::diagnostics::Diagnostic;
 use crate::evaluate::Evaluator;
 use crate::syntax::ast::Body;
@@ -16,7 +16,7 @@ pub(super) fn value(
     body: &Body,
     name: &str,
     schema: &Attribute,
-    place: Place<'_>,
+    place: DynamicContext<'_>,
 ) -> Value {
     let Some(attribute) = body.attribute(name) else {
         return Value::null(schema.implied_type());
@@ -103,7 +103,7 @@ pub(super) fn from_blocks(
     body: &Body,
     name: &str,
     schema: &Attribute,
-    place: Place<'_>,
+    place: DynamicContext<'_>,
 ) -> Value {
     let AttributeType::Plain(ty) = &schema.ty else {
         return Value::null(schema.implied_type());

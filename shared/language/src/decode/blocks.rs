@@ -7,7 +7,7 @@ use values::convert::{convert, unify};
 use values::schema::{NestedBlock, Nesting};
 use values::{Type, Value};
 
-use super::{Place, dynamic};
+use super::{DynamicContext, dynamic};
 use crate::diagnostics::Diagnostic;
 use crate::evaluate::Evaluator;
 use crate::source::Span;
@@ -19,7 +19,7 @@ pub(super) fn value(
     body: &Body,
     name: &str,
     schema: &NestedBlock,
-    place: Place<'_>,
+    place: DynamicContext<'_>,
 ) -> Value {
     match schema.nesting {
         Nesting::Single | Nesting::Group => single(evaluator, body, name, schema, place),
@@ -35,7 +35,7 @@ fn postponed(
     body: &Body,
     name: &str,
     schema: &NestedBlock,
-    place: Place<'_>,
+    place: DynamicContext<'_>,
 ) -> Value {
     let labels = usize::from(schema.nesting == Nesting::Map);
     evaluator.log_postponed_with(|trial| {
@@ -52,7 +52,7 @@ fn single(
     body: &Body,
     name: &str,
     schema: &NestedBlock,
-    place: Place<'_>,
+    place: DynamicContext<'_>,
 ) -> Value {
     let mut found: Option<(Value, Span)> = None;
     dynamic::each(evaluator, body, name, 0, place, &mut |evaluator, instance| {
@@ -95,7 +95,7 @@ fn sequence(
     body: &Body,
     name: &str,
     schema: &NestedBlock,
-    place: Place<'_>,
+    place: DynamicContext<'_>,
 ) -> Value {
     let mut items = Vec::new();
     let mut starts = Vec::new();
@@ -173,7 +173,7 @@ fn keyed(
     body: &Body,
     name: &str,
     schema: &NestedBlock,
-    place: Place<'_>,
+    place: DynamicContext<'_>,
 ) -> Value {
     let mut items: BTreeMap<Arc<str>, Value> = BTreeMap::new();
     let mut unknown = false;

@@ -18,7 +18,7 @@ pub(super) struct Forms<'s> {
 }
 
 impl<'s> Forms<'s> {
-    pub(super) fn of(body: &Body, schema: &'s Block) -> Self {
+    pub(super) fn from_body(body: &Body, schema: &'s Block) -> Self {
         let candidates: Vec<&Arc<str>> = schema
             .attributes
             .iter()

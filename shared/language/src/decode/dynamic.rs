@@ -6,7 +6,7 @@ use std::sync::Arc;
 use values::convert::convert;
 use values::{Kind, Type, Value};
 
-use super::{Place, content};
+use super::{DynamicContext, content};
 use crate::diagnostics::Diagnostic;
 use crate::evaluate::{Binding, Evaluator, Frame, Locals, elements};
 use crate::source::Span;
@@ -15,7 +15,7 @@ use crate::syntax::ast::{Block, Body, Expression, ExpressionKind};
 /// A literal or generated block.
 pub(super) struct Instance<'i> {
     pub(super) body: &'i Body,
-    pub(super) place: Place<'i>,
+    pub(super) place: DynamicContext<'i>,
     pub(super) labels: Vec<Arc<str>>,
     /// The span of the block's header, or of the `dynamic` block that generated it.
     pub(super) header: Span,
@@ -27,7 +27,7 @@ pub(super) fn each<'a>(
     body: &Body,
     name: &str,
     labels: usize,
-    place: Place<'_>,
+    place: DynamicContext<'_>,
     visit: &mut dyn FnMut(&mut Evaluator<'a>, Instance<'_>) -> bool,
 ) {
     for block in &body.blocks {
@@ -37,7 +37,7 @@ pub(super) fn each<'a>(
             }
             let instance = Instance {
                 body: &block.body,
-                place: Place { marks: place.inner_marks(), ..place },
+                place: DynamicContext { marks: place.inner_marks(), ..place },
                 labels: block.labels.iter().map(|label| label.text.clone()).collect(),
                 header: block.header_span(),
             };
@@ -64,7 +64,7 @@ fn each_generated<'a>(
     block: &Block,
     name: &str,
     labels: usize,
-    place: Place<'_>,
+    place: DynamicContext<'_>,
     visit: &mut dyn FnMut(&mut Evaluator<'a>, Instance<'_>) -> bool,
 ) -> bool {
     let start = evaluator.checkpoint();
@@ -84,7 +84,12 @@ fn each_generated<'a>(
         let frame = Frame::new(binding, place.locals);
         let locals = Locals::Within(&frame);
         let Some(labels) = generator.labels(evaluator, locals) else { continue };
-        let place = Place { locals, unknown, marks: marks | place.inner_marks(), root: place.root };
+        let place = DynamicContext {
+            locals,
+            unknown,
+            marks: marks | place.inner_marks(),
+            root: place.root,
+        };
         let instance =
             Instance { body: generator.content, place, labels, header: block.header_span() };
         if !visit(evaluator, instance) {
@@ -118,7 +123,7 @@ impl<'b> Generator<'b> {
         block: &'b Block,
         name: &'b str,
         labels: usize,
-        place: Place<'_>,
+        place: DynamicContext<'_>,
     ) -> Option<Generator<'b>> {
         let for_each = Self::check(evaluator, block, labels)?;
         let Some(iterator) = iterator(block, name) else {

@@ -20,7 +20,7 @@ pub use references::{references_in_body, traversals_in_body};
 
 /// The context that enclosing `dynamic` blocks give to a body.
 #[derive(Clone, Copy)]
-struct Place<'l> {
+struct DynamicContext<'l> {
     /// The iterators of the enclosing `dynamic` blocks.
     locals: Locals<'l>,
     /// Whether an enclosing `for_each` is unknown, which makes every argument of the body unknown.
@@ -31,7 +31,7 @@ struct Place<'l> {
     root: &'l Block,
 }
 
-impl Place<'_> {
+impl DynamicContext<'_> {
     /// The marks for a generated block as a whole. With a legacy SDK schema, Terraform marks only
     /// the block's arguments.
     fn block_marks(self) -> Marks {
@@ -78,17 +78,26 @@ pub(crate) fn body(evaluator: &mut Evaluator<'_>, body: &Body, schema: &Block) -
     let mut schema_errors = interpret::SchemaErrors::default();
     let body = interpret::interpret(body, schema, sources, &mut schema_errors);
     evaluator.diagnostics.extend(schema_errors.malformed);
-    let place =
-        Place { locals: Locals::Outermost, unknown: false, marks: Marks::NONE, root: schema };
+    let place = DynamicContext {
+        locals: Locals::Outermost,
+        unknown: false,
+        marks: Marks::NONE,
+        root: schema,
+    };
     let value = block(evaluator, &body, schema, place);
     // As in the native syntax, missing arguments are reported before unexpected ones.
     evaluator.diagnostics.extend(schema_errors.extraneous);
     if evaluator.refused.is_empty() { value } else { Value::unknown(schema.implied_type()) }
 }
 
-fn block(evaluator: &mut Evaluator<'_>, body: &Body, schema: &Block, place: Place<'_>) -> Value {
+fn block(
+    evaluator: &mut Evaluator<'_>,
+    body: &Body,
+    schema: &Block,
+    place: DynamicContext<'_>,
+) -> Value {
     with_stack(|| {
-        let forms = content::Forms::of(body, schema);
+        let forms = content::Forms::from_body(body, schema);
         content::check(evaluator, body, schema, &forms);
         let attributes = schema.attributes.iter().map(|(name, attribute)| {
             let value = if forms.as_blocks(name) {

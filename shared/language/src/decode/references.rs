@@ -52,7 +52,7 @@ fn walk(
     if body.blocks.is_empty() {
         return;
     }
-    let forms = Forms::of(body, schema);
+    let forms = Forms::from_body(body, schema);
     for block in &body.blocks {
         let name = match (&*block.type_name, block.labels.as_slice()) {
             ("dynamic", [label]) => &label.text,

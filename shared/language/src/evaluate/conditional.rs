@@ -132,7 +132,7 @@ impl Evaluator<'_> {
                     self.refuse_use(refusal, branch, locals);
                 }
                 self.fail_as(
-                    FailureKind::of(&error),
+                    FailureKind::from_conversion(&error),
                     Diagnostic::error(
                         "Inconsistent conditional result types",
                         format!("The {which} result value has the wrong type: {error}."),
@@ -181,8 +181,8 @@ fn either(then: &Value, otherwise: &Value, ty: Type) -> Value {
         return Value::null(ty);
     }
     let not_null = then.is_definitely_not_null() && otherwise.is_definitely_not_null();
-    let a = Range::of(then);
-    let b = Range::of(otherwise);
+    let a = Range::from_value(then);
+    let b = Range::from_value(otherwise);
     let mut refinement = Refinement { not_null, ..Refinement::default() };
     if then.ty() == Type::Number && otherwise.ty() == Type::Number {
         refinement.number_min = both(a.min, b.min, |a, b| match a.value.cmp(&b.value) {
@@ -238,7 +238,7 @@ pub(super) struct Range {
 }
 
 impl Range {
-    pub(super) fn of(value: &Value) -> Range {
+    pub(super) fn from_value(value: &Value) -> Range {
         let lengths = |min: usize, max: usize| Range {
             length_min: Some(min as u64),
             length_max: Some(max as u64),

@@ -215,7 +215,12 @@ impl Evaluator<'_> {
             Err(error) => {
                 if report {
                     let detail = format!("The key expression produced an invalid result: {error}.");
-                    self.fail_as(FailureKind::of(&error), refused(detail), &node.key, locals);
+                    self.fail_as(
+                        FailureKind::from_conversion(&error),
+                        refused(detail),
+                        &node.key,
+                        locals,
+                    );
                 }
                 None
             }

@@ -68,7 +68,7 @@ impl Origin {
 }
 
 /// The result of looking up a name.
-pub(crate) enum Found<'l> {
+pub(crate) enum Lookup<'l> {
     Local(&'l Value, Option<&'l Origin>),
     /// The name is not bound, so the scope resolves it.
     Outside,
@@ -83,34 +83,34 @@ impl<'l> Frame<'l> {
 }
 
 impl<'l> Locals<'l> {
-    pub(crate) fn find(self, name: &str) -> Found<'l> {
+    pub(crate) fn find(self, name: &str) -> Lookup<'l> {
         let mut level = self;
         while let Locals::Within(frame) = level {
             match &frame.binding {
                 Binding::For { key: Some((key, value)), .. } if *key == name => {
                     return match &frame.binding {
                         Binding::For { name: same, value, origin, .. } if *same == name => {
-                            Found::Local(value, origin.as_ref())
+                            Lookup::Local(value, origin.as_ref())
                         }
-                        _ => Found::Local(value, None),
+                        _ => Lookup::Local(value, None),
                     };
                 }
                 Binding::For { name: bound, value, origin, .. } if *bound == name => {
-                    return Found::Local(value, origin.as_ref());
+                    return Lookup::Local(value, origin.as_ref());
                 }
                 Binding::Iterator { name: bound, value } if *bound == name => {
-                    return Found::Local(value, None);
+                    return Lookup::Local(value, None);
                 }
                 Binding::Closed(variables) => {
                     return variables
                         .get(name)
-                        .map_or(Found::Nowhere, |value| Found::Local(value, None));
+                        .map_or(Lookup::Nowhere, |value| Lookup::Local(value, None));
                 }
                 _ => {}
             }
             level = frame.outer;
         }
-        Found::Outside
+        Lookup::Outside
     }
 
     /// The current item of the nearest splat.

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use values::{Kind, Value};
 
-use super::locals::Found;
+use super::locals::Lookup;
 use super::sensitivity::BoundNames;
 use super::{Evaluator, Locals, Tracked};
 use crate::functions;
@@ -196,7 +196,7 @@ fn inputs(
     locals: Locals<'_>,
 ) -> Option<Vec<(Reference, Value)>> {
     let input = |traversal: &Arc<crate::syntax::ast::Traversal>| {
-        let Found::Outside = locals.find(&traversal.root) else { return None };
+        let Lookup::Outside = locals.find(&traversal.root) else { return None };
         let reference = scope.parse(traversal).ok()?;
         match reference.subject {
             Subject::CountIndex | Subject::EachKey | Subject::EachValue | Subject::SelfObject => {

@@ -212,7 +212,7 @@ impl<'a> Evaluator<'a> {
         let mut malformed = ReferenceCheck::new(self.scope);
         visit_traversals(expression, None, &mut |visit| {
             if let Visit::Traversal(traversal) = visit
-                && matches!(locals.find(&traversal.root), locals::Found::Outside)
+                && matches!(locals.find(&traversal.root), locals::Lookup::Outside)
             {
                 match scope.parse(traversal) {
                     Ok(reference) => self.refused.extend(scope.check_generated(&reference)),

@@ -132,7 +132,7 @@ impl Evaluator<'_> {
                     ("Incorrect key type", format!("Can't use this value as a key: {error}."))
                 };
                 let refusal = Diagnostic::error(summary, detail).at(about.span);
-                self.fail_as(FailureKind::of(&error), refusal, about, locals);
+                self.fail_as(FailureKind::from_conversion(&error), refusal, about, locals);
                 None
             }
         }

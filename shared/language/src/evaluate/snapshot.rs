@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use values::{Kind, Type, Value};
 
-use super::locals::Found;
+use super::locals::Lookup;
 use super::{Locals, index, long_messages, traversal};
 use crate::diagnostics::Cause;
 use crate::reference::{Visit, visit_traversals};
@@ -42,8 +42,8 @@ fn longest_prefix(
     locals: Locals<'_>,
 ) -> Option<(String, Value)> {
     let (mut value, steps) = match (locals.find(&traversal.root), scope) {
-        (Found::Local(value, _), _) => (value.clone(), &traversal.steps[..]),
-        (Found::Outside, Some(scope)) => {
+        (Lookup::Local(value, _), _) => (value.clone(), &traversal.steps[..]),
+        (Lookup::Outside, Some(scope)) => {
             let reference = scope.parse(traversal).ok()?;
             let value = scope.value(&reference).ok()?;
             let remaining = reference.remaining().len();

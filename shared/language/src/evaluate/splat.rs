@@ -57,7 +57,7 @@ impl Evaluator<'_> {
             let result = self.splat_type(node, &ty, locals);
             let mut refinement = Refinement::not_null();
             if matches!(result, Type::List(_)) && ty.is_collection() {
-                let range = Range::of(&source.unmark());
+                let range = Range::from_value(&source.unmark());
                 refinement.length_min = range.length_min.filter(|min| *min > 0);
                 refinement.length_max = range.length_max;
             }

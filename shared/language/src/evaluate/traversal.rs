@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use values::{Number, Type, Value};
 
-use super::locals::Found;
+use super::locals::Lookup;
 use super::{Evaluator, Locals, Tracked, index};
 use crate::diagnostics::Diagnostic;
 use crate::reads::{Extent, OpenRead, Read, ReadStep};
@@ -33,11 +33,11 @@ impl Evaluator<'_> {
         locals: Locals<'_>,
     ) -> Tracked {
         match (locals.find(&traversal.root), self.scope) {
-            (Found::Local(value, origin), _) => {
+            (Lookup::Local(value, origin), _) => {
                 let start = self.local(value, origin);
                 self.steps(start, &traversal.steps, expression, locals)
             }
-            (Found::Nowhere, _) => {
+            (Lookup::Nowhere, _) => {
                 let names = locals.names();
                 let hint = did_you_mean(&traversal.root, names);
                 self.fail(
@@ -51,14 +51,14 @@ impl Evaluator<'_> {
                 );
                 Value::dynamic().into()
             }
-            (Found::Outside, None) => {
+            (Lookup::Outside, None) => {
                 self.diagnostics.push(
                     Diagnostic::error("Variables not allowed", "Variables may not be used here.")
                         .at(traversal.root_span),
                 );
                 Value::dynamic().into()
             }
-            (Found::Outside, Some(scope)) => match scope.parse(traversal) {
+            (Lookup::Outside, Some(scope)) => match scope.parse(traversal) {
                 Err(error) => {
                     self.refused.push(*error);
                     Value::dynamic().into()

@@ -17,7 +17,7 @@ pub(super) struct Line {
 }
 
 /// Splits the pieces into lines, leaving out the end-of-file token.
-pub(super) fn of(pieces: &[Piece<'_>]) -> Vec<Line> {
+pub(super) fn split(pieces: &[Piece<'_>]) -> Vec<Line> {
     let end = match pieces.last() {
         Some(last) if last.kind == TokenKind::EndOfFile => pieces.len() - 1,
         _ => pieces.len(),

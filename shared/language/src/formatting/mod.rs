@@ -29,8 +29,8 @@ pub fn format(sources: &Sources, file: FileId) -> Result<Vec<u8>, Diagnostics> {
     if diagnostics.has_errors() {
         return Err(diagnostics);
     }
-    let pieces = pieces::of(&text, &tokens_with_comments(&text, file));
-    let rewrites = rewriting::of(&body);
+    let pieces = pieces::from_tokens(&text, &tokens_with_comments(&text, file));
+    let rewrites = rewriting::find_rewrites(&body);
     let rewritten = rewriting::apply(&pieces, &rewrites);
     let lay_out = |pieces| {
         let pieces = spaced(pieces);
@@ -53,7 +53,7 @@ pub fn format(sources: &Sources, file: FileId) -> Result<Vec<u8>, Diagnostics> {
 /// Formats the whitespace of a text that is not in a file. Legacy syntax is not rewritten.
 pub(crate) fn lay_out_text(text: &[u8]) -> Vec<u8> {
     let file = Sources::new().add("", text);
-    pieces::write(&spaced(pieces::of(text, &tokens_with_comments(text, file))))
+    pieces::write(&spaced(pieces::from_tokens(text, &tokens_with_comments(text, file))))
 }
 
 fn parses(text: &[u8]) -> bool {
@@ -71,7 +71,7 @@ fn too_large(file: FileId) -> Diagnostic {
 }
 
 fn spaced(mut pieces: Vec<Piece<'_>>) -> Vec<Piece<'_>> {
-    let lines = lines::of(&pieces);
+    let lines = lines::split(&pieces);
     indentation::set(&mut pieces, &lines);
     spacing::set(&mut pieces, &lines);
     cells::align(&mut pieces, &lines);

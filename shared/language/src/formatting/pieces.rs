@@ -38,7 +38,7 @@ impl<'t> Piece<'t> {
 }
 
 /// Makes one piece for each token. Every byte between two tokens, even a tab, counts as one space.
-pub(super) fn of<'t>(text: &'t [u8], tokens: &[Token]) -> Vec<Piece<'t>> {
+pub(super) fn from_tokens<'t>(text: &'t [u8], tokens: &[Token]) -> Vec<Piece<'t>> {
     let mut before = 0;
     let piece = |token: &Token| {
         let start = token.start as usize;

@@ -26,7 +26,7 @@ enum Spelling {
 }
 
 /// Finds the candidates for rewriting, in source order.
-pub(super) fn of(body: &Body) -> Vec<Rewrite> {
+pub(super) fn find_rewrites(body: &Body) -> Vec<Rewrite> {
     let mut rewrites = Vec::new();
     collect(body, &[], &mut rewrites);
     rewrites.sort_by_key(|rewrite| rewrite.span.start);

@@ -29,7 +29,7 @@ pub(crate) enum FailureKind {
 }
 
 impl FailureKind {
-    pub(crate) fn of(error: &ConversionError) -> FailureKind {
+    pub(crate) fn from_conversion(error: &ConversionError) -> FailureKind {
         if error.is_limit() { FailureKind::Limit } else { FailureKind::Invalid }
     }
 }
@@ -70,7 +70,11 @@ impl Failure {
 
 impl From<ConversionError> for Failure {
     fn from(error: ConversionError) -> Failure {
-        Failure { kind: FailureKind::of(&error), argument: None, message: error.message }
+        Failure {
+            kind: FailureKind::from_conversion(&error),
+            argument: None,
+            message: error.message,
+        }
     }
 }
 

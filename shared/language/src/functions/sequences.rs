@@ -216,7 +216,7 @@ struct Flattened {
 }
 
 impl Flattened {
-    fn of(value: &Value) -> Result<Flattened, Failure> {
+    fn from_value(value: &Value) -> Result<Flattened, Failure> {
         let mut flattened =
             Flattened { items: Vec::new(), count: 0, marks: Marks::NONE, known: true };
         flattened.add(value);
@@ -257,7 +257,7 @@ fn flatten_type(a: &[Value]) -> Result<Type, Failure> {
         Type::List(_) | Type::Set(_) | Type::Tuple(_) => {}
         _ => return Err(Failure::other("can only flatten lists, sets and tuples")),
     }
-    let flattened = Flattened::of(value)?;
+    let flattened = Flattened::from_value(value)?;
     Ok(Type::tuple(flattened.items.iter().map(Value::ty).collect::<Vec<_>>()))
 }
 
@@ -266,7 +266,7 @@ fn flatten(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Fai
     if !matches!(value.ty(), Type::List(_) | Type::Set(_) | Type::Tuple(_)) {
         return Err(Failure::other("can only flatten lists, sets and tuples"));
     }
-    let Flattened { items, marks, known, .. } = Flattened::of(value)?;
+    let Flattened { items, marks, known, .. } = Flattened::from_value(value)?;
     if known {
         Ok(Value::tuple(items).with_marks(marks))
     } else {

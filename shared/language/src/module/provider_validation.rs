@@ -82,7 +82,7 @@ fn validate_node(
         let caller = Caller { node, call };
         with_stack(|| validate_node(child, Some(caller), no_configs, diagnostics));
     }
-    let names = Names::of(&node.module, caller.map(|caller| caller.call));
+    let names = Names::from_module(&node.module, caller.map(|caller| caller.call));
     let mut check = Check { node, names, diagnostics };
     check.duplicate_requirements();
     check.implied_names();
@@ -109,7 +109,7 @@ struct Names<'m> {
 }
 
 impl<'m> Names<'m> {
-    fn of(module: &Module, call: Option<&'m ModuleCall>) -> Self {
+    fn from_module(module: &Module, call: Option<&'m ModuleCall>) -> Self {
         let mut names = Names {
             configured: IndexMap::new(),
             empty: IndexMap::new(),

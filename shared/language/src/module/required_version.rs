@@ -27,7 +27,11 @@ enum Program {
 }
 
 impl Program {
-    fn of(module: &Module, requirement: &VersionRequirement, sources: Option<&Sources>) -> Program {
+    fn detect(
+        module: &Module,
+        requirement: &VersionRequirement,
+        sources: Option<&Sources>,
+    ) -> Program {
         let file = sources.map(|it| it.name(requirement.span.file)).unwrap_or_default();
         match module.dialect {
             _ if MODULE_FILES.iter().any(|(_, tofu)| file.ends_with(tofu)) => Program::OpenTofu,
@@ -79,7 +83,7 @@ pub(super) fn check(configuration: &Configuration) -> Diagnostics {
 /// location, so it is shown before them.
 pub(super) fn cause_of_errors(module: &Module, sources: &Sources) -> Option<Diagnostic> {
     module.settings.required_version.iter().find_map(|requirement| {
-        let program = Program::of(module, requirement, Some(sources));
+        let program = Program::detect(module, requirement, Some(sources));
         (!program.satisfies(requirement) && !program.will_satisfy(requirement)).then(|| {
             let file = sources.name(requirement.span.file);
             let subject = format!("The constraint {:?} in {file}", requirement.text);
@@ -112,7 +116,7 @@ fn unmet_versions_of(module: &Module, subject: &str, sources: Option<&Sources>) 
                 ),
             ).at(requirement.span));
         }
-        let program = Program::of(module, requirement, sources);
+        let program = Program::detect(module, requirement, sources);
         if diagnostics.len() > before || program.satisfies(requirement) {
             continue;
         }

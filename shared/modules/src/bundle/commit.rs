@@ -177,7 +177,7 @@ impl BundleFiles {
     #[doc(hidden)]
     pub fn mark_gaps(&mut self) {
         for (path, file) in &self.files {
-            let kind = match GapKind::of(file) {
+            let kind = match GapKind::from_file(file) {
                 Some(GapKind::LfsPointer | GapKind::ExportIgnored) => FileKind::File,
                 Some(GapKind::Submodule) => FileKind::Directory,
                 // The link points into a submodule, or may point from one into its parent, so its
@@ -197,7 +197,7 @@ impl BundleFiles {
         self.mark_broken_links();
         let mut gaps = Vec::new();
         self.files.retain(|path, file| {
-            let kind = GapKind::of(file);
+            let kind = GapKind::from_file(file);
             gaps.extend(kind.map(|kind| Gap { path: path.clone(), kind }));
             kind.is_none()
         });

@@ -41,7 +41,7 @@ impl GapKind {
         BundleFile { content: Bytes::from_static(self.marker()), executable: false }
     }
 
-    pub(super) fn of(file: &BundleFile) -> Option<GapKind> {
+    pub(super) fn from_file(file: &BundleFile) -> Option<GapKind> {
         let small = file.content.len() < PLACEHOLDER_LIMIT;
         GapKind::ALL.into_iter().find(|kind| small && file.content.starts_with(kind.marker()))
     }

@@ -19,8 +19,8 @@ pub struct Mount {
 }
 
 impl Mount {
-    pub(super) fn of(path: &str, file: &BundleFile) -> Option<Mount> {
-        let kind = GapKind::of(file).filter(|kind| *kind != GapKind::LfsPointer)?;
+    pub(super) fn from_file(path: &str, file: &BundleFile) -> Option<Mount> {
+        let kind = GapKind::from_file(file).filter(|kind| *kind != GapKind::LfsPointer)?;
         let text = std::str::from_utf8(file.content.get(kind.marker().len()..)?).ok()?;
         let [_, commit, submodule, part] = *text.split('\0').collect::<Vec<_>>() else {
             return None;
@@ -53,7 +53,8 @@ fn inside_submodule<'f>(
     find: impl Fn(&str) -> Option<&'f BundleFile>,
 ) -> Option<BundleFile> {
     path.match_indices('/').find_map(|(at, _)| {
-        let whole = Mount::of(path, find(&path[..at])?).filter(|mount| mount.part.is_empty())?;
+        let whole =
+            Mount::from_file(path, find(&path[..at])?).filter(|mount| mount.part.is_empty())?;
         Some(Mount { part: path[at + 1..].to_owned(), ..whole }.placeholder())
     })
 }
@@ -88,7 +89,7 @@ impl BundleFiles {
     /// The placeholders of submodules, and of links into them.
     #[doc(hidden)]
     pub fn mounts(&self) -> Vec<Mount> {
-        self.iter().filter_map(|(path, file)| Mount::of(path, file)).collect()
+        self.iter().filter_map(|(path, file)| Mount::from_file(path, file)).collect()
     }
 
     /// Replaces a placeholder with the files of the submodule's commit.

@@ -26,7 +26,7 @@ struct Stub<'a> {
 }
 
 impl Stub<'_> {
-    fn of(file: &BundleFile) -> Option<Stub<'_>> {
+    fn from_file(file: &BundleFile) -> Option<Stub<'_>> {
         let text = std::str::from_utf8(file.content.strip_prefix(STUB.as_bytes())?).ok()?;
         let mut lines = text.splitn(3, '\n');
         Some(Stub { commit: lines.next()?, size: lines.next()?.parse().ok()?, path: lines.next()? })
@@ -50,7 +50,7 @@ impl BundleFile {
     /// the size of the real content.
     #[doc(hidden)]
     pub fn size(&self) -> u64 {
-        Stub::of(self).map_or(self.content.len() as u64, |stub| stub.size)
+        Stub::from_file(self).map_or(self.content.len() as u64, |stub| stub.size)
     }
 }
 
@@ -88,7 +88,7 @@ impl BundleFiles {
     #[doc(hidden)]
     pub fn outlined_commits(&self) -> BTreeSet<String> {
         let commits: BTreeSet<&str> =
-            self.files.values().filter_map(Stub::of).map(|stub| stub.commit).collect();
+            self.files.values().filter_map(Stub::from_file).map(|stub| stub.commit).collect();
         commits.into_iter().map(str::to_owned).collect()
     }
 
@@ -100,7 +100,7 @@ impl BundleFiles {
     #[doc(hidden)]
     pub fn fill(&mut self, commit: &str, archive: &[u8]) -> Result<(), BundleError> {
         let origin = |(path, file): (&String, &BundleFile)| {
-            let stub = Stub::of(file).filter(|stub| stub.commit == commit)?;
+            let stub = Stub::from_file(file).filter(|stub| stub.commit == commit)?;
             Some((path.clone(), stub.path.to_owned()))
         };
         let origins: BTreeMap<String, String> = self.files.iter().filter_map(origin).collect();

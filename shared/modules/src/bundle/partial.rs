@@ -36,7 +36,7 @@ impl BundleFiles {
                 Some(directory) => (directory, FileKind::Directory),
                 // Keep placeholders: one may represent a directory, such as a submodule, so a file
                 // marker would be wrong.
-                None if paths.contains(path.as_str()) || GapKind::of(file).is_some() => {
+                None if paths.contains(path.as_str()) || GapKind::from_file(file).is_some() => {
                     part.files.insert(path.clone(), file.clone());
                     continue;
                 }

@@ -39,7 +39,7 @@ impl<'a> GitHubRevision<'a> {
     ///
     /// # Errors
     /// [`PackageError::NoGit`] if the address is not a repository on GitHub.
-    pub(super) fn of(
+    pub(super) fn from_url(
         mut url: PackageUrl,
         sources: &'a PackageSources<'a>,
     ) -> Result<GitHubRevision<'a>, PackageError> {

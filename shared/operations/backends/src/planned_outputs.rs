@@ -53,7 +53,7 @@ pub enum PlannedOutput {
 }
 
 impl PlannedOutput {
-    pub fn of(value: &Value) -> PlannedOutput {
+    pub fn from_value(value: &Value) -> PlannedOutput {
         if value.is_null() {
             PlannedOutput::Removed
         } else if value.deep_marks().is_secret() {

@@ -27,7 +27,7 @@ type Outputs = BTreeMap<Arc<str>, Value>;
 type CheckedOutputs = (Outputs, Option<ProviderDiagnostic>);
 
 /// The source of the current outputs of a state in a backend.
-enum Found {
+enum OutputsSource {
     Records(CheckedOutputs),
     State(Result<BackendState, BackendError>),
 }
@@ -117,12 +117,12 @@ impl StateFiles {
         let found = self.find(settings, DEFAULT_WORKSPACE, &read).await;
         self.read.include(&read);
         Ok(match found.map_err(|error| self.explain(error))? {
-            Found::Records((mut outputs, warning)) => {
+            OutputsSource::Records((mut outputs, warning)) => {
                 self.add_planned(&read, selector, &mut outputs);
                 Successor::Records(outputs, warning)
             }
-            Found::State(Ok(_)) => Successor::None,
-            Found::State(Err(error)) => Successor::Unknown(error),
+            OutputsSource::State(Ok(_)) => Successor::None,
+            OutputsSource::State(Err(error)) => Successor::Unknown(error),
         })
     }
 
@@ -133,7 +133,7 @@ impl StateFiles {
         settings: &BackendSettings,
         workspace: &str,
         read: &EstatesRead,
-    ) -> Result<Found, RemoteStateError> {
+    ) -> Result<OutputsSource, RemoteStateError> {
         let failed = |error: &dyn Display| RemoteStateError::Read {
             backend: settings.kind.clone(),
             detail: error.to_string(),
@@ -162,7 +162,7 @@ impl StateFiles {
                 let found = estates.of_backend(bucket, &wanted).await;
                 if let Some(estate) = found.map_err(|error| failed(&error))? {
                     let outputs = current_outputs(&estate, state).await;
-                    return outputs.map(Found::Records).map_err(|error| failed(&error));
+                    return outputs.map(OutputsSource::Records).map_err(|error| failed(&error));
                 }
                 if let Some(owner) = self.future_owner(&wanted) {
                     estates.admit(owner, &wanted).await.map_err(|error| failed(&error))?;
@@ -174,7 +174,7 @@ impl StateFiles {
         if let Ok(BackendState { place, file: Some(file) }) = &state {
             require_current(place, file).map_err(|problem| failed(&problem))?;
         }
-        Ok(Found::State(state))
+        Ok(OutputsSource::State(state))
     }
 
     /// The outputs for a backend other than `local`.
@@ -198,8 +198,8 @@ impl StateFiles {
         let settings = BackendSettings::of_value(&backend, &request.config);
         let settings = settings.map_err(|error| failed(&error))?;
         let state = match self.find(&settings, &request.workspace, read).await? {
-            Found::Records(outputs) => return Ok(outputs),
-            Found::State(state) => state.map_err(unreadable)?,
+            OutputsSource::Records(outputs) => return Ok(outputs),
+            OutputsSource::State(state) => state.map_err(unreadable)?,
         };
         let Some(file) = state.file else {
             return Err(RemoteStateError::Absent { backend: backend.clone() });

@@ -35,7 +35,7 @@ impl ProjectFile {
         let definitions = project
             .estates
             .iter()
-            .map(|(name, it)| (name.clone(), EstateDefinition::of(it.clone())));
+            .map(|(name, it)| (name.clone(), EstateDefinition::from_table(it.clone())));
         Ok(ProjectFile {
             definitions: definitions.collect(),
             matched_paths: project.matched_paths.clone(),
@@ -68,7 +68,7 @@ pub struct EstateDefinition {
 }
 
 impl EstateDefinition {
-    fn of(estate: project_settings::EstateTable) -> EstateDefinition {
+    fn from_table(estate: project_settings::EstateTable) -> EstateDefinition {
         EstateDefinition {
             name: estate.name,
             pattern: estate.pattern,

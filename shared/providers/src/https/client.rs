@@ -163,7 +163,7 @@ impl HttpsClient {
         if !self.admits(&request) {
             return Err(HttpsError::Insecure(host));
         }
-        let proxy = self.proxies.of(request.uri());
+        let proxy = self.proxies.for_url(request.uri());
         let proxy = proxy.map_err(|why| HttpsError::Proxy(why.to_owned()))?;
         let unreachable = |error: reqwest::Error| {
             let through = proxy.map(|proxy| format!(" through proxy {}", proxy.address));

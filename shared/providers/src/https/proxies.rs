@@ -79,7 +79,7 @@ impl Proxies {
     ///
     /// # Errors
     /// If the variable that applies to the URL is invalid.
-    pub(super) fn of(&self, address: &Uri) -> Result<Option<&Proxy>, &str> {
+    pub(super) fn for_url(&self, address: &Uri) -> Result<Option<&Proxy>, &str> {
         let (named, usual) = match address.scheme_str() {
             Some("https") => (&self.https, 443),
             _ => (&self.http, 80),
@@ -98,11 +98,11 @@ impl Proxies {
     /// # Errors
     /// If the variable that applies to the address is invalid.
     pub fn url_for(&self, address: &Uri) -> Result<Option<Uri>, String> {
-        Ok(self.of(address)?.map(|proxy| proxy.url.clone()))
+        Ok(self.for_url(address)?.map(|proxy| proxy.url.clone()))
     }
 
-    /// Makes a client use the proxies that [`Proxies::of`] chooses, and no others. reqwest's own
-    /// rules for `NO_PROXY` differ from Terraform's.
+    /// Makes a client use the proxies that [`Proxies::for_url`] chooses, and no others. reqwest's
+    /// own rules for `NO_PROXY` differ from Terraform's.
     pub(super) fn configure(&self, builder: ClientBuilder) -> ClientBuilder {
         let mut builder = builder.no_proxy();
         for (scheme, named) in [("https", &self.https), ("http", &self.http)] {
@@ -110,7 +110,7 @@ impl Proxies {
             let all = self.clone();
             let mut rule = reqwest::Proxy::custom(move |url| {
                 let uri: Uri = url.as_str().parse().ok().filter(|_| url.scheme() == scheme)?;
-                Some(all.of(&uri).ok()??.address.to_string())
+                Some(all.for_url(&uri).ok()??.address.to_string())
             });
             if let Some(authorization) = &proxy.authorization {
                 rule = rule.custom_http_auth(authorization.clone());
@@ -221,7 +221,7 @@ mod tests {
     }
 
     fn leads(proxies: &Proxies, address: &str) -> String {
-        match proxies.of(&address.parse().unwrap()) {
+        match proxies.for_url(&address.parse().unwrap()) {
             Ok(Some(proxy)) => proxy.address.to_string(),
             Ok(None) => "nothing".to_owned(),
             Err(why) => why.to_owned(),
@@ -233,7 +233,7 @@ mod tests {
         let proxies = proxies("https://me:p%40ss@proxy.example", "");
         assert_eq!(leads(&proxies, "https://a.example/"), "https://proxy.example:443/");
         assert_eq!(leads(&proxies, "http://a.example/"), "http://plain.example:80/");
-        let proxy = proxies.of(&"https://a.example/".parse().unwrap()).unwrap().unwrap();
+        let proxy = proxies.for_url(&"https://a.example/".parse().unwrap()).unwrap().unwrap();
         assert_eq!(proxy.authorization.as_ref().unwrap(), "Basic bWU6cEBzcw==");
         assert!(!format!("{proxies:?}").contains("ss"));
         assert_eq!(leads(&Proxies::default(), "https://a.example/"), "nothing");

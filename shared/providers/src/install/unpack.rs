@@ -31,7 +31,10 @@ pub(super) struct Checksums {
 
 impl Checksums {
     /// `entries` has each entry with the SHA-256 of its content.
-    pub(super) fn of(entries: &[(Destination, Vec<u8>)], archive: PackageHash) -> Checksums {
+    pub(super) fn from_entries(
+        entries: &[(Destination, Vec<u8>)],
+        archive: PackageHash,
+    ) -> Checksums {
         let hash = |name: fn(&Destination) -> Option<String>| {
             let named = entries.iter().filter_map(|(to, digest)| Some((name(to)?, digest.clone())));
             PackageHash::of_digests(named.collect())
@@ -98,7 +101,8 @@ pub(super) async fn unpack(
     directory: PathBuf,
 ) -> Result<(Unverified, Checksums), UnpackError> {
     let read = archive.read(move |entries, reader| {
-        let destinations = entries.iter().map(Destination::of).collect::<Result<Vec<_>, _>>()?;
+        let destinations =
+            entries.iter().map(Destination::for_entry).collect::<Result<Vec<_>, _>>()?;
         let mut files = Unverified::create(directory)?;
         let mut digests = Vec::new();
         for (entry, destination) in entries.iter().zip(destinations) {
@@ -111,7 +115,7 @@ pub(super) async fn unpack(
         Ok((files, digests))
     });
     let ((files, digests), archive_hash) = read.await?;
-    Ok((files, Checksums::of(&digests, archive_hash)))
+    Ok((files, Checksums::from_entries(&digests, archive_hash)))
 }
 
 fn create(path: &Path, mode: u32) -> io::Result<File> {
@@ -145,7 +149,7 @@ pub(super) struct Destination {
 }
 
 impl Destination {
-    pub(super) fn of(entry: &Entry) -> Result<Destination, UnpackError> {
+    pub(super) fn for_entry(entry: &Entry) -> Result<Destination, UnpackError> {
         let declared_name = entry.declared_name.clone();
         Ok(Destination { declared_name, ..Destination::named(entry.name.clone(), entry.mode)? })
     }

@@ -39,14 +39,14 @@ impl VerifiedPackages {
         directory: &Path,
         locked: impl Fn(&PackageHash) -> bool,
     ) -> io::Result<PackageHash> {
-        let before = off_runtime(directory, FileIdentities::of).await?;
+        let before = off_runtime(directory, FileIdentities::read).await?;
         let entry = before.entry(self.store.clone());
         if let Some(hash) = read_hash(&entry).await.filter(locked) {
             return Ok(hash);
         }
         let hash = off_runtime(directory, PackageHash::of_directory).await?;
         if before.settled < self.started
-            && before == off_runtime(directory, FileIdentities::of).await?
+            && before == off_runtime(directory, FileIdentities::read).await?
         {
             entry.write(hash.as_str().as_bytes()).await;
         }
@@ -59,7 +59,7 @@ pub(super) async fn remembered_hash(
     store: Arc<dyn CacheStore>,
     directory: &Path,
 ) -> Option<PackageHash> {
-    read_hash(&off_runtime(directory, FileIdentities::of).await.ok()?.entry(store)).await
+    read_hash(&off_runtime(directory, FileIdentities::read).await.ok()?.entry(store)).await
 }
 
 async fn read_hash(entry: &CacheEntry) -> Option<PackageHash> {
@@ -97,7 +97,7 @@ impl FileIdentities {
         CacheEntry::new(store, "package", &self.listing)
     }
 
-    fn of(directory: &Path) -> io::Result<FileIdentities> {
+    fn read(directory: &Path) -> io::Result<FileIdentities> {
         FileIdentities::as_if_in(directory, &directory.canonicalize()?)
     }
 

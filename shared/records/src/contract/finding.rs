@@ -246,28 +246,28 @@ impl Finding {
 
     /// The setting is correct.
     pub fn passed(setting: Setting, found: impl Into<String>) -> Self {
-        Self::of(setting, Outcome::Passed, found)
+        Self::with_outcome(setting, Outcome::Passed, found)
     }
 
     /// The setting is not as recommended, but runs proceed.
     pub fn warned(setting: Setting, found: impl Into<String>, remedy: Remedy) -> Self {
-        Self::of(setting, Outcome::Warned, found).with_remedy(remedy)
+        Self::with_outcome(setting, Outcome::Warned, found).with_remedy(remedy)
     }
 
     /// The setting could not be determined.
     pub fn not_checked(setting: Setting, found: impl Into<String>) -> Self {
-        Self::of(setting, Outcome::NotChecked, found)
+        Self::with_outcome(setting, Outcome::NotChecked, found)
     }
 
     /// The identity could not read the setting.
     pub fn unreadable(setting: Setting, found: impl Into<String>, remedy: Remedy) -> Self {
-        Self::of(setting, Outcome::Unreadable, found).with_remedy(remedy)
+        Self::with_outcome(setting, Outcome::Unreadable, found).with_remedy(remedy)
     }
 
     /// The setting is wrong. The finding can be waived, unless [`never_waived`](Self::never_waived)
     /// is called.
     pub fn failed(setting: Setting, found: impl Into<String>, remedy: Remedy) -> Self {
-        Self::of(setting, Outcome::Failed, found).with_remedy(remedy)
+        Self::with_outcome(setting, Outcome::Failed, found).with_remedy(remedy)
     }
 
     /// Makes the finding impossible to waive.
@@ -302,7 +302,7 @@ impl Finding {
         }
     }
 
-    fn of(setting: Setting, outcome: Outcome, found: impl Into<String>) -> Self {
+    fn with_outcome(setting: Setting, outcome: Outcome, found: impl Into<String>) -> Self {
         Self { outcome, waivable: true, found: found.into(), ..Self::unfilled(setting) }
     }
 }

@@ -61,7 +61,7 @@ impl Estate {
     /// # Errors
     /// Fails if the Secret is or may be a record of this estate, and is invalid.
     pub(super) fn attribute(&self, secret: &Secret) -> Result<Attribution, Refusal> {
-        let facts = Facts::of(secret);
+        let facts = Facts::from_secret(secret);
         let claims_a_key = facts.key.is_some();
         match kind_of(facts.name) {
             NameKind::Part if facts.kind != Some(RECORD_TYPE) => return Ok(Attribution::Part),
@@ -108,7 +108,7 @@ impl Estate {
     /// # Errors
     /// Fails if it is anything else, because the name is reserved for that record.
     pub(super) fn check_read(&self, key: &Key, secret: &Secret) -> Result<(), Refusal> {
-        let facts = Facts::of(secret);
+        let facts = Facts::from_secret(secret);
         match facts.estate {
             None => return Err(self.unlabelled(facts.name, ESTATE, None)),
             Some(estate) if estate != self.label.as_str() => {
@@ -214,7 +214,7 @@ struct Facts<'s> {
 }
 
 impl<'s> Facts<'s> {
-    fn of(secret: &'s Secret) -> Self {
+    fn from_secret(secret: &'s Secret) -> Self {
         let metadata = &secret.metadata;
         let label = |name| metadata.labels.as_ref()?.get(name).map(String::as_str);
         let annotation = |name| metadata.annotations.as_ref()?.get(name).map(String::as_str);

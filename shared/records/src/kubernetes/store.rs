@@ -133,7 +133,8 @@ impl KubernetesStore {
     /// Validates and decodes a Secret that was read under a key's name.
     async fn record(&self, key: &Key, secret: Secret) -> Result<Record, StoreError> {
         self.estate.check_read(key, &secret)?;
-        let spread = parts::of(&secret).map_err(|problem| self.corrupt(&secret, problem))?;
+        let spread =
+            parts::from_annotations(&secret).map_err(|problem| self.corrupt(&secret, problem))?;
         match spread {
             None => self.assemble(secret, None, Vec::new()),
             Some(spread) => {
@@ -196,7 +197,8 @@ impl KubernetesStore {
             if !key.as_str().starts_with(prefix) {
                 continue;
             }
-            let spread = parts::of(&secret).map_err(|problem| self.corrupt(&secret, problem))?;
+            let spread = parts::from_annotations(&secret)
+                .map_err(|problem| self.corrupt(&secret, problem))?;
             let parts = match &spread {
                 None => Vec::new(),
                 Some(spread) => parts::take(&secret, spread, &survey.parts)
@@ -309,7 +311,7 @@ impl KubernetesStore {
             match sent {
                 Ok(written) => {
                     self.used();
-                    let spread = parts::of(secret).unwrap_or_default();
+                    let spread = parts::from_annotations(secret).unwrap_or_default();
                     return self.version(&written, spread);
                 }
                 Err(WriteFailure::Refused(error)) => return Err(in_doubt(key, doubt, error)),

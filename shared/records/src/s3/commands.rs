@@ -116,7 +116,7 @@ pub(super) fn allow(principal: Option<&str>, action: &str, resource: &str) -> St
     });
     let name = format!("plumb-{}", action.replace([':', '*'], "-"));
     let document = quote(&policy.to_string());
-    match principal.and_then(Identity::of) {
+    match principal.and_then(Identity::from_arn) {
         Some(identity) => {
             let (kind, option, of) = identity.words();
             format!(
@@ -132,7 +132,7 @@ pub(super) fn allow(principal: Option<&str>, action: &str, resource: &str) -> St
 pub(super) fn grantee(principal: &str) -> Option<String> {
     let account = principal.split(':').nth(4)?;
     let partition = principal.split(':').nth(1)?;
-    match Identity::of(principal)? {
+    match Identity::from_arn(principal)? {
         Identity::Role(role) if principal.contains(":assumed-role/") => {
             Some(format!("arn:{partition}:iam::{account}:role/{role}"))
         }
@@ -142,7 +142,7 @@ pub(super) fn grantee(principal: &str) -> Option<String> {
 
 /// The commands that list an identity's policies, attached and inline.
 pub(super) fn policies_of(principal: &str) -> Option<[String; 2]> {
-    let (kind, option, name) = Identity::of(principal)?.words();
+    let (kind, option, name) = Identity::from_arn(principal)?.words();
     Some([
         format!("aws iam list-attached-{kind}-policies {option} {}", quote(name)),
         format!("aws iam list-{kind}-policies {option} {}", quote(name)),
@@ -151,7 +151,7 @@ pub(super) fn policies_of(principal: &str) -> Option<[String; 2]> {
 
 /// The command that shows an identity's permissions boundary.
 pub(super) fn boundary_of(principal: &str) -> Option<String> {
-    Some(match Identity::of(principal)? {
+    Some(match Identity::from_arn(principal)? {
         Identity::Role(role) => {
             format!("aws iam get-role --role-name {} --query Role.PermissionsBoundary", quote(role))
         }
@@ -168,7 +168,7 @@ enum Identity<'a> {
 }
 
 impl<'a> Identity<'a> {
-    fn of(arn: &'a str) -> Option<Self> {
+    fn from_arn(arn: &'a str) -> Option<Self> {
         let resource = arn.splitn(6, ':').nth(5)?;
         if let Some(session) = resource.strip_prefix("assumed-role/") {
             return session.split('/').next().map(Self::Role);

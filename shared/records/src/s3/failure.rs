@@ -70,7 +70,7 @@ fn unexplained(connection: &S3Connection, request: Request<'_>, failure: Failure
     StoreError::Service {
         service: address(connection, request),
         operation: request.operation.to_owned(),
-        source: Box::new(Answer::of(failure)),
+        source: Box::new(Answer::from_failure(failure)),
     }
 }
 
@@ -298,7 +298,7 @@ struct Answer {
 }
 
 impl Answer {
-    fn of(failure: Failure) -> Self {
+    fn from_failure(failure: Failure) -> Self {
         let is_transient = failure.meaning.is_retryable() && failure.status != Some(501);
         let advice = if is_transient { ADVICE } else { "" };
         if let Some(said) = service_message(&failure) {

@@ -51,7 +51,7 @@ pub(super) enum Condition {
 }
 
 impl Condition {
-    pub(super) fn of(expected: &Version) -> Self {
+    pub(super) fn from_version(expected: &Version) -> Self {
         if expected.is_absent() { Self::Absent } else { Self::Is(expected.clone()) }
     }
 

@@ -75,7 +75,7 @@ impl RecordStore for S3Store {
             return Err(StoreError::TooLarge { key: key.clone(), size, limit: MAX_BODY_SIZE });
         }
         probing::require_conditional_writes(&self.objects).await?;
-        settling::put(&self.objects, key, &body, &Condition::of(expected)).await
+        settling::put(&self.objects, key, &body, &Condition::from_version(expected)).await
     }
 
     async fn put_if_absent(&self, key: &Key, body: Bytes) -> Result<Version, StoreError> {

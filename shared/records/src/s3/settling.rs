@@ -15,7 +15,7 @@ const PUT: &str = "PutObject";
 const DELETE: &str = "DeleteObject";
 
 /// The state of a key after a write that was refused or got no response.
-enum Found {
+enum KeyState {
     /// The key still has the expected version, so the write has not happened yet.
     Expected,
     /// The key has another version.
@@ -62,7 +62,7 @@ pub(super) async fn delete(
     expected: &Version,
 ) -> Result<(), StoreError> {
     let name = objects.name(key)?;
-    let condition = Condition::of(expected);
+    let condition = Condition::from_version(expected);
     if let Condition::Absent = condition {
         return match objects.get(key).await? {
             None => Ok(()),
@@ -98,8 +98,8 @@ fn needs_read_back(meaning: Meaning) -> bool {
     matches!(meaning, Meaning::Precondition | Meaning::NoSuchKey) || meaning.is_retryable()
 }
 
-fn found(actual: Version, condition: &Condition) -> Found {
-    if actual == condition.version() { Found::Expected } else { Found::Other(actual) }
+fn found(actual: Version, condition: &Condition) -> KeyState {
+    if actual == condition.version() { KeyState::Expected } else { KeyState::Other(actual) }
 }
 
 fn conflict(key: &Key, condition: &Condition, actual: Version) -> StoreError {
@@ -136,14 +136,16 @@ impl Attempts {
         operation: &'static str,
         key: &Key,
         condition: &Condition,
-        found: Found,
+        found: KeyState,
         failure: Failure,
     ) -> Result<(), StoreError> {
         match found {
             // Our write may have succeeded and then been overwritten.
-            Found::Other(_) if self.doubt => Err(self.unanswered(objects, operation, key, failure)),
-            Found::Other(actual) => Err(conflict(key, condition, actual)),
-            Found::Expected => self.wait(objects, operation, key, failure).await,
+            KeyState::Other(_) if self.doubt => {
+                Err(self.unanswered(objects, operation, key, failure))
+            }
+            KeyState::Other(actual) => Err(conflict(key, condition, actual)),
+            KeyState::Expected => self.wait(objects, operation, key, failure).await,
         }
     }
 

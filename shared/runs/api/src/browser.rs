@@ -76,7 +76,7 @@ impl ApiRequest {
 
     /// The estate and the run of the page whose form sent this request.
     pub(super) fn run_page(&self) -> Option<(String, String)> {
-        let run = match Route::of(&self.method, &self.path).ok()? {
+        let run = match Route::parse(&self.method, &self.path).ok()? {
             Route::ApproveRun { run }
             | Route::RejectRun { run }
             | Route::CancelRun { run }

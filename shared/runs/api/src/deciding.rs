@@ -32,7 +32,7 @@ pub(crate) struct DecideOnPlan {
 }
 
 impl DecideOnPlan {
-    fn of(request: &ApiRequest) -> Result<DecideOnPlan, ApiError> {
+    fn from_request(request: &ApiRequest) -> Result<DecideOnPlan, ApiError> {
         if request.is_form() { DecideOnPlan::of_form(request.fields()) } else { request.parsed() }
     }
 
@@ -67,7 +67,7 @@ impl Api<'_> {
         request: &ApiRequest,
         run: &str,
     ) -> Result<ApiResponse, ApiError> {
-        let state = self.approve_plan(request, run, &DecideOnPlan::of(request)?).await?;
+        let state = self.approve_plan(request, run, &DecideOnPlan::from_request(request)?).await?;
         Ok(decided(request, &state, responses::Decision::Approved))
     }
 
@@ -86,7 +86,7 @@ impl Api<'_> {
         request: &ApiRequest,
         run: &str,
     ) -> Result<ApiResponse, ApiError> {
-        let state = self.decline_plan(request, run, &DecideOnPlan::of(request)?).await?;
+        let state = self.decline_plan(request, run, &DecideOnPlan::from_request(request)?).await?;
         Ok(decided(request, &state, responses::Decision::Declined))
     }
 

@@ -164,14 +164,14 @@ impl<'a> Api<'a> {
         secrets: &'a dyn Secrets,
     ) -> Result<Api<'a>, ApiError> {
         let states = environment.run_states().await?;
-        Api::of(environment, states, executions, secrets).await
+        Api::with_states(environment, states, executions, secrets).await
     }
 
     /// Like `open`, with a store of runs that is already open.
     ///
     /// # Errors
     /// If the settings cannot be used.
-    pub async fn of(
+    pub async fn with_states(
         environment: &FunctionEnvironment,
         states: RunStates,
         executions: &'a dyn Executions,
@@ -191,7 +191,7 @@ impl<'a> Api<'a> {
         request: &'r ApiRequest,
     ) -> BoxFuture<'r, Result<ApiResponse, ApiError>> {
         Box::pin(async move {
-            let route = Route::of(&request.method, &request.path)?;
+            let route = Route::parse(&request.method, &request.path)?;
             // A webhook is authenticated by its own secret, which no page can make a browser send.
             if request.method != "GET" && !route.is_webhook() {
                 request.check_site()?;

@@ -49,7 +49,11 @@ impl Api<'_> {
         let mut runs = Vec::new();
         if let [estate] = estates {
             runs.extend(
-                self.states.newest_runs(estate, SEARCHED_RUNS).await?.iter().map(RunSummary::of),
+                self.states
+                    .newest_runs(estate, SEARCHED_RUNS)
+                    .await?
+                    .iter()
+                    .map(RunSummary::from_run),
             );
         } else {
             let budget = ReadBudget::for_request(&*self.environment.clock);

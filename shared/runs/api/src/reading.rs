@@ -27,7 +27,7 @@ impl Api<'_> {
         let states = self.states.with_event_checks(&estate, states, LISTED).await?;
         let standing = self.states.standing(&estate).await?;
         let runs = states.iter().map(|state| RunView {
-            rolled_back: standing.has_undone(&RunSummary::of(state)),
+            rolled_back: standing.has_undone(&RunSummary::from_run(state)),
             ..RunView::from(state)
         });
         let body = RunList { runs: runs.collect(), standing };

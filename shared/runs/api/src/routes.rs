@@ -119,7 +119,7 @@ impl Route {
     ///
     /// # Errors
     /// If there is no such route.
-    pub fn of(method: &str, path: &str) -> Result<Route, ApiError> {
+    pub fn parse(method: &str, path: &str) -> Result<Route, ApiError> {
         let parts: Vec<&str> = path.trim_matches('/').split('/').collect();
         let owned = |text: &str| decoded(text).ok_or(ApiError::NoRoute);
         Ok(match (method, &parts[..]) {

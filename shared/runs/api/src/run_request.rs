@@ -49,7 +49,7 @@ pub(super) struct RunRequest {
 }
 
 impl RunRequest {
-    pub(super) fn of(request: &ApiRequest) -> Result<RunRequest, ApiError> {
+    pub(super) fn from_request(request: &ApiRequest) -> Result<RunRequest, ApiError> {
         if request.is_form() { RunRequest::of_form(request.fields()) } else { request.parsed() }
     }
 

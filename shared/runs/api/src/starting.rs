@@ -49,7 +49,7 @@ struct ApplyPlan {
 
 impl Api<'_> {
     pub(super) async fn start_run(&self, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
-        let body = RunRequest::of(request)?;
+        let body = RunRequest::from_request(request)?;
         let estate = named(&body.estate)?;
         let principal = self.permitted(request, Action::Plan, &estate)?;
         let options = body.options()?;

@@ -130,7 +130,7 @@ async fn work(
             Box::pin(checkout::of_commit(step, repositories, repository.clone(), &planned, files))
                 .await?;
         Box::pin(title::record(step, &*repository, &commit)).await?;
-        let pinned = PinnedSources::of(repositories, repository.clone(), planned);
+        let pinned = PinnedSources::new(repositories, repository.clone(), planned);
         make_bundle(step, network, checkout, &pinned, unrelated).await
     });
     let fetched = fetching.await;

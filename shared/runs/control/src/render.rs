@@ -141,7 +141,7 @@ async fn render_signed(
             pull_request = found.merged_pull_request(commit, &edit);
         }
     } else if review::passes_authors_on(step, deployment).await? {
-        let found = Contributions::of(&step.states, hosts, &step.state, &ledger).await;
+        let found = Contributions::collect(&step.states, hosts, &step.state, &ledger).await;
         authorship = Some(found.authorship(&step.state));
     }
     let masked = SavedPlan { plan: masks.applied_to(&plan.plan), ..plan.clone() };
@@ -164,7 +164,7 @@ async fn render_signed(
         needs_approval = needs_approval
             && !automatic_revert::approves(step, deployment, plan, &masks, &reference).await?;
     }
-    let basis = PlanBasis::of(&masked);
+    let basis = PlanBasis::from_plan(&masked);
     drop(masked);
     step.states.record_plan_basis(&step.run.estate, &step.run.run, &basis).await?;
     let mut rendering = rendering(step, plan, &masks).await?;
@@ -282,7 +282,8 @@ async fn rendering(
         Mode::Apply => None,
         _ => Some(put(text.into_bytes()).await?),
     };
-    let fingerprints = plan.inputs().map(|it| Fingerprints::of(&view, &it)).unwrap_or_default();
+    let fingerprints =
+        plan.inputs().map(|it| Fingerprints::from_plan(&view, &it)).unwrap_or_default();
     let part = RenderedPart { part, fingerprints };
     // Plain data always has a JSON form.
     let part = put(serde_json::to_vec(&part).unwrap_or_default()).await?;

@@ -94,7 +94,8 @@ async fn compose(
         futures::join!(find_approval(states, state), run_text(state, &stores, api));
     let mut details = details(state, approval.as_ref(), &stores, api).await;
     name_downstream(&mut details, state);
-    let mut report = Report { details: Some(Box::new(details)), ..Report::of(state, text, api) };
+    let mut report =
+        Report { details: Some(Box::new(details)), ..Report::from_run(state, text, api) };
     let deployment = environment.deployment().await?;
     if let Some(pages) = deployment.page_address() {
         report.link = Some(link::link(pages, &report.estate, &report.run));

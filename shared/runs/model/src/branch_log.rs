@@ -72,7 +72,7 @@ pub struct Delivery {
 
 /// Where a commit stands in the history of its branch.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Place {
+pub struct CommitPosition {
     /// The heads that the branch has had since, which the commit lacks.
     pub later: BTreeSet<String>,
     /// If the commit is only a part of a move, the end of that move. It is among `later`.
@@ -178,10 +178,10 @@ impl BranchLog {
     }
 
     /// The place of a commit, if it is a position that no force push can have removed.
-    pub fn place(&self, commit: &str) -> Option<Place> {
+    pub fn place(&self, commit: &str) -> Option<CommitPosition> {
         let is_kept =
             self.since(commit)?.iter().all(|it| it.removed.is_some() && !it.removes(commit));
-        is_kept.then(|| Place { later: self.heads_after(commit).heads, within: None })
+        is_kept.then(|| CommitPosition { later: self.heads_after(commit).heads, within: None })
     }
 
     /// The heads of the moves that come wholly after a commit. An unknown one precedes them all.

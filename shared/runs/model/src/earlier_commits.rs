@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
 /// The most hashes that are kept.
-const MOST: usize = 10;
+const MAX_HASHES: usize = 10;
 
 /// The other commits that a run applies. They are only for display: no approval depends on them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,7 +19,7 @@ pub struct EarlierCommits {
 impl EarlierCommits {
     /// `included` has each commit in a run's plan with its authors, newest first. `own` is the
     /// run's commit.
-    pub fn of<'c>(
+    pub fn from_commits<'c>(
         included: impl Iterator<Item = (&'c String, &'c BTreeSet<String>)>,
         own: &str,
     ) -> EarlierCommits {
@@ -32,7 +32,7 @@ impl EarlierCommits {
             let named = authors.iter().filter(|it| !has_login || !it.contains('@'));
             earlier.authors.extend(named.cloned());
         }
-        earlier.hashes.truncate(MOST);
+        earlier.hashes.truncate(MAX_HASHES);
         earlier
     }
 

@@ -169,7 +169,7 @@ pub enum OriginError {
 
 impl Origin {
     /// The origin of a run that was requested at this time, without options.
-    pub fn of(new: &NewRun, requested: i64) -> Origin {
+    pub fn from_new_run(new: &NewRun, requested: i64) -> Origin {
         Origin {
             run: new.run.clone(),
             estate: new.estate.clone(),

@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 /// The most pushes that are kept.
-const MOST: usize = 50;
+const MAX_PUSHES: usize = 50;
 
 /// The latest pushes, in the order of their deliveries.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,7 +24,7 @@ impl Pushes {
         let is_repeated = |last: &Push| *last == push || (before.is_none() && last.after == after);
         if !self.0.last().is_some_and(is_repeated) {
             self.0.push(push);
-            self.0.drain(..self.0.len().saturating_sub(MOST));
+            self.0.drain(..self.0.len().saturating_sub(MAX_PUSHES));
         }
     }
 

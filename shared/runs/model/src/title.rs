@@ -18,7 +18,7 @@ pub struct Title(String);
 
 impl Title {
     /// The title in a commit's message, or in a pull request's title. `None` if there is no text.
-    pub fn of(message: &str) -> Option<Title> {
+    pub fn from_message(message: &str) -> Option<Title> {
         let mut lines = message.lines().map(str::trim).filter(|line| !line.is_empty());
         let subject = lines.next()?;
         // Gitea quotes the title in the subject: `Merge pull request 'TITLE' (#1) from A into B`.

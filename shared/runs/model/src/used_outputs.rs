@@ -25,7 +25,7 @@ pub enum UsedOutputs {
 
 impl UsedOutputs {
     /// Reads every expression in the configuration files that mention a remote state.
-    pub fn of(configuration: &Bundle) -> UsedOutputs {
+    pub fn from_configuration(configuration: &Bundle) -> UsedOutputs {
         let sources = Sources::new();
         let mut traversals = Vec::new();
         for (name, text) in &configuration.files {

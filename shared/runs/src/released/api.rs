@@ -29,7 +29,9 @@ impl<'a> Api<'a> {
         executions: &'a dyn Executions,
         secrets: &'a dyn Secrets,
     ) -> Result<Api<'a>, ApiError> {
-        working::Api::of(&environment.working(), states, executions, secrets).await.map(Api)
+        working::Api::with_states(&environment.working(), states, executions, secrets)
+            .await
+            .map(Api)
     }
 
     /// Handles a request. [`ApiError::response`] gives the response to send for an error.

@@ -93,7 +93,10 @@ impl FunctionEnvironment {
         reference: &ArtifactReference,
         estate: &EstateName,
     ) -> Result<OpenBundle, FunctionEnvironmentError> {
-        self.working().open_bundle(artifacts, reference, estate).await.map(OpenBundle::of)
+        self.working()
+            .open_bundle(artifacts, reference, estate)
+            .await
+            .map(OpenBundle::from_working_type)
     }
 
     /// The context in which a step plans an estate.

@@ -37,7 +37,7 @@ impl OpenBundle {
         self.working().files()
     }
 
-    pub(super) fn of(bundle: function::OpenBundle) -> OpenBundle {
+    pub(super) fn from_working_type(bundle: function::OpenBundle) -> OpenBundle {
         let function::OpenBundle { root, directory, estates, settings, locks } = bundle;
         let estates = Arc::unwrap_or_clone(estates).into_iter();
         let estates = estates.map(|(name, table)| (name, table.into())).collect();

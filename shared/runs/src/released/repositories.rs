@@ -27,7 +27,7 @@ pub struct RepositoryHosts {
 impl RepositoryHosts {
     /// An authenticated client for a repository.
     pub async fn of(&self, repository: &str) -> Result<Arc<dyn RepositoryHost>, RepositoryError> {
-        self.working().of(repository).await
+        self.working().for_repository(repository).await
     }
 
     pub(super) fn working(&self) -> vcs::host::RepositoryHosts {

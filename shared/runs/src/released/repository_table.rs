@@ -16,7 +16,8 @@ pub enum HostKind {
 impl HostKind {
     /// The kind of a repository's host, by its name.
     pub fn of(repository: &str) -> HostKind {
-        HostKind::released(working::HostKind::of(repository)).unwrap_or(HostKind::GitHub)
+        HostKind::released(working::HostKind::for_repository(repository))
+            .unwrap_or(HostKind::GitHub)
     }
 
     fn released(kind: working::HostKind) -> Result<HostKind, &'static str> {

@@ -95,7 +95,7 @@ impl Route {
     /// If there is no such route, or this enum has no variant for it. `Api::answer` serves those
     /// routes too.
     pub fn of(method: &str, path: &str) -> Result<Route, ApiError> {
-        Ok(match working::Route::of(method, path)? {
+        Ok(match working::Route::parse(method, path)? {
             working::Route::GitHubWebhook => Route::GitHubWebhook,
             working::Route::GitLabWebhook => Route::GitLabWebhook,
             working::Route::StartRun => Route::StartRun,

@@ -18,7 +18,7 @@ use values::{Marks, Path, Value};
 pub struct Masks(BTreeSet<String>);
 
 impl Masks {
-    pub fn of(plan: &Plan, redactor: &Redactor) -> Masks {
+    pub fn from_plan(plan: &Plan, redactor: &Redactor) -> Masks {
         let changes = plan.changes.resources.iter().filter(|change| {
             change.action != Action::NoOp
                 || change.previous_address.is_some()

@@ -93,7 +93,7 @@ impl StepOutput {
     /// Adds verdicts to the report. The text gets the refusal, or all checks if there is none.
     pub fn verdicts(mut self, plan: &str, verdicts: &[Verdict]) -> Result<StepOutput, StepError> {
         let view = PlanVerdicts { plan, verdicts };
-        if let Some(refusal) = Refusal::of(verdicts) {
+        if let Some(refusal) = Refusal::from_verdicts(verdicts) {
             let code = view.code().map(|it| format!(" ({})", it.as_str())).unwrap_or_default();
             let heading = format!("The plan is rejected{code}: nothing was changed.");
             let warnings = warnings(verdicts).map(ToString::to_string);
@@ -161,7 +161,7 @@ impl StepOutput {
 pub fn counts(view: &PlanView<'_>) -> PlanCounts {
     let summary = view.plan.changes.summary();
     let count = |n: usize| n as u64;
-    let Counts { forget, moved, .. } = Counts::of(view);
+    let Counts { forget, moved, .. } = Counts::from_plan(view);
     PlanCounts {
         add: count(summary.add),
         change: count(summary.change),

@@ -133,7 +133,7 @@ impl Draft {
 
     pub async fn set_plan(&self, plan: &SavedPlan, redactor: &Redactor) -> Result<(), StepError> {
         let file = plan.encode(&NoKey).await.map_err(RunError::from)?.bytes;
-        let masks = Masks::of(&plan.plan, redactor);
+        let masks = Masks::from_plan(&plan.plan, redactor);
         let (output, bytes) = &mut *self.lock();
         output.masks = masks;
         *bytes = file;

@@ -270,7 +270,7 @@ pub async fn authors_with(
 ) -> Result<BTreeSet<String>, RunStateError> {
     let mut ledger = states.ledger(state).await?;
     if let Some(commit) = state.commit()
-        && let Some(log) = states.branch_log(&Branch::of(commit)).await?
+        && let Some(log) = states.branch_log(&Branch::from_commit(commit)).await?
     {
         ledger.handle(&Event::PushersRead(&log));
     }

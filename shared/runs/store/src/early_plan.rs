@@ -73,7 +73,7 @@ impl EarlyApproval {
 /// The name of the run's stage, if it cannot be approved until the earlier stages have applied the
 /// commit.
 pub fn unreached_stage<'a>(deployment: &'a Deployment, run: &Run) -> Option<&'a str> {
-    let stage = deployment.stages.of(&run.estate).filter(|stage| stage.own_approval)?;
+    let stage = deployment.stages.for_estate(&run.estate).filter(|stage| stage.own_approval)?;
     let is_held =
         run.request.promotion.is_none() && !deployment.earlier_estates(&run.estate).is_empty();
     is_held.then_some(stage.name.as_str())

@@ -89,7 +89,12 @@ impl Document for Inventory {}
 
 impl Inventory {
     /// Summarises an estate's records. `redactor` must know the secrets that outputs may repeat.
-    pub fn of(run: RunId, now: i64, reading: &EstateReading, redactor: &Redactor) -> Inventory {
+    pub fn from_reading(
+        run: RunId,
+        now: i64,
+        reading: &EstateReading,
+        redactor: &Redactor,
+    ) -> Inventory {
         let mut room = OUTPUT_ROOM;
         let outputs = reading.state.outputs.iter();
         let outputs =

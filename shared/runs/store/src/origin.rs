@@ -16,7 +16,7 @@ const ATTEMPTS: u32 = 8;
 impl RunStates {
     /// The origin of a run that is requested now.
     pub fn new_origin(&self, new: &NewRun) -> Origin {
-        Origin::of(new, self.clock().seconds())
+        Origin::from_new_run(new, self.clock().seconds())
     }
 
     /// Stores a new run. If the request is a repeat, returns the run's existing state.

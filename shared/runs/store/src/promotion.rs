@@ -136,7 +136,7 @@ pub async fn check_again(
             earlier.iter().map(|it| Gap::new(it.clone(), stages.name_of(it), reason, vec![])),
         );
     } else if let Some(commit) = run.commit() {
-        let log = states.branch_log(&Branch::of(commit)).await?;
+        let log = states.branch_log(&Branch::from_commit(commit)).await?;
         gaps = behind(deployment, &ledgers, log.as_ref(), &commit.sha);
         gaps.retain(|gap| gap.reason == GapReason::RolledBack);
         add_missed(&mut gaps, deployment, run, &own, &ledgers);

@@ -40,7 +40,7 @@ impl RunStates {
             return Ok(true);
         }
         let Some(ledger) = self.stored_ledger(&push.estate).await? else { return Ok(false) };
-        let log = self.branch_log(&Branch::of(commit)).await?;
+        let log = self.branch_log(&Branch::from_commit(commit)).await?;
         let begins_at_head = log.is_some_and(|log| Some(log.head()) == push.before.as_deref());
         // The log may have moved already, while it was found out which estates the push affects.
         let is_next = begins_at_head || ledger.position() == push.before.as_deref();

@@ -38,13 +38,13 @@ fn assert_settings(name: &str, source: &str, schema: &Value) {
 
 #[test]
 fn the_reference_of_plumb_toml_is_generated() {
-    let schema = schema::of::<project_settings::Project>("plumb.toml");
+    let schema = schema::for_type::<project_settings::Project>("plumb.toml");
     assert_settings("plumb", "shared/operations/settings/src", &schema);
 }
 
 #[test]
 fn the_reference_of_deployment_toml_is_generated() {
-    let schema = schema::of::<run_model::deployment::WrittenDeployment>("deployment.toml");
+    let schema = schema::for_type::<run_model::deployment::WrittenDeployment>("deployment.toml");
     assert_settings("deployment", "shared/runs/model/src/deployment", &schema);
 }
 

@@ -211,9 +211,9 @@ async fn gitlab_is_asked_in_its_own_words() {
             format!("POST {root}/merge_requests/7/notes"),
         ]
     );
-    assert_eq!(HostKind::of("gitlab.example.com/a/b"), HostKind::GitLab);
-    assert_eq!(HostKind::of("github.example.com/gitlab/b"), HostKind::GitHub);
-    assert_eq!(HostKind::of("gitea.example.com/a/b"), HostKind::Gitea);
+    assert_eq!(HostKind::for_repository("gitlab.example.com/a/b"), HostKind::GitLab);
+    assert_eq!(HostKind::for_repository("github.example.com/gitlab/b"), HostKind::GitHub);
+    assert_eq!(HostKind::for_repository("gitea.example.com/a/b"), HostKind::Gitea);
 }
 
 #[tokio::test]

@@ -76,7 +76,7 @@ fn statements(document: &Value) -> impl Iterator<Item = &Value> {
 }
 
 impl Role {
-    fn of(template: &Value, name: &str) -> Role {
+    fn from_template(template: &Value, name: &str) -> Role {
         let role = &template["Resources"][format!("{name}Role")]["Properties"];
         let own = role["Policies"].as_array().unwrap().iter();
         // Add the separate `AWS::IAM::Policy` resources that are attached to the role.
@@ -109,7 +109,7 @@ impl Role {
 /// The functions whose roles satisfy `may`.
 fn who(may: impl Fn(&Role) -> bool) -> String {
     let template = template();
-    let able = functions().filter(|name| may(&Role::of(&template, name)));
+    let able = functions().filter(|name| may(&Role::from_template(&template, name)));
     able.collect::<Vec<_>>().join(" ")
 }
 
@@ -125,7 +125,7 @@ fn no_role_is_wider_than_it_must_be() {
             || action == "lambda:GetAccountSettings"
     };
     for name in roles {
-        for (action, resource) in Role::of(&template, &name).0 {
+        for (action, resource) in Role::from_template(&template, &name).0 {
             assert!(!action.contains('*'), "{name}: {action}");
             assert!(resource != "*" || everywhere(&action), "{name}: {action} on everything");
         }
@@ -210,7 +210,7 @@ fn a_long_runner_has_the_role_and_the_code_of_its_function_and_only_runs_start_i
         assert!(trusted[0].ends_with(&format!(":project/{}", texts(&project["Name"])[0])));
 
         let start = ("codebuild:StartBuild".to_owned(), format!("{name}LongRunner.Arn"));
-        assert!(Role::of(&template, "Run").0.contains(&start), "{name}");
+        assert!(Role::from_template(&template, "Run").0.contains(&start), "{name}");
     }
     assert_eq!(who(|role| role.acts("codebuild:StartBuild")), "");
 }
@@ -289,7 +289,7 @@ fn the_definition_is_given_every_function_that_it_names() {
             .len()
     );
     // The state machine may invoke exactly the functions that its definition calls.
-    let role = Role::of(&template, "Run");
+    let role = Role::from_template(&template, "Run");
     let called: BTreeSet<_> = role
         .0
         .iter()
@@ -303,7 +303,7 @@ fn the_definition_is_given_every_function_that_it_names() {
 #[test]
 fn a_sweep_may_start_runs_of_its_own_state_machine_and_read_its_list() {
     let template = template();
-    let run = Role::of(&template, "Run");
+    let run = Role::from_template(&template, "Run");
     let of = |service: &str| -> BTreeSet<(String, String)> {
         run.0.iter().filter(|(action, _)| action.starts_with(service)).cloned().collect()
     };

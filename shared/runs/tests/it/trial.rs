@@ -4,11 +4,11 @@ use run_model::deployment::Deployment;
 use run_model::runner::BuildTimeout;
 use run_model::trial::Assumption::{Assumed, Denied, Failed, Through, Unknown};
 use run_model::trial::{
-    Assumption, ESTATE, LambdaQuota, Place, Probe, Purpose, RoleAttempt, RoleVerdict, Stage,
+    Assumption, ESTATE, LambdaQuota, Probe, Purpose, RoleAttempt, RoleVerdict, Stage, StepLocation,
     Sufficiency, judge_roles,
 };
 
-fn probe(place: Place, purpose: Purpose, result: Assumption) -> Probe {
+fn probe(place: StepLocation, purpose: Purpose, result: Assumption) -> Probe {
     Probe {
         place,
         can_hand_over: false,
@@ -28,7 +28,7 @@ fn judged(purpose: Purpose, results: &[Assumption]) -> [String; 3] {
     let (_, verdict) = judge_roles(&Vec::from_iter(probes)).pop_first().unwrap();
     let RoleVerdict { refused, admitted, unchecked, .. } = verdict;
     [refused, admitted, unchecked.into_keys().collect()]
-        .map(|places| Vec::from_iter(places.iter().map(Place::to_string)).join(", "))
+        .map(|places| Vec::from_iter(places.iter().map(StepLocation::to_string)).join(", "))
 }
 
 #[test]

@@ -36,7 +36,7 @@ pub struct Signature {
 
 impl Signature {
     /// `None` for a comment of an earlier release.
-    pub fn of(comment: &str) -> Option<Signature> {
+    pub fn from_comment(comment: &str) -> Option<Signature> {
         let (fields, _) = comment.strip_prefix(OURS)?.split_once(END)?;
         let field =
             |key: &str| fields.split(' ').find_map(|it| it.strip_prefix(key)).map(str::to_owned);
@@ -89,7 +89,7 @@ pub(crate) fn is_ours(comment: &str) -> bool {
 pub(crate) fn select<T>(marker: &str, mut comments: Vec<T>, body: fn(&T) -> &str) -> Vec<T> {
     let is_signed = has_marker(marker, PLANS) && marker != PLANS;
     if is_signed && !comments.iter().any(|it| body(it).starts_with(marker)) {
-        comments.retain(|it| Signature::of(body(it)).is_none());
+        comments.retain(|it| Signature::from_comment(body(it)).is_none());
         return select(ANY_ESTATE, comments, body);
     }
     let is_replaced =

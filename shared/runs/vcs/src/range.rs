@@ -24,7 +24,7 @@ pub enum CommitOrder {
 }
 
 impl CommitOrder {
-    fn of(adds_commits: bool, removes_commits: bool) -> CommitOrder {
+    fn from_difference(adds_commits: bool, removes_commits: bool) -> CommitOrder {
         match (adds_commits, removes_commits) {
             (false, false) => CommitOrder::Identical,
             (true, false) => CommitOrder::Ahead,
@@ -73,7 +73,7 @@ impl CommitRange {
             repository.additions(head, base).await?
         };
         let is_ahead = |side: &Additions| side.comparison != Comparison::Contained;
-        let order = CommitOrder::of(is_ahead(&forward), is_ahead(&backward));
+        let order = CommitOrder::from_difference(is_ahead(&forward), is_ahead(&backward));
         let paths = files(forward.comparison).zip(files(backward.comparison));
         let paths = paths.map(|(added, removed)| {
             added.into_iter().chain(removed).collect::<BTreeSet<_>>().into_iter().collect()
@@ -127,7 +127,7 @@ impl CommitRange {
             Ok(None) | Err(_) if error.is_retryable() => return Err(error),
             paths => paths?,
         };
-        let order = CommitOrder::of(!added.is_empty(), !removed.is_empty());
+        let order = CommitOrder::from_difference(!added.is_empty(), !removed.is_empty());
         Ok(CommitRange { order, added: Some(added), removed: Some(removed), paths })
     }
 }

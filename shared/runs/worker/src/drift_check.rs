@@ -28,7 +28,7 @@ pub(crate) async fn conclude(
     let (unconfigured, warnings) =
         unconfigured_drift::find(step, deployment, context, saved).await?;
     let output = warnings.iter().fold(output, |output, warning| output.line(warning));
-    let mut plan = Masks::of(&saved.plan, &step.redactor).applied_to(&saved.plan);
+    let mut plan = Masks::from_plan(&saved.plan, &step.redactor).applied_to(&saved.plan);
     handlers::drift::mark_copies_of_secrets(&mut plan);
     let mut masked = SavedPlan { plan, ..saved.clone() };
     let mut found = findings::classify(&masked);

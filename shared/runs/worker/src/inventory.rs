@@ -82,7 +82,7 @@ pub(crate) async fn publish(
     // remote state reveals.
     let mut redactor = step.redactor.clone();
     redactor.of_plan(&Plan { prior: reading.state.clone(), ..plan.clone() });
-    let inventory = Inventory::of(step.run.run.clone(), now, &reading, &redactor);
+    let inventory = Inventory::from_reading(step.run.run.clone(), now, &reading, &redactor);
     let index = ResourceIndex::of(&reading.state, &redactor, now);
     let states = &step.states;
     let name = &step.run.estate;

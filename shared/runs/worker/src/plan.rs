@@ -65,7 +65,7 @@ pub(crate) async fn make_plan(
         return Box::pin(undeclared::conclude(step)).await;
     }
     let deployment = &step.environment.deployment().await?;
-    let purpose = Purpose::of(step);
+    let purpose = Purpose::for_step(step);
     let mut access = DiskAccess::Shared;
     loop {
         // Box the futures: they are large, and a step has a limited stack.

@@ -52,14 +52,14 @@ pub(crate) async fn overlay(
 /// Puts the outputs that a complete plan changes into the preview's result.
 pub(crate) fn offer(step: &Step<'_>, plan: &Plan, module: &Module, state: StateName) {
     let Some(draft) = &step.draft else { return };
-    let masked = Masks::of(plan, &step.redactor).applied_to(plan);
+    let masked = Masks::from_plan(plan, &step.redactor).applied_to(plan);
     let mut outputs = BTreeMap::new();
     let mut room = MAX_BYTES;
     for (name, declared) in &module.outputs {
         let mut output = match masked.changes.outputs.get(name) {
             Some(change) if change.action == Action::NoOp => continue,
             Some(change) if !declared.sensitive || change.after.is_null() => {
-                PlannedOutput::of(&change.after)
+                PlannedOutput::from_value(&change.after)
             }
             _ if declared.sensitive => PlannedOutput::Sensitive,
             // The output depends on a deferred change.

@@ -61,7 +61,7 @@ async fn write(step: &Step<'_>, name: &EstateName, has_readers: bool) -> Result<
     for _ in 0..ATTEMPTS {
         // The version is read before the records, so older outputs never replace newer ones.
         let version = store.get(&key).await?.map_or_else(Version::absent, |it| it.version);
-        let mut excerpt = Excerpt::of(&estate).await?;
+        let mut excerpt = Excerpt::without_outputs(&estate).await?;
         if has_readers {
             excerpt.add_outputs(&estate, &by).await?;
         }

@@ -100,7 +100,7 @@ fn masked_findings(step: &Step<'_>, saved: &SavedPlan, suspects: Vec<Suspect>) -
     let mut changes: Vec<_> = suspects.into_iter().map(|suspect| suspect.change).collect();
     let drift = changes.iter().map(|change| change.difference.clone()).collect();
     let plan = Plan { drift, ..saved.plan.clone() };
-    let masked = Masks::of(&plan, &step.redactor).applied_to(&plan).drift;
+    let masked = Masks::from_plan(&plan, &step.redactor).applied_to(&plan).drift;
     changes.iter_mut().zip(masked).for_each(|(change, masked)| change.difference = masked);
     findings::unconfigured(saved, &changes)
 }

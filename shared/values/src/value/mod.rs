@@ -135,24 +135,24 @@ impl Refinement {
 }
 
 impl Value {
-    const fn of(kind: Kind) -> Value {
+    const fn from_kind(kind: Kind) -> Value {
         Value { kind, marks: Marks::NONE }
     }
     /// A null of type `ty`. The type is stored as given, so it should have no optional attributes.
     pub fn null(ty: Type) -> Value {
-        Value::of(Kind::Null(ty))
+        Value::from_kind(Kind::Null(ty))
     }
     /// An unknown value of type `ty`.
     pub fn unknown(ty: Type) -> Value {
-        Value::of(Kind::Unknown(ty, None))
+        Value::from_kind(Kind::Unknown(ty, None))
     }
     /// An unknown value whose type is also unknown.
     pub const fn dynamic() -> Value {
-        Value::of(Kind::Unknown(Type::Dynamic, None))
+        Value::from_kind(Kind::Unknown(Type::Dynamic, None))
     }
     /// A null whose type is unknown.
     pub const fn dynamic_null() -> Value {
-        Value::of(Kind::Null(Type::Dynamic))
+        Value::from_kind(Kind::Null(Type::Dynamic))
     }
     /// An unknown value with a refinement. The refinement is dropped for [`Type::Dynamic`].
     pub fn unknown_refined(ty: Type, refinement: Refinement) -> Value {
@@ -161,7 +161,7 @@ impl Value {
             _ if refinement.is_empty() => None,
             _ => Some(Arc::new(refinement)),
         };
-        Value::of(Kind::Unknown(ty, refinement))
+        Value::from_kind(Kind::Unknown(ty, refinement))
     }
     /// Unknown but not null.
     pub fn unknown_not_null(ty: Type) -> Value {
@@ -169,28 +169,28 @@ impl Value {
     }
     /// A boolean.
     pub const fn bool(b: bool) -> Value {
-        Value::of(Kind::Bool(b))
+        Value::from_kind(Kind::Bool(b))
     }
     /// A number.
     pub fn number(n: impl Into<Number>) -> Value {
-        Value::of(Kind::Number(n.into()))
+        Value::from_kind(Kind::Number(n.into()))
     }
     /// A string, normalized to Unicode NFC.
     pub fn string(s: impl AsRef<str>) -> Value {
         let s = s.as_ref();
         if s.is_ascii() || unicode_normalization::is_nfc(s) {
-            return Value::of(Kind::String(Arc::from(s)));
+            return Value::from_kind(Kind::String(Arc::from(s)));
         }
         use unicode_normalization::UnicodeNormalization;
-        Value::of(Kind::String(Arc::from(s.nfc().collect::<String>())))
+        Value::from_kind(Kind::String(Arc::from(s.nfc().collect::<String>())))
     }
     /// A string that shares `s` instead of copying it. `s` must already be in Unicode NFC.
     pub fn shared_string(s: Arc<str>) -> Value {
-        Value::of(Kind::String(s))
+        Value::from_kind(Kind::String(s))
     }
     /// A list. Every element must have the element type, unless that is dynamic.
     pub fn list(element: Type, items: Vec<Value>) -> Value {
-        Value::of(Kind::List(element, Elements::<Vec<Value>>::new(items)))
+        Value::from_kind(Kind::List(element, Elements::<Vec<Value>>::new(items)))
     }
     /// A set. The elements are sorted and deduplicated, and their marks move to the set itself.
     pub fn set(element: Type, items: Vec<Value>) -> Value {
@@ -207,17 +207,17 @@ impl Value {
     ) -> Value {
         let items: BTreeMap<Arc<str>, Value> =
             items.into_iter().map(|(k, v)| (k.into(), v)).collect();
-        Value::of(Kind::Map(element, Elements::<BTreeMap<Arc<str>, Value>>::new(items)))
+        Value::from_kind(Kind::Map(element, Elements::<BTreeMap<Arc<str>, Value>>::new(items)))
     }
     /// A tuple.
     pub fn tuple(items: impl Into<Vec<Value>>) -> Value {
-        Value::of(Kind::Tuple(Elements::<Vec<Value>>::new(items.into())))
+        Value::from_kind(Kind::Tuple(Elements::<Vec<Value>>::new(items.into())))
     }
     /// An object.
     pub fn object<K: Into<Arc<str>>>(items: impl IntoIterator<Item = (K, Value)>) -> Value {
         let items: BTreeMap<Arc<str>, Value> =
             items.into_iter().map(|(k, v)| (k.into(), v)).collect();
-        Value::of(Kind::Object(Elements::<BTreeMap<Arc<str>, Value>>::new(items)))
+        Value::from_kind(Kind::Object(Elements::<BTreeMap<Arc<str>, Value>>::new(items)))
     }
     /// The object with no attributes.
     pub fn empty_object() -> Value {

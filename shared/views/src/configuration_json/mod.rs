@@ -25,7 +25,7 @@ type Object = BTreeMap<Arc<str>, Json>;
 /// The JSON representation of a configuration. Schemas distinguish arguments from blocks. A body
 /// without a schema is represented as written.
 pub fn configuration(configuration: &Configuration, schemas: &Schemas) -> Json {
-    let providers = ProviderConfigs::of(configuration);
+    let providers = ProviderConfigs::from_configuration(configuration);
     let root = Writer { configuration, schemas, providers: &providers }.module(&configuration.root);
     let mut object = Object::new();
     set(&mut object, "provider_config", providers.to_json());

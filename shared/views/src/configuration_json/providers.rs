@@ -38,7 +38,7 @@ fn constraint(requirements: &ProviderRequirements, provider: &ProviderAddress) -
 }
 
 impl ProviderConfigs {
-    pub(super) fn of(configuration: &Configuration) -> Self {
+    pub(super) fn from_configuration(configuration: &Configuration) -> Self {
         let mut configs = Self(BTreeMap::new());
         configs.add(&configuration.root, None);
         configs

@@ -18,7 +18,7 @@ pub(super) enum Text<'a> {
 }
 
 impl<'a> Text<'a> {
-    pub(super) fn of(value: &'a Json) -> Text<'a> {
+    pub(super) fn from_json(value: &'a Json) -> Text<'a> {
         let Some(text) = value.as_str() else { return Text::Null };
         if text.starts_with(['{', '['])
             && let Some(json) = Json::parse_prefix(text)
@@ -52,8 +52,8 @@ impl Diff {
         indent: usize,
         style: Style,
     ) -> String {
-        let old = Text::of(before);
-        let new = Text::of(after);
+        let old = Text::from_json(before);
+        let new = Text::from_json(after);
         let replace = style.replacement(self.replace);
         match self.action {
             Action::Create | Action::NoOp => match &new {

@@ -23,7 +23,7 @@ pub enum Mark {
 }
 
 impl Mark {
-    pub(super) fn of(action: Action) -> Mark {
+    pub(super) fn for_action(action: Action) -> Mark {
         match action {
             Action::NoOp | Action::Read | Action::Forget => Mark::Same,
             Action::Create => Mark::Add,

@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The maximum number of rows of one difference, so that pages stay small enough to open.
-const MOST: usize = 1_000;
+const MAX_ROWS: usize = 1_000;
 /// The maximum depth of nesting that is shown.
 const DEEPEST: usize = 60;
 /// The maximum number of characters shown of one value.
@@ -27,7 +27,7 @@ const SENSITIVE: &str = "(sensitive value)";
 
 /// The position of a value in the output, and how to show it.
 #[derive(Clone, Default)]
-struct Place {
+struct RowLayout {
     depth: usize,
     name: String,
     block: bool,
@@ -39,10 +39,10 @@ struct Place {
     json: bool,
 }
 
-impl Place {
+impl RowLayout {
     /// The place of a nested value.
-    fn part(&self, name: String) -> Place {
-        Place { depth: self.depth + 1, name, unchanged: self.unchanged, ..Place::default() }
+    fn part(&self, name: String) -> RowLayout {
+        RowLayout { depth: self.depth + 1, name, unchanged: self.unchanged, ..RowLayout::default() }
     }
 }
 
@@ -50,7 +50,7 @@ impl Diff {
     /// The rows of a resource's or output's difference. The outermost block has no row of its own.
     pub(crate) fn rows(&self, name: &str, unchanged: bool) -> Vec<DiffRow> {
         let mut rows = Rows { rows: Vec::new() };
-        let place = Place { unchanged, name: name.to_owned(), ..Place::default() };
+        let place = RowLayout { unchanged, name: name.to_owned(), ..RowLayout::default() };
         match &self.kind {
             DiffKind::Block { attributes, blocks } => {
                 rows.block_parts(attributes, blocks, None, &place)
@@ -65,9 +65,9 @@ impl Diff {
                 _ => {}
             }
         }
-        let mut rows = fold_context(&rows.rows, MOST).into_owned();
-        if rows.len() > MOST {
-            rows.truncate(MOST);
+        let mut rows = fold_context(&rows.rows, MAX_ROWS).into_owned();
+        if rows.len() > MAX_ROWS {
+            rows.truncate(MAX_ROWS);
             rows.push(DiffRow::note("More rows are omitted. Run plumb show to see all of them."));
             rows.shrink_to_fit();
         }
@@ -80,7 +80,7 @@ struct Rows {
 }
 
 impl Rows {
-    fn push(&mut self, place: &Place, mark: Mark, value: RowValue, forces: bool) {
+    fn push(&mut self, place: &RowLayout, mark: Mark, value: RowValue, forces: bool) {
         self.rows.push(DiffRow {
             depth: place.depth,
             mark,
@@ -92,7 +92,7 @@ impl Rows {
     }
 
     fn nameless(&mut self, depth: usize, mark: Mark, value: RowValue) {
-        self.push(&Place { depth, ..Place::default() }, mark, value, false);
+        self.push(&RowLayout { depth, ..RowLayout::default() }, mark, value, false);
     }
 
     fn hidden(&mut self, depth: usize, count: usize, part: Part) {
@@ -101,7 +101,7 @@ impl Rows {
         }
     }
 
-    fn value(&mut self, diff: &Diff, place: Place) {
+    fn value(&mut self, diff: &Diff, place: RowLayout) {
         if let Some(warning) = diff.warning(0, Style::new(Colour::Plain)) {
             let words = warning.split_whitespace().filter(|word| *word != "#");
             let words = words.collect::<Vec<_>>().join(" ");
@@ -109,13 +109,18 @@ impl Rows {
         }
         if place.depth > DEEPEST {
             let text = "(nested too deeply to be shown)".to_owned();
-            return self.push(&place, Mark::of(diff.action), RowValue::Text(text), diff.replace);
+            return self.push(
+                &place,
+                Mark::for_action(diff.action),
+                RowValue::Text(text),
+                diff.replace,
+            );
         }
         deep(|| self.of_kind(diff, place));
     }
 
-    fn of_kind(&mut self, diff: &Diff, place: Place) {
-        let mark = Mark::of(diff.action);
+    fn of_kind(&mut self, diff: &Diff, place: RowLayout) {
+        let mark = Mark::for_action(diff.action);
         let text = |text: &str| RowValue::Text(text.to_owned());
         match &diff.kind {
             DiffKind::Scalar { before, after } => {
@@ -176,18 +181,18 @@ impl Rows {
         }
     }
 
-    fn simple(&mut self, diff: &Diff, place: &Place, before: String, after: String) {
+    fn simple(&mut self, diff: &Diff, place: &RowLayout, before: String, after: String) {
         let value = match diff.action {
             Action::Create => RowValue::Text(after),
             Action::Delete | Action::NoOp => RowValue::Text(before),
             _ => RowValue::Change(before, after),
         };
-        self.push(place, Mark::of(diff.action), value, diff.replace);
+        self.push(place, Mark::for_action(diff.action), value, diff.replace);
     }
 
-    fn text(&mut self, diff: &Diff, before: &Json, after: &Json, place: Place) {
-        let old = Text::of(before);
-        let new = Text::of(after);
+    fn text(&mut self, diff: &Diff, before: &Json, after: &Json, place: RowLayout) {
+        let old = Text::from_json(before);
+        let new = Text::from_json(after);
         let only = match diff.action {
             Action::Create | Action::NoOp => Some(&new),
             Action::Delete => Some(&old),
@@ -199,7 +204,7 @@ impl Rows {
                 (Text::Json(json), Action::Create) => self.json(diff, &Json::Null, json, place),
                 (Text::Json(json), _) => self.json(diff, json, &Json::Null, place),
                 (Text::Lines(text), _) => {
-                    let mark = Mark::of(diff.action);
+                    let mark = Mark::for_action(diff.action);
                     let lines = text.split('\n').map(|line| (mark, line)).collect();
                     self.lines(diff, lines, &place);
                 }
@@ -237,8 +242,8 @@ impl Rows {
     }
 
     /// A multi-line string. Unchanged lines far from any change are hidden.
-    fn lines(&mut self, diff: &Diff, lines: Vec<(Mark, &str)>, place: &Place) {
-        let mark = Mark::of(diff.action);
+    fn lines(&mut self, diff: &Diff, lines: Vec<(Mark, &str)>, place: &RowLayout) {
+        let mark = Mark::for_action(diff.action);
         self.push(place, mark, RowValue::Open("<<EOT".to_owned()), diff.replace);
         let depth = place.depth + 1;
         let mut rest = lines.as_slice();
@@ -274,9 +279,9 @@ impl Rows {
     }
 
     /// A string that contains JSON, such as a policy. The parsed values are compared.
-    fn json(&mut self, diff: &Diff, before: &Json, after: &Json, place: Place) {
+    fn json(&mut self, diff: &Diff, before: &Json, after: &Json, place: RowLayout) {
         let inner = json_difference(diff.action, before, after);
-        let mut place = Place { json: true, forces: place.forces || diff.replace, ..place };
+        let mut place = RowLayout { json: true, forces: place.forces || diff.replace, ..place };
         if inner.action == Action::NoOp && diff.action == Action::Update {
             let note = "Only the formatting of this JSON changes.".to_owned();
             self.nameless(place.depth, Mark::Change, RowValue::Note(note));
@@ -288,12 +293,12 @@ impl Rows {
     fn group(
         &mut self,
         diff: &Diff,
-        place: &Place,
+        place: &RowLayout,
         (open, close): (&str, &str),
         empty: bool,
         inside: impl FnOnce(&mut Rows),
     ) {
-        let mark = Mark::of(diff.action);
+        let mark = Mark::for_action(diff.action);
         let (before, after) = if place.json { ("jsonencode(", ")") } else { ("", "") };
         if empty {
             let value = RowValue::Text(format!("{before}{open}{close}{after}"));
@@ -304,7 +309,7 @@ impl Rows {
         self.nameless(place.depth, mark, RowValue::Close(format!("{close}{after}")));
     }
 
-    fn attributes(&mut self, attributes: &BTreeMap<Arc<str>, Diff>, place: &Place) {
+    fn attributes(&mut self, attributes: &BTreeMap<Arc<str>, Diff>, place: &RowLayout) {
         let mut hidden = 0;
         for (key, diff) in attributes {
             let important = is_important(key);
@@ -313,39 +318,39 @@ impl Rows {
                 continue;
             }
             let part = place.part(attribute_name(key));
-            self.value(diff, Place { unchanged: part.unchanged || important, ..part });
+            self.value(diff, RowLayout { unchanged: part.unchanged || important, ..part });
         }
         self.hidden(place.depth + 1, hidden, Part::Attribute);
     }
 
-    fn elements(&mut self, elements: &BTreeMap<Arc<str>, Diff>, forces: bool, place: &Place) {
+    fn elements(&mut self, elements: &BTreeMap<Arc<str>, Diff>, forces: bool, place: &RowLayout) {
         let mut hidden = 0;
         for (key, diff) in elements {
             if diff.action == Action::NoOp && !place.unchanged {
                 hidden += 1;
                 continue;
             }
-            self.value(diff, Place { forces, ..place.part(quoted(key)) });
+            self.value(diff, RowLayout { forces, ..place.part(quoted(key)) });
         }
         self.hidden(place.depth + 1, hidden, Part::Element);
     }
 
-    fn set(&mut self, elements: &[Diff], forces: bool, place: &Place) {
+    fn set(&mut self, elements: &[Diff], forces: bool, place: &RowLayout) {
         let mut hidden = 0;
         for diff in elements {
             if diff.action == Action::NoOp && !place.unchanged {
                 hidden += 1;
                 continue;
             }
-            self.value(diff, Place { forces, ..place.part(String::new()) });
+            self.value(diff, RowLayout { forces, ..place.part(String::new()) });
         }
         self.hidden(place.depth + 1, hidden, Part::Element);
     }
 
     /// With `context`, also shows the unchanged element before and after each run of changed ones,
     /// because order matters in a list.
-    fn list(&mut self, elements: &[Diff], context: bool, place: &Place) {
-        let whole = Place { unchanged: true, ..place.part(String::new()) };
+    fn list(&mut self, elements: &[Diff], context: bool, place: &RowLayout) {
+        let whole = RowLayout { unchanged: true, ..place.part(String::new()) };
         let mut skipped: Vec<&Diff> = Vec::new();
         let mut show_next = false;
         for diff in elements {
@@ -380,7 +385,7 @@ impl Rows {
         attributes: &BTreeMap<Arc<str>, Diff>,
         blocks: &BTreeMap<Arc<str>, Blocks>,
         within: Option<usize>,
-        place: &Place,
+        place: &RowLayout,
     ) {
         let depth = within.map_or(0, |depth| depth + 1);
         let mut hidden = 0;
@@ -392,7 +397,7 @@ impl Rows {
             }
             let unchanged = place.unchanged || important;
             let name = attribute_name(key);
-            self.value(diff, Place { depth, name, unchanged, ..Place::default() });
+            self.value(diff, RowLayout { depth, name, unchanged, ..RowLayout::default() });
         }
         self.hidden(depth, hidden, Part::Attribute);
         let mut hidden = 0;
@@ -403,7 +408,7 @@ impl Rows {
                     hidden += 1;
                     continue;
                 }
-                let place = Place {
+                let place = RowLayout {
                     depth,
                     name: format!("{}{label}", attribute_name(name)),
                     block: true,
@@ -448,7 +453,7 @@ impl Blocks {
 fn one_line(diff: &Diff) -> Option<String> {
     match &diff.kind {
         DiffKind::Scalar { before, .. } => Some(scalar(before)),
-        DiffKind::Text { before, .. } => match Text::of(before) {
+        DiffKind::Text { before, .. } => match Text::from_json(before) {
             text @ (Text::Line(_) | Text::Null) => Some(text_line(&text)),
             Text::Json(_) | Text::Lines(_) => None,
         },

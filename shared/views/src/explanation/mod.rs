@@ -26,7 +26,7 @@ use engine_model::verdict::Stage;
 use language::module::Configuration;
 use neighbours::Neighbour;
 use origins::Origin;
-use scene::{Place, Scene};
+use scene::{Scene, SourceLine};
 use std::fmt;
 use values::address::{InstanceKey, ResourceInstance};
 
@@ -37,7 +37,7 @@ pub const FORMAT_VERSION: &str = "1.0";
 #[derive(Clone, Debug)]
 pub struct Explanation {
     address: ResourceInstance,
-    declared: Option<Place>,
+    declared: Option<SourceLine>,
     /// The action on the current object.
     action: Action,
     reason: Option<&'static str>,
@@ -59,7 +59,7 @@ pub struct Explanation {
 struct ExplainedAttribute {
     difference: AttributeDifference,
     /// Where the configuration sets it.
-    place: Option<Place>,
+    place: Option<SourceLine>,
     /// The source of its value, if the configuration does not set it.
     decided: Option<&'static str>,
     /// Its recorded and real values, if it was changed outside Plumbline.

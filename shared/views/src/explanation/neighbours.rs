@@ -44,7 +44,7 @@ impl Scene<'_> {
     ) -> Vec<ExplainedAttribute> {
         let address = &change.address;
         let resource = address.config();
-        let scope = Scope::of(&address.module, &address.resource);
+        let scope = Scope::for_resource(&address.module, &address.resource);
         let drift = self.drift(address).filter(|_| !refresh_only);
         let block = self.view.block(change);
         let explained = differences(&self.view, change).into_iter().map(|difference| {
@@ -94,7 +94,7 @@ impl Scene<'_> {
         change: Option<&ResourceInstanceChange>,
     ) -> Vec<(Arc<str>, Vec<Origin>)> {
         let Some(block) = self.block(resource) else { return Vec::new() };
-        let scope = Scope::of(module, &resource.resource);
+        let scope = Scope::for_resource(module, &resource.resource);
         let mut names: BTreeSet<Arc<str>> =
             block.config.attributes.iter().map(|attribute| attribute.name.clone()).collect();
         for block in &block.config.blocks {

@@ -2,7 +2,7 @@
 
 use super::difference::difference_at;
 use super::one_line::{is_sensitive_at, one_line, one_line_json};
-use super::scene::{Place, Scene};
+use super::scene::{Scene, SourceLine};
 use crate::json::Json;
 use crate::static_references::{blocks_of_type, instance_key, path_step};
 use crate::value_json::{Shape, known, sensitive};
@@ -32,7 +32,7 @@ const DEEPEST: usize = 40;
 pub(super) struct Origin {
     pub(super) reference: String,
     /// The declaration of the referenced object. For a variable, the place that sets its value.
-    pub(super) place: Option<Place>,
+    pub(super) place: Option<SourceLine>,
     /// For a root variable, its value and the source of that value.
     pub(super) given: Option<(String, &'static str)>,
     /// For a resource, the changes of its instances. Unchanged ones are left out.
@@ -73,7 +73,7 @@ enum Repeated {
 
 impl Scope {
     /// The scope of a resource's arguments.
-    pub(super) fn of(module: &ModuleInstance, resource: &Resource) -> Scope {
+    pub(super) fn for_resource(module: &ModuleInstance, resource: &Resource) -> Scope {
         Scope {
             path: module.path(),
             instance: Some(module.clone()),
@@ -408,7 +408,7 @@ impl Scene<'_> {
         &self,
         resource: &ConfigResource,
         path: &Path,
-    ) -> Option<(Option<Place>, References)> {
+    ) -> Option<(Option<SourceLine>, References)> {
         let block = self.block(resource)?;
         let provider = self.configuration.provider_for(resource)?.provider;
         let kind = &resource.resource;

@@ -158,7 +158,7 @@ fn read(scene: &Scene<'_>, change: &ResourceInstanceChange, sentences: &mut Vec<
     let resource = address.config();
     match change.reason {
         Some(ActionReason::ReadBecauseDependencyPending) => {
-            let scope = Scope::of(&address.module, &address.resource);
+            let scope = Scope::for_resource(&address.module, &address.resource);
             let references = scene
                 .block(&resource)
                 .into_iter()
@@ -221,7 +221,7 @@ fn replaced(
         ),
         Some(ActionReason::ReplaceByRequest) => sentences.push("the -replace option requests it".to_owned()),
         Some(ActionReason::ReplaceByTriggers) => {
-            let scope = Scope::of(&address.module, &address.resource);
+            let scope = Scope::for_resource(&address.module, &address.resource);
             let triggers = scene.block(&address.config()).map(|b| &b.lifecycle.replace_triggered_by);
             let references = triggers
                 .into_iter()

@@ -2,7 +2,7 @@
 
 use super::neighbours::{Link, Neighbour};
 use super::origins::{InstanceOutcome, Origin};
-use super::scene::Place;
+use super::scene::SourceLine;
 use super::{ExplainedAttribute, Explanation, FORMAT_VERSION};
 use crate::colour::Colour;
 use crate::json::Json;
@@ -248,7 +248,7 @@ pub(super) fn json(explanation: &Explanation) -> Json {
     Json::object(members)
 }
 
-fn place_json(place: &Place) -> Json {
+fn place_json(place: &SourceLine) -> Json {
     Json::object([("file", Json::string(&place.file)), ("line", Json::number(place.line))])
 }
 

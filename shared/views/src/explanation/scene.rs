@@ -17,12 +17,12 @@ pub type GivenVariables = BTreeMap<Arc<str>, ValueSource>;
 
 /// A line of a file.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Place {
+pub(super) struct SourceLine {
     pub(super) file: Arc<str>,
     pub(super) line: u32,
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for SourceLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}", self.file, self.line)
     }
@@ -80,8 +80,8 @@ impl<'a> Scene<'a> {
         self.module(&resource.module)?.resources.get(&resource.resource)
     }
 
-    pub(super) fn place(&self, span: Span) -> Place {
+    pub(super) fn place(&self, span: Span) -> SourceLine {
         let range = self.configuration.sources.range(span);
-        Place { file: range.filename, line: range.start.line }
+        SourceLine { file: range.filename, line: range.start.line }
     }
 }

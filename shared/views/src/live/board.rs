@@ -114,7 +114,7 @@ impl Board {
             phase,
             since: self.now(),
             running: HashMap::new(),
-            to_do: plan.map(ToDo::of),
+            to_do: plan.map(ToDo::from_plan),
             done: 0,
             failed: 0,
         };
@@ -204,7 +204,7 @@ fn current(address: &ResourceInstance) -> HookObject<'_> {
 }
 
 impl ToDo {
-    fn of(plan: &Plan) -> ToDo {
+    fn from_plan(plan: &Plan) -> ToDo {
         let mut to_do = ToDo::default();
         let changes = plan.changes.resources.iter();
         for change in changes.filter(|change| steps(change) > 0) {

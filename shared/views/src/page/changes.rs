@@ -133,7 +133,7 @@ pub(super) fn by_module(plan: &PlanReport, list_room: usize, budget: &mut Budget
             @for (module, changes) in modules {
                 section class="m" {
                     (budget.spend(module_heading(module, changes.len())))
-                    @for (i, change) in changes { (details(Some(i), change, Naming::Local, Fold::of(plan.changes.len()), budget)) }
+                    @for (i, change) in changes { (details(Some(i), change, Naming::Local, Fold::for_changes(plan.changes.len()), budget)) }
                 }
             }
             @if has_filters {
@@ -167,7 +167,7 @@ pub(super) enum Fold {
 }
 
 impl Fold {
-    pub(super) fn of(changes: usize) -> Fold {
+    pub(super) fn for_changes(changes: usize) -> Fold {
         if changes <= SMALL { Fold::Open } else { Fold::Closed }
     }
 }

@@ -2,7 +2,7 @@
 
 use super::changes::{SMALL, kind_of};
 use super::html::section;
-use super::layers::{Graph, HEIGHT, MOST, lay_out};
+use super::layers::{Graph, HEIGHT, MAX_BOXES, lay_out};
 use crate::run_report::{ChangeReport, PlanReport};
 use maud::{Markup, html};
 use std::collections::{BTreeMap, BTreeSet};
@@ -68,7 +68,7 @@ fn figure(nodes: &[Node<'_>]) -> Markup {
 }
 
 fn fits(nodes: &[Node<'_>]) -> bool {
-    nodes.len() <= MOST
+    nodes.len() <= MAX_BOXES
         && nodes.iter().map(|node| node.depends_on.len()).sum::<usize>() <= MAX_ARROWS
 }
 

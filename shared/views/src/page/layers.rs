@@ -22,7 +22,7 @@ pub(super) struct Drawing {
 }
 
 /// The maximum number of boxes. It cannot exceed 128, because reachability is kept in a `u128`.
-pub(super) const MOST: usize = 120;
+pub(super) const MAX_BOXES: usize = 120;
 
 /// The height of every box.
 pub(super) const HEIGHT: u32 = 40;
@@ -35,7 +35,7 @@ const MARGIN: u32 = 8;
 const SWEEPS: usize = 8;
 
 /// A slot in a layer, for a box or for a line that passes through.
-struct Place {
+struct Slot {
     layer: usize,
     width: u32,
     height: u32,
@@ -43,18 +43,18 @@ struct Place {
     after: Vec<usize>,
 }
 
-/// Lays out a graph of at most [`MOST`] boxes. The result is deterministic.
+/// Lays out a graph of at most [`MAX_BOXES`] boxes. The result is deterministic.
 pub(super) fn lay_out(graph: &Graph) -> Drawing {
     let depends_on = reduced(&graph.depends_on);
     let layers = layers(&depends_on);
-    let box_of = |(width, layer): (&u32, &usize)| Place {
+    let box_of = |(width, layer): (&u32, &usize)| Slot {
         layer: *layer,
         width: *width,
         height: HEIGHT,
         before: Vec::new(),
         after: Vec::new(),
     };
-    let mut places: Vec<Place> = graph.widths.iter().zip(&layers).map(box_of).collect();
+    let mut places: Vec<Slot> = graph.widths.iter().zip(&layers).map(box_of).collect();
     let mut routes = Vec::new();
     for (to, from) in depends_on.iter().enumerate() {
         for from in from {
@@ -133,10 +133,10 @@ fn layers(depends_on: &[Vec<usize>]) -> Vec<usize> {
 }
 
 /// Routes a line through one slot in each layer, and returns those slots.
-fn route(from: usize, to: usize, places: &mut Vec<Place>) -> Vec<usize> {
+fn route(from: usize, to: usize, places: &mut Vec<Slot>) -> Vec<usize> {
     let mut route = vec![from];
     for layer in places[from].layer + 1..places[to].layer {
-        places.push(Place {
+        places.push(Slot {
             layer,
             width: 0,
             height: LINE_SLOT_HEIGHT,
@@ -157,7 +157,7 @@ fn route(from: usize, to: usize, places: &mut Vec<Place>) -> Vec<usize> {
 
 /// The layers from left to right. To reduce crossings, each is sorted by the mean position of every
 /// slot's neighbours.
-fn ordered(places: &[Place]) -> Vec<Vec<usize>> {
+fn ordered(places: &[Slot]) -> Vec<Vec<usize>> {
     let count = places.iter().map(|place| place.layer + 1).max().unwrap_or_default();
     let mut columns = vec![Vec::new(); count];
     for (at, place) in places.iter().enumerate() {
@@ -191,7 +191,7 @@ fn ordered(places: &[Place]) -> Vec<Vec<usize>> {
     columns
 }
 
-fn placed(places: &[Place], columns: &[Vec<usize>]) -> (Vec<(u32, u32)>, u32, u32) {
+fn placed(places: &[Slot], columns: &[Vec<usize>]) -> (Vec<(u32, u32)>, u32, u32) {
     let gap = |column: &[usize]| ROW_GAP * (column.len() as u32).saturating_sub(1);
     let tall =
         |column: &[usize]| column.iter().map(|at| places[*at].height).sum::<u32>() + gap(column);

@@ -243,7 +243,7 @@ fn external_changes(plan: &PlanReport, list_room: usize, budget: &mut Budget) ->
     if plan.drift.is_empty() {
         return Markup::default();
     }
-    let fold = changes::Fold::of(plan.changes.len() + plan.drift.len());
+    let fold = changes::Fold::for_changes(plan.changes.len() + plan.drift.len());
     let listed =
         changes::listed(&plan.drift, list_room / if plan.changes.is_empty() { 1 } else { 8 });
     let list = html! {

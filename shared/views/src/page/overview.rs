@@ -126,7 +126,7 @@ pub(super) fn verdicts(verdicts: &[Verdict], room: usize) -> Markup {
     for verdict in verdicts {
         stages.entry(verdict.stage).or_default().push(verdict);
     }
-    let refusal = Refusal::of(verdicts);
+    let refusal = Refusal::from_verdicts(verdicts);
     let room = if refusal.is_some() { room / 2 } else { room };
     let share = room / stages.len();
     let (passed, others): (Vec<_>, Vec<_>) =
@@ -212,7 +212,7 @@ fn finding(verdict: &Verdict) -> Markup {
                 code { (address) (verdict.path.as_deref().unwrap_or_default()) } " "
             }
             (verdict.message)
-            (compared(&Subject::of(verdict)))
+            (compared(&Subject::from_verdict(verdict)))
             @if let Some(by) = &verdict.waived_by { " " span class="tag" { "accepted by " (by.as_str()) } }
             @if let Some(remedy) = &verdict.remedy { p class="y" { "To fix: " (remedy) } }
         }

@@ -106,7 +106,7 @@ fn shared_section(estates: &[RolloutEstate], mut room: usize) -> (Markup, Vec<Sh
 fn list<'a>(changes: impl Iterator<Item = &'a ChangeReport>, budget: &mut Budget) -> Markup {
     let mut changes: Vec<_> = changes.collect();
     changes.sort_by_key(|change| Reverse(change.danger));
-    let fold = Fold::of(changes.len());
+    let fold = Fold::for_changes(changes.len());
     html! {
         @for change in changes {
             @if !budget.is_exhausted() { (details(None, change, Naming::Full, fold, budget)) }

@@ -34,13 +34,13 @@ enum Extent {
 
 impl Fingerprints {
     /// Computes them from a plan and its recorded inputs.
-    pub fn of(view: &PlanView<'_>, inputs: &PlanInputs) -> Fingerprints {
+    pub fn from_plan(view: &PlanView<'_>, inputs: &PlanInputs) -> Fingerprints {
         let writers: BTreeSet<_> = inputs.written_files().map(|(at, _)| at.config()).collect();
         let actions = &view.plan.changes.actions;
         let has_only_planned_values = |change: &&ResourceInstanceChange| {
             change.deposed.is_none()
                 && view.import(change).is_none()
-                && !inputs.changes.contains_key(&ChangeKey::of(change).to_string())
+                && !inputs.changes.contains_key(&ChangeKey::from_change(change).to_string())
                 && !change.dependencies.iter().any(|on| writers.contains(on))
                 && [true, false].iter().all(|it| actions.at(&change.address, *it).next().is_none())
         };

@@ -50,7 +50,7 @@ impl PlanReport {
             complete: view.plan.complete,
             targeted: view.targeted || view.plan.is_partial(),
             changes: changes.iter().map(change).chain(requested).collect(),
-            counts: Counts::of(view),
+            counts: Counts::from_plan(view),
             drift: drift.collect(),
             outputs: outputs(view),
             resources,
@@ -130,7 +130,7 @@ fn invocation_report(view: &PlanView<'_>, invocation: &ActionInvocation) -> Chan
 impl Counts {
     /// Counts the changes of a plan.
     #[doc(hidden)]
-    pub fn of(view: &PlanView<'_>) -> Counts {
+    pub fn from_plan(view: &PlanView<'_>) -> Counts {
         let mut counts = Counts::default();
         for change in view.shown_changes() {
             count(&mut counts, view, change);

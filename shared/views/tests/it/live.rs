@@ -99,7 +99,7 @@ struct Screen {
 }
 
 impl Screen {
-    fn of(text: &str, columns: usize) -> Screen {
+    fn from_text(text: &str, columns: usize) -> Screen {
         let mut screen = Screen { lines: vec![Vec::new()], ..Screen::default() };
         let mut saved = (0, 0);
         let mut chars = text.chars().peekable();
@@ -192,7 +192,7 @@ impl Stage {
     }
 
     fn screen(&self) -> String {
-        Screen::of(&self.sink.text(), SIZE.columns).text()
+        Screen::from_text(&self.sink.text(), SIZE.columns).text()
     }
 }
 

@@ -42,7 +42,7 @@ pub(crate) struct Act {
 }
 
 impl Act {
-    pub(crate) fn of(config: &Value) -> Act {
+    pub(crate) fn from_config(config: &Value) -> Act {
         let text = |name: &str| Some(config.attribute(name)?.as_str()?.to_owned());
         let is = |name: &str| config.attribute(name).and_then(|v| v.as_bool()) == Some(true);
         let messages = config.attribute("messages");

@@ -28,7 +28,7 @@ pub(crate) struct Token {
 }
 
 impl Token {
-    pub(crate) fn of(config: &Value) -> Token {
+    pub(crate) fn from_config(config: &Value) -> Token {
         let text = |name: &str| Some(config.attribute(name)?.as_str()?.to_owned());
         let number = |name: &str| config.attribute(name)?.as_number()?.to_u64();
         Token { name: text("name"), renew_ms: number("renew_ms"), fail_on: text("fail_on") }

@@ -21,7 +21,7 @@ pub(crate) fn attribute() -> Option<(Arc<str>, Attribute)> {
 }
 
 /// The token of a request.
-pub(crate) fn of(meta: &Value) -> Option<String> {
+pub(crate) fn from_meta(meta: &Value) -> Option<String> {
     let token = (!meta.is_null()).then(|| meta.attribute(ATTRIBUTE)).flatten()?;
     token.as_str().map(str::to_owned)
 }

@@ -35,17 +35,17 @@ struct Package {
 impl Packages {
     pub(super) fn locked(estate: &str, locks: &Locks) -> Packages {
         let versions = locks.0.iter().map(|(it, lock)| (it.clone(), lock.version.clone()));
-        Packages::of(estate, versions.map(|(it, version)| (it, Needed::Locked(version))))
+        Packages::new(estate, versions.map(|(it, version)| (it, Needed::Locked(version))))
     }
 
     /// The packages of an estate that has no lock file.
     pub(super) fn newest(estate: &str, configuration: &Configuration) -> Packages {
         // The fetch has refused invalid constraints.
         let constraints = version_constraints(configuration).unwrap_or_default().into_iter();
-        Packages::of(estate, constraints.map(|(it, allowed)| (it, Needed::Newest(allowed))))
+        Packages::new(estate, constraints.map(|(it, allowed)| (it, Needed::Newest(allowed))))
     }
 
-    fn of(estate: &str, needed: impl Iterator<Item = (ProviderAddress, Needed)>) -> Packages {
+    fn new(estate: &str, needed: impl Iterator<Item = (ProviderAddress, Needed)>) -> Packages {
         let package = |(provider, version): (ProviderAddress, Needed)| {
             let shown = match &version {
                 Needed::Locked(version) => format!("{provider} {version}"),

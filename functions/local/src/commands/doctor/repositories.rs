@@ -99,7 +99,7 @@ async fn check_host(
         let message = format!("{name} has no webhook_secret, so its pushes start no runs.");
         findings.warn(AREA, message, "Set webhook_secret in deployment.toml and in the webhook.");
     }
-    let host = match hosts.of(name).await {
+    let host = match hosts.for_repository(name).await {
         Ok(host) => host,
         Err(RepositoryError::Secret(error)) => {
             let message = format!("{name} was not checked without the secret {}.", error.name);

@@ -76,7 +76,8 @@ impl Target {
                 );
             }
             let stack = Project::parse("", [("PLUMB__STORE__S3__BUCKET", bucket)], None);
-            project.store = stack.map_err(|error| Failure::of("Invalid bucket", &error))?.store;
+            project.store =
+                stack.map_err(|error| Failure::from_error("Invalid bucket", &error))?.store;
             project.artifacts = None;
         }
         let is_stack = flags.value("bucket").is_some() || !local_server::is_chosen(&root, &project);

@@ -102,7 +102,8 @@ pub(super) async fn run(session: &Session, flags: &Flags) -> Result<u8, Failure>
         }
         Step::Back => parent.send(&Message::Result(Box::pin(go_back(session)).await?)),
     };
-    sent.map(|()| 0).map_err(|error| Failure::of("Failed to report to migrate -all", &error))
+    sent.map(|()| 0)
+        .map_err(|error| Failure::from_error("Failed to report to migrate -all", &error))
 }
 
 async fn identify(session: &Session, workspace: &WorkspaceName) -> Result<Workspace, Failure> {

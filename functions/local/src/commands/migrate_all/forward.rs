@@ -82,10 +82,10 @@ async fn left_behind(all: &Estates<'_>, entries: &[Entry<'_>]) -> String {
     let (migrated, unmigrated): (Vec<_>, Vec<_>) =
         others.partition(|(_, other)| other.records == Records::Present);
     let mut seen: BTreeSet<_> =
-        migrated.into_iter().map(|(table, other)| StateKey::of(table, other)).collect();
+        migrated.into_iter().map(|(table, other)| StateKey::new(table, other)).collect();
     let mut left = LeftBehind::new(all.root, all.project);
     for (table, other) in unmigrated {
-        if seen.insert(StateKey::of(table, other)) {
+        if seen.insert(StateKey::new(table, other)) {
             left.add_workspace(table, &other.name);
         }
     }

@@ -29,7 +29,7 @@ pub(super) enum StateKey<'a> {
 }
 
 impl<'a> StateKey<'a> {
-    pub(super) fn of(table: &'a EstateTable, workspace: &Workspace) -> StateKey<'a> {
+    pub(super) fn new(table: &'a EstateTable, workspace: &Workspace) -> StateKey<'a> {
         match &workspace.digest {
             Some(digest) => StateKey::Digest(digest.clone()),
             None => StateKey::Workspace(&table.directory, workspace.name.clone()),
@@ -70,10 +70,10 @@ pub(super) async fn take<'a>(all: &mut Estates<'a>) -> Vec<Entry<'a>> {
         };
         entries.push(Entry { table, own, others, local_records, failure });
     }
-    let owned: BTreeSet<_> = entries.iter().map(|it| StateKey::of(it.table, &it.own)).collect();
+    let owned: BTreeSet<_> = entries.iter().map(|it| StateKey::new(it.table, &it.own)).collect();
     for entry in &mut entries {
         let table = entry.table;
-        entry.others.retain(|other| !owned.contains(&StateKey::of(table, other)));
+        entry.others.retain(|other| !owned.contains(&StateKey::new(table, other)));
     }
     entries
 }

@@ -21,7 +21,7 @@ pub(in crate::commands) struct DeployedRuns {
 }
 
 impl DeployedRuns {
-    fn of(list: &RunList) -> DeployedRuns {
+    fn from_list(list: &RunList) -> DeployedRuns {
         DeployedRuns {
             runs: list.runs.iter().rev().map(listed).collect(),
             applied: list.standing.line(),
@@ -69,12 +69,14 @@ pub(in crate::commands) async fn deployed_runs(
     session: &Session,
     flags: &Flags,
 ) -> Result<DeployedRuns, Failure> {
-    Ok(DeployedRuns::of(&parse(&request(session, flags).await?)?))
+    Ok(DeployedRuns::from_list(&parse(&request(session, flags).await?)?))
 }
 
 /// Lists only the deployment's runs.
 pub(in crate::commands) async fn list(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let found = request(session, flags).await?;
-    show(session, flags, &found, |found: &RunList| DeployedRuns::of(found).table(Vec::new()))?;
+    show(session, flags, &found, |found: &RunList| {
+        DeployedRuns::from_list(found).table(Vec::new())
+    })?;
     Ok(0)
 }

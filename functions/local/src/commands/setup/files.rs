@@ -46,7 +46,8 @@ impl DeploymentSettings<'_> {
             Some(clone) => format!("api = {}\n", quoted(&format!("file://{}", clone.display()))),
             None => format!("webhook_secret = \"{WEBHOOK_SECRET}\"\ntoken = \"{TOKEN_SECRET}\"\n"),
         };
-        let is_unknown_host = HostKind::of(&self.estates.repository) == HostKind::GitHub
+        let is_unknown_host = HostKind::for_repository(&self.estates.repository)
+            == HostKind::GitHub
             && !self.estates.repository.starts_with("github.");
         if self.clone.is_none() && is_unknown_host {
             text += "kind = \"github\"  # Or \"gitlab\" or \"gitea\"; the host's name does not show which\n";

@@ -6,7 +6,7 @@ use super::entries::Directory;
 use super::enumeration::first_few;
 use super::environments::{self, Environments, EstateSettings, Root};
 use super::files::{explanation, relative};
-use super::root_modules::{self, Found};
+use super::root_modules::{self, ConfigDirectories};
 use super::state_files::Content;
 use super::store::Store;
 use super::{NOT_GENERATED, dependencies, repository_key, unique_names};
@@ -62,7 +62,7 @@ pub(super) fn shown(path: &Path) -> String {
 /// The files that git knows or would add, except hidden ones.
 pub(super) fn listed_files(root: &Path) -> Result<Vec<String>, Failure> {
     let listed = git::run(root, &["ls-files", "-z", "--cached", "--others", "--exclude-standard"]);
-    let listed = listed.map_err(|error| Failure::of("Failed to list the files", &error))?;
+    let listed = listed.map_err(|error| Failure::from_error("Failed to list the files", &error))?;
     let is_hidden = |file: &str| file.split('/').any(|part| part.starts_with('.'));
     let files = listed.split('\0').filter(|file| !is_hidden(file) && root.join(file).is_file());
     Ok(files.map(str::to_owned).collect())
@@ -113,7 +113,7 @@ pub(super) async fn new(
     }
     text.extend(skipped.iter().map(|note| format!("\n{}", explanation(note))));
     let project = Project::parse(&text, [], Some(&Disk::new(root)))
-        .map_err(|error| Failure::of(NOT_GENERATED, &error))?;
+        .map_err(|error| Failure::from_error(NOT_GENERATED, &error))?;
     let unlisted =
         directories.iter().filter(|it| it.environments.is_unlisted && backends.is_none());
     let open = OpenQuestions {
@@ -130,7 +130,7 @@ pub(super) async fn new(
 pub(super) async fn directories(
     root: &Path,
     listed: &[&str],
-    found: &Found,
+    found: &ConfigDirectories,
     backends: Option<&BackendReader>,
 ) -> (Vec<Directory>, Vec<String>) {
     let mut notes = Vec::new();
@@ -223,7 +223,11 @@ pub(super) fn guess_notes(directories: &[Directory]) -> Vec<String> {
 }
 
 /// Points to the comments of the new `plumb.toml`.
-fn summary_notes(directories: &[Directory], found: &Found, listed: &[&str]) -> Vec<String> {
+fn summary_notes(
+    directories: &[Directory],
+    found: &ConfigDirectories,
+    listed: &[&str],
+) -> Vec<String> {
     let guesses = guess_notes(directories).into_iter();
     let with_notes = directories.iter().filter(|it| !it.environments.notes.is_empty());
     let with_notes: Vec<String> = with_notes.map(|it| shown(&it.path)).collect();
@@ -251,7 +255,7 @@ async fn workspaces(
     for name in listed.into_iter().filter(|name| name != DEFAULT_WORKSPACE) {
         // A workspace whose state cannot be read still gets an estate.
         let file = Box::pin(backends.read(backend, &name)).await.ok().and_then(|it| it.file);
-        if file.is_none_or(|file| Content::of(&file) != Content::Absent) {
+        if file.is_none_or(|file| Content::parse(&file) != Content::Absent) {
             names.insert(name);
         }
     }
@@ -259,13 +263,13 @@ async fn workspaces(
     // state in it.
     if !backend.is_hcp() {
         let file = Box::pin(backends.read(backend, DEFAULT_WORKSPACE)).await?.file;
-        let file = file.filter(|file| Content::of(file) != Content::Absent);
+        let file = file.filter(|file| Content::parse(file) != Content::Absent);
         names.extend(file.map(|_| DEFAULT_WORKSPACE.to_owned()));
     }
     Ok((!names.is_empty()).then_some(names))
 }
 
-fn skipped_notes(found: &Found, listed: &[&str]) -> Vec<String> {
+fn skipped_notes(found: &ConfigDirectories, listed: &[&str]) -> Vec<String> {
     let mut by_reason = BTreeMap::<&str, Vec<String>>::new();
     for (path, reason) in &found.skipped {
         by_reason.entry(reason).or_default().push(format!("{path:?}"));

@@ -121,7 +121,7 @@ async fn set_up(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             by_review: flags.switch("by-review", false),
         };
         let text = settings.text();
-        Deployment::parse(&text).map_err(|error| Failure::of(NOT_GENERATED, &error))?;
+        Deployment::parse(&text).map_err(|error| Failure::from_error(NOT_GENERATED, &error))?;
         Some(text)
     };
 
@@ -277,7 +277,7 @@ fn commit(session: &Session, root: &Path, message: &str) -> Result<(), Failure> 
     let commit = ["commit", "--message", message, "--", project_settings::FILE];
     let committed = git::run(root, &["add", "--", project_settings::FILE])
         .and_then(|_| git::run(root, &commit));
-    committed.map_err(|error| Failure::of("Failed to commit plumb.toml", &error))?;
+    committed.map_err(|error| Failure::from_error("Failed to commit plumb.toml", &error))?;
     session.reporter.print("Committed plumb.toml.\n");
     Ok(())
 }

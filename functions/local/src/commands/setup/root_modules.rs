@@ -31,7 +31,7 @@ const AUXILIARY: [&str; 3] = ["modules", "test", "tests"];
 
 /// The directories with configuration, relative to the repository.
 #[derive(Default)]
-pub(super) struct Found {
+pub(super) struct ConfigDirectories {
     pub(super) roots: BTreeMap<PathBuf, Module>,
     pub(super) units: BTreeMap<PathBuf, Unit>,
     /// Directories that nothing calls, and why they still do not count as root modules.
@@ -41,7 +41,7 @@ pub(super) struct Found {
 }
 
 /// Finds the root modules and units among `files`.
-pub(super) fn find(root: &Path, files: &[&str]) -> Found {
+pub(super) fn find(root: &Path, files: &[&str]) -> ConfigDirectories {
     let mut names = BTreeMap::<&Path, Vec<&str>>::new();
     for file in files {
         let (directory, name) = file.rsplit_once('/').unwrap_or(("", *file));
@@ -70,7 +70,8 @@ pub(super) fn find(root: &Path, files: &[&str]) -> Found {
     let link_targets: BTreeSet<PathBuf> = targets.collect();
 
     let directories = configured.iter().map(|path| path.to_path_buf()).chain(units.keys().cloned());
-    let mut found = Found { directories: directories.collect(), ..Found::default() };
+    let mut found =
+        ConfigDirectories { directories: directories.collect(), ..ConfigDirectories::default() };
     for (path, module) in modules {
         let directory = normalize(&root.join(path));
         let has_backend = module.settings.storage.is_some();
@@ -89,7 +90,7 @@ pub(super) fn find(root: &Path, files: &[&str]) -> Found {
     }
     let templates = units.extract_if(.., |path, _| is_never_deployed(path));
     found.skipped.extend(templates.map(|(path, _)| (path, TEMPLATE)));
-    Found { units, ..found }
+    ConfigDirectories { units, ..found }
 }
 
 const TEMPLATE: &str = "it looks like a template, an example or a fixture";

@@ -21,7 +21,7 @@ pub(super) enum Content {
 }
 
 impl Content {
-    pub(super) fn of(file: &[u8]) -> Content {
+    pub(super) fn parse(file: &[u8]) -> Content {
         match Pointer::find(file) {
             None if is_empty(file) => Content::Absent,
             None => Content::Unmigrated,
@@ -34,7 +34,7 @@ impl Content {
         if !path.is_file() {
             return Content::Absent;
         }
-        std::fs::read(path).map_or(Content::Unmigrated, |file| Content::of(&file))
+        std::fs::read(path).map_or(Content::Unmigrated, |file| Content::parse(&file))
     }
 
     /// Whether the state may have objects or outputs.

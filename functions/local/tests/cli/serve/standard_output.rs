@@ -22,7 +22,7 @@ struct Checklist<'a> {
 
 impl Checklist<'_> {
     /// Reads the options from the reference, which the command table generates.
-    fn of(team: &Team) -> Checklist<'_> {
+    fn from_reference(team: &Team) -> Checklist<'_> {
         let reference = team.laptop.scene.succeed(&["__reference"]).stdout;
         let mut remaining = BTreeSet::new();
         for section in reference.split("\n### plumb ").skip(1) {
@@ -142,7 +142,7 @@ fn every_command_that_prints_data_prints_nothing_else() {
     scene.write("app/terraform.tfvars", b"undeclared = 1\n");
     scene.write("app/main.tftest.hcl", b"run \"a\" {}\n");
     team.push(&[("app", MAIN)]);
-    let mut checklist = Checklist::of(&team);
+    let mut checklist = Checklist::from_reference(&team);
     checklist.check_deployment_commands();
     checklist.check_local_commands();
     assert!(checklist.remaining.is_empty(), "add these to this test: {:?}", checklist.remaining);

@@ -286,7 +286,7 @@ async fn configured(
     invocation: &ActionInvocation,
 ) -> Option<(Arc<DeclaredAction>, Value)> {
     let address = &invocation.address;
-    let declared = Arc::new(DeclaredAction::of(&walk.context, &address.config())?);
+    let declared = Arc::new(DeclaredAction::look_up(&walk.context, &address.config())?);
     let expansion = walk.context.working.action_expansion(&address.containing());
     let Some(expansion) = expansion.filter(|expansion| expansion.contains(&address.key)) else {
         let detail = format!(

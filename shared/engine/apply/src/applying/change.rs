@@ -2,7 +2,7 @@
 
 use super::adoption::PlannedObject;
 use super::lookup::{NewObject, Search};
-use super::members::{Part, Place};
+use super::members::{Part, StepProgress};
 use super::settling::Settling;
 use super::target::{FinalPlan, Target};
 use super::visit_permit::VisitPermit;
@@ -46,20 +46,26 @@ pub(crate) async fn visit(walk: Arc<ApplyWalk>, address: ResourceInstance) -> Wa
 }
 
 async fn change(walk: &Arc<ApplyWalk>, address: &ResourceInstance, permit: &VisitPermit) -> bool {
-    let Some(target) = Target::of(walk, address).map(Arc::new) else { return false };
+    let Some(target) = Target::resolve(walk, address).map(Arc::new) else { return false };
     let Some(change) = walk.change(address) else { return false };
     let place = walk.place(change, Part::Change);
     match (place, address.resource.mode) {
-        (Place::Failed, _) => {
+        (StepProgress::Failed, _) => {
             walk.note_earlier_failure(address);
             false
         }
-        (Place::ToDo { .. } | Place::ToProvision, _) if walk.pass == Pass::Recovery => false,
+        (StepProgress::ToDo { .. } | StepProgress::ToProvision, _)
+            if walk.pass == Pass::Recovery =>
+        {
+            false
+        }
         // The data source of a check block may have no record.
-        (Place::Done, ResourceMode::Data) if walk.records.get(address).current.is_none() => true,
-        (Place::Done, _) => target.take_recorded(change).await,
-        (Place::ToProvision, _) => target.provision_left(change).await,
-        (Place::Provisioning(claim), _) => {
+        (StepProgress::Done, ResourceMode::Data) if walk.records.get(address).current.is_none() => {
+            true
+        }
+        (StepProgress::Done, _) => target.take_recorded(change).await,
+        (StepProgress::ToProvision, _) => target.provision_left(change).await,
+        (StepProgress::Provisioning(claim), _) => {
             target.provisioners_were_cut_off(&claim).await;
             false
         }
@@ -204,12 +210,12 @@ impl Target {
     async fn apply(
         self: &Arc<Self>,
         change: &ResourceInstanceChange,
-        place: Place,
+        place: StepProgress,
         permit: &VisitPermit,
     ) -> bool {
         let kind = if change.action.creates() { CallKind::Create } else { CallKind::Update };
         let call = self.walk.planned_call(change, kind);
-        if matches!(place, Place::ToDo { .. }) && !self.admit(&call) {
+        if matches!(place, StepProgress::ToDo { .. }) && !self.admit(&call) {
             return false;
         }
         let Some(config) = self.configuration().await else { return false };
@@ -218,7 +224,7 @@ impl Target {
         }
 
         let work = match place {
-            Place::ToDo { again } => {
+            StepProgress::ToDo { again } => {
                 if again && !self.is_as_planned(change, &config, permit).await {
                     return false;
                 }
@@ -227,16 +233,19 @@ impl Target {
                 }
                 self.as_planned(change, &config, None).await
             }
-            Place::InFlight(claim) => {
+            StepProgress::InFlight(claim) => {
                 permit.mark_used();
                 self.resume(change, &config, &claim, &call).await
             }
-            Place::Unfinished => {
+            StepProgress::Unfinished => {
                 permit.mark_used();
                 self.fail_unfinished(change).await;
                 None
             }
-            Place::Done | Place::Failed | Place::ToProvision | Place::Provisioning(_) => None,
+            StepProgress::Done
+            | StepProgress::Failed
+            | StepProgress::ToProvision
+            | StepProgress::Provisioning(_) => None,
         };
         let is_update = work.is_some() && change.action == Action::Update;
         if is_update && !Box::pin(self.note_outside_changes(None)).await {
@@ -487,8 +496,8 @@ impl Target {
     ) -> Object {
         Object {
             private,
-            identity: StoredIdentity::of(&self.schema, identity),
-            ..Object::of(value)
+            identity: StoredIdentity::from_response(&self.schema, identity),
+            ..Object::from_value(value)
         }
     }
 
@@ -511,5 +520,5 @@ impl Target {
 
 /// The object to record for a data source.
 fn read_object(value: Value, change: &ResourceInstanceChange) -> Object {
-    Object { dependencies: change.dependencies.clone(), ..Object::of(value) }
+    Object { dependencies: change.dependencies.clone(), ..Object::from_value(value) }
 }

@@ -3,7 +3,7 @@
 use super::answer::{Answer, STOPPED};
 use super::drift::Intent;
 use super::instance_records::{put, stored};
-use super::members::{Part, Place};
+use super::members::{Part, StepProgress};
 use super::provisioning::{Provisioned, Unprovisioned};
 use super::settling::Settling;
 use super::visit_permit::VisitPermit;
@@ -63,20 +63,20 @@ async fn delete(
     let Some(change) = planned_change(walk, address, deposed) else { return true };
     let place = walk.place(change, Part::Destroy(deposed));
     match place {
-        Place::Failed => {
+        StepProgress::Failed => {
             walk.note_earlier_failure(address);
             return false;
         }
-        Place::Done => {
+        StepProgress::Done => {
             walk.count_deletion(change);
             return true;
         }
-        Place::ToDo { .. } if walk.pass == Pass::Recovery => return false,
-        Place::ToDo { .. }
-        | Place::InFlight(_)
-        | Place::Unfinished
-        | Place::ToProvision
-        | Place::Provisioning(_) => {}
+        StepProgress::ToDo { .. } if walk.pass == Pass::Recovery => return false,
+        StepProgress::ToDo { .. }
+        | StepProgress::InFlight(_)
+        | StepProgress::Unfinished
+        | StepProgress::ToProvision
+        | StepProgress::Provisioning(_) => {}
     }
     let state = walk.records.get(address);
     let recorded = match deposed {
@@ -107,7 +107,7 @@ async fn delete(
     };
     let call = walk.planned_call(change, CallKind::Delete);
     let admit = || walk.admit(&Vertex::Destroy(address.clone(), deposed.cloned()), &call);
-    let is_new = matches!(place, Place::ToDo { .. });
+    let is_new = matches!(place, StepProgress::ToDo { .. });
     if is_new && !admit() {
         return false;
     }
@@ -187,7 +187,7 @@ impl Deletion<'_> {
         provider: &dyn Provider,
         schema: &TypedSchema,
         recorded: &StoredObject,
-        place: &Place,
+        place: &StepProgress,
         permit: &VisitPermit,
     ) -> Subject {
         let object = current_object(self, provider, schema, recorded).await;
@@ -200,12 +200,12 @@ impl Deletion<'_> {
         };
         // An object that this plan's replacement deposed was already checked before the create.
         let own = self.deposed.is_some() && self.walk.deposed_key(self.address) == self.deposed;
-        let again = matches!(place, Place::ToDo { again: true });
-        if matches!(place, Place::ToDo { .. }) && (own || !again) {
+        let again = matches!(place, StepProgress::ToDo { again: true });
+        if matches!(place, StepProgress::ToDo { .. }) && (own || !again) {
             return Subject::Object(Box::new(object));
         }
         permit.mark_used();
-        if let Place::InFlight(claim) = place {
+        if let StepProgress::InFlight(claim) = place {
             let settling = self.settling(provider, schema);
             if let Err(unreachable) = self.walk.destinations.check(&settling, claim).await {
                 self.walk.leave_unsettled(self.address, unreachable);

@@ -124,7 +124,7 @@ pub(super) fn planned_destination(
         return BTreeMap::new();
     };
     let config = mark_by_schema(&schemas.provider, &config);
-    let mut parts = arguments(&config, Credentials::of(provider));
+    let mut parts = arguments(&config, Credentials::for_provider(provider));
     if &*provider.ty == "aws" {
         parts.retain(|name, _| {
             ["endpoints", aws::REGION].contains(&name.as_str())
@@ -148,7 +148,7 @@ async fn other_default(settling: &Settling<'_>, then: &PlannedObject) -> Option<
     if chosen.is_empty() {
         return None;
     }
-    let nothing = Object::of(settling.schema.null());
+    let nothing = Object::from_value(settling.schema.null());
     let now = settling.plan_update(&nothing, &then.config).await.ok()?.planned;
     chosen.into_iter().find(|name| text(&now, name) != text(&then.planned, name))
 }
@@ -163,7 +163,7 @@ async fn describe(settling: &Settling<'_>) -> Described {
     };
     let config = mark_by_schema(&schemas.provider, &config);
     let mut destination = Destination {
-        arguments: arguments(&config, Credentials::of(provider)),
+        arguments: arguments(&config, Credentials::for_provider(provider)),
         ..Destination::default()
     };
     if &*provider.ty != "aws" || !schemas.data_sources.contains_key(aws::CALLER_IDENTITY) {

@@ -29,7 +29,7 @@ use values::{Path, Value};
 pub(super) struct NextToDeletes(HashSet<ConfigResource>);
 
 impl NextToDeletes {
-    pub(super) fn of(plan: &Plan) -> NextToDeletes {
+    pub(super) fn from_plan(plan: &Plan) -> NextToDeletes {
         let dependencies = |change: &ResourceInstanceChange| {
             let instance = plan.prior.instances.get(&change.address).into_iter();
             let objects = instance.flat_map(|it| it.current.iter().chain(it.deposed.values()));
@@ -130,7 +130,7 @@ fn not_determined(
     new: &Object,
 ) -> Vec<Path> {
     let ty = &change.address.resource.ty;
-    let arguments = Arguments::of(ty, config);
+    let arguments = Arguments::from_config(ty, config);
     let mut paths = changed_paths(None, &old.value.unmark_deep(), &new.value.unmark_deep());
     paths.retain(|path| arguments.at(ty, &path.0).is_left_to_others());
     let planned = change.after.as_map().into_iter().flatten();

@@ -141,7 +141,7 @@ impl Creates {
                 let Ok(Some(found)) = read else { continue };
                 let value = found.value.unmark_deep();
                 let is_another = text(&value, "id").is_some_and(|id| is_returned(&id))
-                    || CreationTime::of(settling.schema, &value).precedes(not_before);
+                    || CreationTime::from_object(settling.schema, &value).precedes(not_before);
                 if !is_another && settling.may_be_begun(&found, planned).await {
                     objects.push(value);
                 }

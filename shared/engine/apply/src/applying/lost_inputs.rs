@@ -6,7 +6,7 @@
 
 use super::ApplyWalk;
 use super::call_groups::{is_file, shared_values};
-use super::members::{Part, Place};
+use super::members::{Part, StepProgress};
 use super::remaining::{Remaining, remaining_users};
 use super::target::Target;
 use engine_evaluate::graph::Graph;
@@ -188,10 +188,12 @@ impl ApplyWalk {
         let Some(change) = self.change(address).filter(|change| is_read || is_file(change)) else {
             return false;
         };
-        if !self.lost.awaited.contains(address) || self.place(change, Part::Change) != Place::Done {
+        if !self.lost.awaited.contains(address)
+            || self.place(change, Part::Change) != StepProgress::Done
+        {
             return false;
         }
-        let Some(target) = Target::of(self, address) else { return true };
+        let Some(target) = Target::resolve(self, address) else { return true };
         let Ok(Some(recorded)) = target.recorded().await else { return false };
         if is_read {
             return !Arc::new(target).restore_files(&recorded.private).await;

@@ -26,7 +26,7 @@ pub(crate) enum Part<'a> {
 /// The progress of one step of a change (a create, update, read or delete), as earlier invocations
 /// left it.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Place {
+pub(crate) enum StepProgress {
     /// Not started. `again` is set in a resumed invocation, because the remote object may have
     /// changed since the plan was validated.
     ToDo { again: bool },
@@ -182,31 +182,31 @@ impl Members {
         change: &ResourceInstanceChange,
         part: Part<'_>,
         at_first: impl FnOnce() -> Option<StoredObject>,
-    ) -> Place {
-        let Some(progress) = &self.resumed else { return Place::ToDo { again: false } };
-        let to_do = Place::ToDo { again: true };
+    ) -> StepProgress {
+        let Some(progress) = &self.resumed else { return StepProgress::ToDo { again: false } };
+        let to_do = StepProgress::ToDo { again: true };
         let Some(member) = progress.members.get(&change.address) else { return to_do };
         match &member.standing {
-            ClaimStatus::Done { failed: true } => Place::Failed,
-            ClaimStatus::Done { failed: false } => Place::Done,
+            ClaimStatus::Done { failed: true } => StepProgress::Failed,
+            ClaimStatus::Done { failed: false } => StepProgress::Done,
             ClaimStatus::ToDo(claim) if !claim.begun => to_do,
             ClaimStatus::ToDo(claim) if part == Part::Change && is_to_provision(claim) => {
-                Place::ToProvision
+                StepProgress::ToProvision
             }
             ClaimStatus::InFlight(claim) if part == Part::Change && is_provisioning(claim) => {
-                Place::Provisioning(Box::new(claim.clone()))
+                StepProgress::Provisioning(Box::new(claim.clone()))
             }
             ClaimStatus::InFlight(claim) if concerns(claim, part) => {
-                Place::InFlight(Box::new(claim.clone()))
+                StepProgress::InFlight(Box::new(claim.clone()))
             }
-            ClaimStatus::Unfinished(claim) if concerns(claim, part) => Place::Unfinished,
+            ClaimStatus::Unfinished(claim) if concerns(claim, part) => StepProgress::Unfinished,
             ClaimStatus::ToDo(_) | ClaimStatus::InFlight(_) | ClaimStatus::Unfinished(_) => {
                 if self.is_done(change, part, member, at_first().as_ref()) {
-                    Place::Done
+                    StepProgress::Done
                 } else {
                     // This apply has already changed the record, so it cannot be compared with the
                     // plan.
-                    Place::ToDo { again: false }
+                    StepProgress::ToDo { again: false }
                 }
             }
         }

@@ -92,7 +92,7 @@ use late_keys::LateKeys;
 use leftovers::Creates;
 use lookup::{Facts, SharedKeys};
 use lost_inputs::LostInputs;
-use members::{Members, Part, Place};
+use members::{Members, Part, StepProgress};
 use pausing::Pausing;
 use planned_calls::PlannedCalls;
 use providers::TypedSchema;
@@ -196,7 +196,7 @@ impl ApplyWalk {
     }
 
     /// The progress of one step of a change, such as the delete of a replacement.
-    pub(crate) fn place(&self, change: &ResourceInstanceChange, part: Part<'_>) -> Place {
+    pub(crate) fn place(&self, change: &ResourceInstanceChange, part: Part<'_>) -> StepProgress {
         self.members.place(change, part, || self.records.at_first(&change.address))
     }
     /// The time after which no request of a claim's attempt can arrive, in seconds since the epoch.
@@ -373,7 +373,7 @@ pub(crate) async fn apply(
                     planned_files::restore(&context, saved, &options.waivers, &graph, &remaining);
                 lost.without_file = Box::pin(restored).await;
             }
-            next_to_deletes = NextToDeletes::of(&plan);
+            next_to_deletes = NextToDeletes::from_plan(&plan);
         }
         if schedule.has_deadline() {
             let new = Pausing::new(&context, &plan, &graph, &remaining, schedule.clone());
@@ -401,7 +401,7 @@ pub(crate) async fn apply(
     unmoved.extend(unimported);
     let walk_state = Arc::new(ApplyWalk {
         context: Arc::new(context),
-        plan_facts: PlanFacts::of(&plan),
+        plan_facts: PlanFacts::from_plan(&plan),
         plan,
         recorder,
         records,

@@ -38,7 +38,7 @@ pub(super) async fn planned(
     let keep = graph.reachable(wanted);
     let mut context = context.without_results();
     context.pure_only = true;
-    let replay = Arc::new(Replay { context, values: PlannedValues::of(plan) });
+    let replay = Arc::new(Replay { context, values: PlannedValues::from_plan(plan) });
     walk(graph.retain(&keep), &replay, replay.context.width(), Replay::visit, Vertex::role).await;
     KeptOutputs::known_in(&replay.context.working, outputs)
 }

@@ -63,7 +63,8 @@ impl Pausing {
         }
         let groups = CallGroups::new(&context.configuration, plan, graph, &costs);
         let makes_calls = |id: VertexId| graph.vertex(id).makes_calls();
-        let work = graph.ids().map(|id| makes_calls(id).then(|| costs.of(id).work)).collect();
+        let work =
+            graph.ids().map(|id| makes_calls(id).then(|| costs.for_vertex(id).work)).collect();
         let slowest = groups.groups.iter().enumerate().filter_map(|(index, group)| {
             group.estimate.as_ref()?;
             let calls = &remaining[group.slowest?.index()].calls;

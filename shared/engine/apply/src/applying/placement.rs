@@ -97,8 +97,8 @@ impl TimeBudget {
         if long.is_empty() && !self.may_pause && groups.duration > self.calls {
             // A limited read has a cost, but is no call that a message could name.
             let named = graph.ids().filter(|id| !calls.all(graph.vertex(*id)).is_empty());
-            let call = named.max_by_key(|id| costs.of(*id).duration).and_then(slowest);
-            let is_limited = graph.ids().any(|id| costs.of(id).is_limited);
+            let call = named.max_by_key(|id| costs.for_vertex(*id).duration).and_then(slowest);
+            let is_limited = graph.ids().any(|id| costs.for_vertex(id).is_limited);
             long.extend(call.map(|call| call.with_plan(groups.duration, is_limited)));
         }
         LongCall::sorted(long)

@@ -35,7 +35,7 @@ impl<'a> PlannedCalls<'a> {
             configuration,
             plan,
             removed: RemovedProvisioners::find(configuration),
-            facts: PlanFacts::of(plan),
+            facts: PlanFacts::from_plan(plan),
             changes: changes.map(|it| ((&it.address, it.deposed.as_ref()), it)).collect(),
             commands: commands.map(|it| (&it.address, it)).collect(),
         }

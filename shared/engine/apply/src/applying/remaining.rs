@@ -1,7 +1,7 @@
 //! Finds the calls that earlier invocations have left at each vertex of the apply graph.
 
 use super::instance_records::InstanceRecords;
-use super::members::{Members, Part, Place};
+use super::members::{Members, Part, StepProgress};
 use super::planned_calls::PlannedCalls;
 use engine_evaluate::graph::vertex::Vertex;
 use engine_evaluate::graph::{Graph, VertexId};
@@ -50,10 +50,10 @@ pub(super) async fn remaining<'a>(
                 _ => Part::Change,
             };
             let place = members.place(change, part, || records.at_first(&change.address));
-            own.has_begun |= !matches!(place, Place::ToDo { .. });
+            own.has_begun |= !matches!(place, StepProgress::ToDo { .. });
             match place {
-                Place::Done => {}
-                Place::Failed => failed.push(id),
+                StepProgress::Done => {}
+                StepProgress::Failed => failed.push(id),
                 _ => {
                     own.calls.extend(planned.resource_call(vertex));
                     own.change = planned.limited_change(vertex);

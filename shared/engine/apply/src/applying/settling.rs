@@ -63,12 +63,12 @@ impl Settling<'_> {
         let (answer, _) = accepted(self.provider.read_resource(request).await)?;
         not_deferred(answer.deferred)?;
         check_storable(self.provider, self.schema, self.address, &answer.state)?;
-        let identity = StoredIdentity::of(self.schema, answer.identity.as_ref());
+        let identity = StoredIdentity::from_response(self.schema, answer.identity.as_ref());
         let state = with_empty_blocks(&self.schema.block, &answer.state);
         Ok((!state.is_null()).then(|| Object {
             private: answer.private,
             identity: identity.or_else(|| known.identity.clone()),
-            ..Object::of(mark_by_schema(self.schema, &state))
+            ..Object::from_value(mark_by_schema(self.schema, &state))
         }))
     }
 

@@ -79,7 +79,7 @@ impl FinalPlan {
 }
 
 impl Target {
-    pub(super) fn of(walk: &Arc<ApplyWalk>, address: &ResourceInstance) -> Option<Target> {
+    pub(super) fn resolve(walk: &Arc<ApplyWalk>, address: &ResourceInstance) -> Option<Target> {
         let context = &walk.context;
         let change = walk.change(address)?;
         let node = context.node(&address.module.path())?.clone();

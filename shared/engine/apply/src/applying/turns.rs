@@ -1,6 +1,6 @@
 //! Makes a call that edits a parent wait for its turn, before it is admitted or marked.
 
-use super::members::{Part, Place};
+use super::members::{Part, StepProgress};
 use super::visit_permit::VisitPermit;
 use super::{ApplyWalk, Pass};
 use engine_model::environment::stop::StopLevel;
@@ -96,9 +96,12 @@ impl ApplyWalk {
         change.address.resource.mode == ResourceMode::Managed
             && !matches!(change.action, Action::NoOp | Action::Forget)
             && match self.place(change, part) {
-                Place::ToDo { .. } => self.pass != Pass::Recovery,
-                Place::InFlight(_) | Place::Unfinished => true,
-                Place::Done | Place::Failed | Place::ToProvision | Place::Provisioning(_) => false,
+                StepProgress::ToDo { .. } => self.pass != Pass::Recovery,
+                StepProgress::InFlight(_) | StepProgress::Unfinished => true,
+                StepProgress::Done
+                | StepProgress::Failed
+                | StepProgress::ToProvision
+                | StepProgress::Provisioning(_) => false,
             }
     }
 

@@ -1,6 +1,6 @@
 //! Makes a change wait for the parallelism and the user's limits.
 
-use super::members::{Part, Place};
+use super::members::{Part, StepProgress};
 use super::planned_calls::is_limited;
 use super::{ApplyWalk, Pass};
 use engine_evaluate::evaluation::Permit;
@@ -50,7 +50,7 @@ impl ApplyWalk {
         let may_call = |change: &&ResourceInstanceChange| {
             is_limited(change)
                 && self.pass != Pass::Recovery
-                && !matches!(self.place(change, part), Place::Done | Place::Failed)
+                && !matches!(self.place(change, part), StepProgress::Done | StepProgress::Failed)
         };
         let permit = match change.filter(may_call) {
             Some(change) => {

@@ -37,7 +37,7 @@ pub(super) async fn tear_down(
         observer.run_tearing_down(&file.file, run);
         let execution = Execution { tester, suite, file, run, index };
         let diagnostics = destroy(&execution, states, state).await;
-        let leftovers = Leftovers::of(&state.records.state(), diagnostics);
+        let leftovers = Leftovers::from_state(&state.records.state(), diagnostics);
         clean &= leftovers.objects.is_empty() && !leftovers.diagnostics.has_errors();
         if !leftovers.objects.is_empty() || !leftovers.diagnostics.is_empty() {
             observer.left(&file.file, run, &leftovers, &suite.configuration.sources);
@@ -88,7 +88,7 @@ async fn destroy(execution: &Execution<'_>, states: &States, state: &ModuleState
 pub(super) fn report_leftovers(file: &SuiteFile, states: &States, observer: &dyn TestObserver) {
     for (index, state) in latest_first(states) {
         let Some(run) = file.file.runs.get(index) else { continue };
-        let leftovers = Leftovers::of(&state.records.state(), Diagnostics::new());
+        let leftovers = Leftovers::from_state(&state.records.state(), Diagnostics::new());
         if !leftovers.objects.is_empty() {
             observer.abandoned(&file.file, run, &leftovers);
         }

@@ -55,7 +55,7 @@ struct CarriedOut {
 impl Execution<'_> {
     /// Executes the run, and stores its state changes and outputs in `states`.
     pub(super) async fn carry_out(&self, states: &mut States) -> RunReport {
-        let expectations = match Expectations::of(self.run) {
+        let expectations = match Expectations::from_run(self.run) {
             Ok(expectations) => expectations,
             Err(errors) => return RunReport::error(errors),
         };
@@ -70,7 +70,7 @@ impl Execution<'_> {
                 return RunReport::error(diagnostics);
             }
         };
-        let key = StateKey::of(self.run);
+        let key = StateKey::for_run(self.run);
         let records = states.modules.entry(key.clone()).or_default().records.clone();
         let previous = Arc::new(records.state());
         let stop = Stop::new();

@@ -27,7 +27,7 @@ pub(super) struct Judgement {
 impl Expectations {
     /// # Errors
     /// If `expect_failures` names something that has no conditions.
-    pub(super) fn of(run: &Run) -> Result<Expectations, Diagnostics> {
+    pub(super) fn from_run(run: &Run) -> Result<Expectations, Diagnostics> {
         let mut all = Vec::new();
         let mut diagnostics = Diagnostics::new();
         for traversal in &run.expect_failures {

@@ -72,7 +72,7 @@ pub struct Leftovers {
 }
 
 impl Leftovers {
-    pub(super) fn of(state: &State, diagnostics: Diagnostics) -> Leftovers {
+    pub(super) fn from_state(state: &State, diagnostics: Diagnostics) -> Leftovers {
         let mut objects = Vec::new();
         for (address, instance) in &state.instances {
             if address.resource.mode != values::address::ResourceMode::Managed {

@@ -19,7 +19,7 @@ pub(super) enum StateKey {
 }
 
 impl StateKey {
-    pub(super) fn of(run: &Run) -> StateKey {
+    pub(super) fn for_run(run: &Run) -> StateKey {
         match (&run.state_key, &run.module) {
             (Some(key), _) => StateKey::Named(key.clone()),
             (None, Some(module)) => {

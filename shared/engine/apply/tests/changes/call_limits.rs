@@ -32,7 +32,7 @@ fn calls(
     (applied, cloud.take_calls(), cloud)
 }
 
-fn of<'c>(calls: &'c [Call], ty: &'c str) -> impl Iterator<Item = &'c Call> {
+fn calls_for_type<'c>(calls: &'c [Call], ty: &'c str) -> impl Iterator<Item = &'c Call> {
     calls.iter().filter(move |call| &*call.ty == ty)
 }
 
@@ -42,7 +42,7 @@ fn refreshes_of_a_quick_cloud_grow_to_a_bound_and_changes_do_not() {
     let (applied, planned, _) = calls(with(RefreshConcurrency::Adaptive), &text, |_| ());
     assert_eq!(most_at_once(&applied), 10);
     assert_eq!((planned.len(), most_at_once(&planned)), (400, 64));
-    assert_eq!(most_at_once(of(&planned, BUCKET)), 32);
+    assert_eq!(most_at_once(calls_for_type(&planned, BUCKET)), 32);
 }
 
 #[test]
@@ -94,7 +94,7 @@ fn a_limit_on_concurrency_holds_for_reads_and_changes_of_its_types_only() {
         calls(limits, &(many(BUCKET, 20) + &many(ROLE, 20) + &lookups), |_| ());
     for calls in [applied, planned] {
         assert_eq!(most_at_once(calls.iter().filter(|call| &*call.ty != BUCKET)), 2);
-        assert!(most_at_once(of(&calls, BUCKET)) >= 8);
+        assert!(most_at_once(calls_for_type(&calls, BUCKET)) >= 8);
     }
 }
 
@@ -139,7 +139,7 @@ fn calls_that_wait_for_a_limit_do_not_delay_those_of_other_types() {
     let broad = CallLimit { calls_per_second: NonZeroU32::new(100), ..CallLimit::default() };
     let limits = CallLimits { limits: vec![broad, limit], ..CallLimits::default() };
     let (applied, ..) = calls(limits, &(many(ROLE, 150) + &many(BUCKET, 1)), |_| ());
-    assert!(of(&applied, BUCKET).next().unwrap().started < Duration::from_secs(1));
+    assert!(calls_for_type(&applied, BUCKET).next().unwrap().started < Duration::from_secs(1));
 }
 
 #[test]
@@ -170,7 +170,8 @@ fn changes_that_fail_before_their_call_do_not_use_up_a_rate() {
         let (_, errors) =
             cloud.run(context.apply(&configuration, Arc::new(plan), records, options));
         assert!(errors.has_errors());
-        let starts: Vec<_> = of(&cloud.take_calls(), ROLE).map(|call| call.started).collect();
+        let starts: Vec<_> =
+            calls_for_type(&cloud.take_calls(), ROLE).map(|call| call.started).collect();
         assert_eq!(starts, [LATENCY, LATENCY + Duration::from_secs(1)]);
     }
 }

@@ -159,7 +159,7 @@ fn refused<T>(what: &str) -> Response<T> {
 struct Handle(Vec<String>);
 
 impl Handle {
-    fn of(handle: &EphemeralHandle) -> Handle {
+    fn decode(handle: &EphemeralHandle) -> Handle {
         let text = String::from_utf8(handle.private.as_deref().unwrap_or_default().to_vec());
         Handle(text.unwrap().split(';').map(str::to_owned).collect())
     }
@@ -307,7 +307,7 @@ impl Provider for Running {
         &self,
         handle: EphemeralHandle,
     ) -> Result<Response<RenewEphemeralResponse>, ProviderError> {
-        let known = Handle::of(&handle);
+        let known = Handle::decode(&handle);
         let at = self.world.clock.elapsed().as_secs();
         self.world.log(format!("renew {} at {at}", known.0[0]));
         if known.0[2] == "renew" {
@@ -321,7 +321,7 @@ impl Provider for Running {
         &self,
         handle: EphemeralHandle,
     ) -> Result<Response<()>, ProviderError> {
-        let known = Handle::of(&handle);
+        let known = Handle::decode(&handle);
         self.world.log(format!("close {}", known.0[0]));
         if known.0[2] == "close" { Ok(refused("Close")) } else { Ok(Response::ok(())) }
     }

@@ -44,7 +44,7 @@ pub fn changed_unset_paths(
         return Vec::new();
     }
     let [config, old, new] = [config, old, new].map(Value::unmark_deep);
-    let arguments = Arguments::of(ty, &config);
+    let arguments = Arguments::from_config(ty, &config);
     // A path cannot point into a set, so sets are compared whole. If merging the configuration with
     // each read gives back that read's own set, the two sets differ only in attributes that the
     // configuration does not set.

@@ -18,7 +18,7 @@ use values::{Marks, Value};
 /// Opens a resource's instances. Those with an unknown configuration are not opened, and only their
 /// arguments have values. Opened instances stay open until [`super::close`], even after an error.
 pub async fn open(context: &Arc<EvalContext>, resource: &ConfigResource) -> Walked {
-    let Some(declared) = Declared::of(context, resource) else { return Walked::Failed };
+    let Some(declared) = Declared::look_up(context, resource) else { return Walked::Failed };
     let declared = Arc::new(declared);
     let modules = context.working.module_instances(&resource.module);
     let mut ok = true;

@@ -115,7 +115,7 @@ fn check_rule(
     if context.operation == Operation::Validate {
         validate_output_rule(evaluation, rule);
     }
-    let (status, problem) = CheckStatus::of(&outcome);
+    let (status, problem) = CheckStatus::from_outcome(&outcome);
     context.checks.add(module, object.checkable(), object.rule(place), status, problem);
     if let RuleOutcome::Fail(message) = outcome {
         let values = evaluation.describe(&rule.condition, None);

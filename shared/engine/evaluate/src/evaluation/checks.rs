@@ -59,7 +59,7 @@ fn assert(
         }
         outcome
     });
-    let (status, problem) = CheckStatus::of(&outcome.unwrap_or(RuleOutcome::Error));
+    let (status, problem) = CheckStatus::from_outcome(&outcome.unwrap_or(RuleOutcome::Error));
     let object = Checkable::Check(check.name.clone());
     context.checks.add(module, object, Rule::Assertion(place), status, problem);
 }

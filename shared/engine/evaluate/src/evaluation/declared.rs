@@ -30,13 +30,13 @@ pub struct Declared {
 impl Declared {
     /// Looks up a resource with its running provider and its schema. Returns `None` after reporting
     /// an error.
-    pub fn of(context: &EvalContext, resource: &ConfigResource) -> Option<Declared> {
+    pub fn look_up(context: &EvalContext, resource: &ConfigResource) -> Option<Declared> {
         let block = context.node(&resource.module)?.module.resources.get(&resource.resource)?;
         let provider = context.configuration.provider_for(resource)?;
         Declared::with_provider(context, resource, provider, block.type_span)
     }
 
-    /// Like `of`, for a resource that may have no block. `named` is the span of its type name.
+    /// Like `look_up`, for a resource that may have no block. `named` is the span of its type name.
     pub fn with_provider(
         context: &EvalContext,
         resource: &ConfigResource,

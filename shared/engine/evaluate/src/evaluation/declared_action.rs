@@ -27,7 +27,7 @@ pub struct DeclaredAction {
 impl DeclaredAction {
     /// Looks up an action with its running provider and its schema. Returns `None` after reporting
     /// an error.
-    pub fn of(context: &EvalContext, address: &ConfigAction) -> Option<DeclaredAction> {
+    pub fn look_up(context: &EvalContext, address: &ConfigAction) -> Option<DeclaredAction> {
         let node = context.node(&address.module)?.clone();
         let block = node.module.actions.get(&address.action)?;
         let provider_address = context.configuration.provider_for_action(address)?;
@@ -158,7 +158,7 @@ pub async fn expand(
     context: &Arc<EvalContext>,
     address: &ConfigAction,
 ) -> Option<Arc<DeclaredAction>> {
-    let declared = Arc::new(DeclaredAction::of(context, address)?);
+    let declared = Arc::new(DeclaredAction::look_up(context, address)?);
     let mut ok = true;
     for module in context.working.module_instances(&address.module).iter() {
         match declared.expand(context, module).await {

@@ -32,7 +32,7 @@ impl EvalContext {
         let (outcomes, reads, diagnostics) = check_variable(&scope, module, variable, subject);
         self.keep_reads(Reader::Validation(module.clone(), variable.name.clone()), reads.into());
         for (place, outcome) in outcomes.iter().enumerate() {
-            let (status, problem) = CheckStatus::of(outcome);
+            let (status, problem) = CheckStatus::from_outcome(outcome);
             let object = Checkable::Variable(variable.name.clone());
             self.checks.add(module, object, Rule::Validation(place), status, problem);
         }

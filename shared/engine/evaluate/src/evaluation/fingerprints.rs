@@ -61,7 +61,7 @@ impl ProviderFingerprints {
         }
     }
 
-    pub fn of(&self, address: &ProviderConfigAddress) -> Option<Fingerprint> {
+    pub fn get(&self, address: &ProviderConfigAddress) -> Option<Fingerprint> {
         read(&self.0).get(address).copied()
     }
 }

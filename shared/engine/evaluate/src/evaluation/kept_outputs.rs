@@ -49,7 +49,7 @@ impl KeptOutputs {
         self.0.is_empty()
     }
 
-    pub(super) fn of(&self, output: &Vertex) -> Option<&HashMap<ModuleInstance, Value>> {
+    pub(super) fn get(&self, output: &Vertex) -> Option<&HashMap<ModuleInstance, Value>> {
         self.0.get(output).map(Arc::as_ref)
     }
 }

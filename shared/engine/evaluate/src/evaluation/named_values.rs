@@ -222,7 +222,7 @@ pub(crate) fn output(context: &EvalContext, path: &ModulePath, name: &Arc<str>) 
     let Some(output) = context.node(path).and_then(|n| n.module.outputs.get(name)) else {
         return Walked::Failed;
     };
-    let kept = context.kept_outputs.of(&Vertex::Output(path.clone(), name.clone()));
+    let kept = context.kept_outputs.get(&Vertex::Output(path.clone(), name.clone()));
     let mut ok = true;
     for module in context.working.module_instances(path).iter() {
         let data = RepetitionData::default();

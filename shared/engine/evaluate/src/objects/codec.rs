@@ -142,7 +142,7 @@ async fn completed(
         };
         let value =
             upgraded(provider.upgrade_resource_identity(request).await, address, &mut warnings)?;
-        object.identity = StoredIdentity::of(schema, Some(&value));
+        object.identity = StoredIdentity::from_response(schema, Some(&value));
     }
     Ok((object, warnings))
 }
@@ -189,9 +189,9 @@ pub fn check_storable(
 /// Builds an object from an import response.
 pub fn imported(schema: &TypedSchema, found: ImportedResource) -> Object {
     Object {
-        identity: StoredIdentity::of(schema, found.identity.as_ref()),
+        identity: StoredIdentity::from_response(schema, found.identity.as_ref()),
         private: found.private,
-        ..Object::of(mark_by_schema(schema, &found.state))
+        ..Object::from_value(mark_by_schema(schema, &found.state))
     }
 }
 

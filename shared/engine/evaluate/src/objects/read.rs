@@ -48,7 +48,7 @@ pub async fn read_unobserved(
     let now = (!after.is_null()).then(|| Object {
         value: after,
         private: answer.private,
-        identity: StoredIdentity::of(schema, answer.identity.as_ref())
+        identity: StoredIdentity::from_response(schema, answer.identity.as_ref())
             .or_else(|| known.identity.clone()),
         ..known.clone()
     });

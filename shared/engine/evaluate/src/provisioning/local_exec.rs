@@ -43,7 +43,7 @@ impl LocalExec {
 
     /// Reads evaluated arguments, which may be marked.
     pub fn new(config: &Value) -> LocalExec {
-        let concealment = Concealment::of(config.deep_marks());
+        let concealment = Concealment::from_marks(config.deep_marks());
         let config = config.unmark_deep();
         let text = |value: &Value| value.as_str().map(str::to_owned);
         let argument = |name: &str| config.attribute(name);

@@ -13,7 +13,7 @@ pub(crate) enum Concealment {
 
 impl Concealment {
     /// The concealment for a configuration with these marks.
-    pub(crate) fn of(marks: Marks) -> Concealment {
+    pub(crate) fn from_marks(marks: Marks) -> Concealment {
         match (marks.is_secret(), marks.is_ephemeral()) {
             (false, false) => Concealment::Shown,
             (true, false) => Concealment::Sensitive,
@@ -70,7 +70,7 @@ mod tests {
 
     #[test]
     fn what_comes_of_marked_values_is_not_shown() {
-        let both = Concealment::of(Marks::SENSITIVE | Marks::EPHEMERAL);
+        let both = Concealment::from_marks(Marks::SENSITIVE | Marks::EPHEMERAL);
         let line = "(output suppressed due to sensitive, ephemeral value in config)";
         assert_eq!(shown(both, "a\rb"), [line]);
     }

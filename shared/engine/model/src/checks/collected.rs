@@ -17,7 +17,7 @@ pub enum Rule {
 
 /// The results so far for one object.
 #[derive(Default)]
-struct Found {
+struct ObjectResults {
     rules: BTreeMap<Rule, (CheckStatus, Option<String>)>,
     /// Why the data source of a check block could not be read.
     unread: Vec<String>,
@@ -26,10 +26,10 @@ struct Found {
 /// The results by module instance and object. If a condition is evaluated again, the last result
 /// wins.
 #[derive(Default)]
-pub struct Collected(Mutex<HashMap<(ModuleInstance, Checkable), Found>>);
+pub struct Collected(Mutex<HashMap<(ModuleInstance, Checkable), ObjectResults>>);
 
 impl Collected {
-    fn lock(&self) -> MutexGuard<'_, HashMap<(ModuleInstance, Checkable), Found>> {
+    fn lock(&self) -> MutexGuard<'_, HashMap<(ModuleInstance, Checkable), ObjectResults>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

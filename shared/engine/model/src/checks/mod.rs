@@ -85,7 +85,7 @@ pub type CheckResults = BTreeMap<CheckedBlock, BlockResult>;
 
 impl CheckStatus {
     /// The status of a condition, and its message if it failed.
-    pub fn of(outcome: &RuleOutcome) -> (CheckStatus, Option<String>) {
+    pub fn from_outcome(outcome: &RuleOutcome) -> (CheckStatus, Option<String>) {
         match outcome {
             RuleOutcome::Pass => (CheckStatus::Pass, None),
             RuleOutcome::Unknown => (CheckStatus::Unknown, None),

@@ -16,7 +16,7 @@ pub struct PlanFacts {
 }
 
 impl PlanFacts {
-    pub fn of(plan: &Plan) -> PlanFacts {
+    pub fn from_plan(plan: &Plan) -> PlanFacts {
         let mut removals = BTreeSet::new();
         for change in plan.changes.resources.iter().filter(|it| it.action != Action::NoOp) {
             let cases = &ProviderFacts::of_type(&change.address.resource.ty).slow_cases;

@@ -75,7 +75,7 @@ pub struct StoredIdentity {
 impl StoredIdentity {
     /// The stored form of an identity that a provider returned. `None` if it is null or not wholly
     /// known.
-    pub fn of(schema: &TypedSchema, answered: Option<&Value>) -> Option<StoredIdentity> {
+    pub fn from_response(schema: &TypedSchema, answered: Option<&Value>) -> Option<StoredIdentity> {
         let schema = schema.identity()?;
         let value = answered.filter(|value| !value.is_null() && value.is_wholly_known())?;
         let attributes = values::json::to_json(value, &schema.ty).ok()?.into();
@@ -110,7 +110,7 @@ pub struct Object {
 
 impl Object {
     /// A ready object with this value and no metadata.
-    pub fn of(value: Value) -> Object {
+    pub fn from_value(value: Value) -> Object {
         Object {
             value,
             identity: None,

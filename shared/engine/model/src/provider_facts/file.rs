@@ -101,7 +101,7 @@ struct RateLimit {
 }
 
 impl ProviderFacts {
-    pub fn of(provider: &ProviderAddress) -> &'static ProviderFacts {
+    pub fn for_provider(provider: &ProviderAddress) -> &'static ProviderFacts {
         ProviderFacts::named(if &*provider.ty == "google-beta" { "google" } else { &provider.ty })
     }
 

@@ -29,7 +29,7 @@ pub enum ChangeKey {
 }
 
 impl ChangeKey {
-    pub fn of(change: &ResourceInstanceChange) -> ChangeKey {
+    pub fn from_change(change: &ResourceInstanceChange) -> ChangeKey {
         ChangeKey::Object(change.address.clone(), change.deposed.clone())
     }
 }
@@ -93,7 +93,7 @@ impl SavedPlan {
     ) -> CanonicalChanges {
         let objects = changes.into_iter().map(|change| {
             let import = imports.get(&change.address).filter(|_| change.deposed.is_none());
-            (ChangeKey::of(change), self.canonical_change(change, import))
+            (ChangeKey::from_change(change), self.canonical_change(change, import))
         });
         let invocations = invocations.iter().map(|invocation| {
             let canonical = CanonicalChange {
@@ -115,7 +115,7 @@ impl SavedPlan {
     ) -> CanonicalChange {
         let resource = &change.address.resource;
         let schema = self.plan.schemas.get(&change.provider.provider, resource.mode, &resource.ty);
-        let shape = schema.map_or(Shape::Configurable, |schema| Shape::of(&schema.block));
+        let shape = schema.map_or(Shape::Configurable, |schema| Shape::from_block(&schema.block));
         let ignored = self.ignored.get(&change.address).into_iter().flatten();
         let ignored: Vec<&[PathStep]> = ignored.map(|path| &*path.0).collect();
         let before = &change.before;
@@ -152,7 +152,7 @@ fn header(change: &ResourceInstanceChange, import: Option<&ImportKey>) -> Value 
 
 /// An object without its computed-only attributes.
 pub fn configurable_attributes(block: &Block, object: &Value) -> Value {
-    project(Shape::of(block), object, Some(object), &[])
+    project(Shape::from_block(block), object, Some(object), &[])
 }
 
 fn whole(value: &Value) -> Value {
@@ -176,7 +176,7 @@ enum Shape<'a> {
 }
 
 impl<'a> Shape<'a> {
-    fn of(block: &'a Block) -> Shape<'a> {
+    fn from_block(block: &'a Block) -> Shape<'a> {
         Shape::nested(&block.attributes, Some(&block.blocks), Nesting::Single)
     }
 

@@ -203,6 +203,6 @@ fn unpack(compressed: &[u8], length: u64) -> Result<SavedPlan, SavedPlanError> {
     let form: PlanForm =
         rmp_serde::from_slice(&content).map_err(|_| damaged("its content cannot be read"))?;
     let plan = form.into_plan()?;
-    PlanInputs::of(&plan.bundle)?;
+    PlanInputs::from_bundle(&plan.bundle)?;
     Ok(plan)
 }

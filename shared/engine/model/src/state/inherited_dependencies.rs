@@ -44,7 +44,7 @@ pub fn heirs<'a>(
             outdated.push((address, now, is_outdated));
         }
     }
-    let mut losses = Losses::of(&resources);
+    let mut losses = Losses::from_resources(&resources);
     for (address, now, includes_current) in outdated {
         let mut heir = now.clone();
         let current = heir.current.iter_mut().filter(|_| includes_current);
@@ -85,7 +85,7 @@ struct Losses<'a> {
 }
 
 impl<'a> Losses<'a> {
-    fn of(resources: &'a Resources<'a>) -> Self {
+    fn from_resources(resources: &'a Resources<'a>) -> Self {
         let mut dependents = HashMap::<&ConfigResource, Vec<&ConfigResource>>::default();
         let mut pending = Vec::new();
         let mut affected = HashSet::default();

@@ -36,7 +36,7 @@ impl Turn {
 
 /// Whether calls for a resource type may need the turn of a parent.
 pub fn edits_a_parent(provider: &ProviderAddress, ty: &str) -> bool {
-    !ProviderFacts::of(provider).parents.named_by(ty).is_empty()
+    !ProviderFacts::for_provider(provider).parents.named_by(ty).is_empty()
 }
 
 /// One provider call, as far as its turns depend on it.
@@ -53,7 +53,7 @@ impl Edit<'_> {
     /// The turns of the parents that the call edits, except those whose IDs are unknown.
     pub fn turns(&self) -> BTreeSet<Turn> {
         let mut turns = BTreeSet::new();
-        for row in ProviderFacts::of(self.provider).parents.named_by(self.ty) {
+        for row in ProviderFacts::for_provider(self.provider).parents.named_by(self.ty) {
             // No other call can edit a parent before it exists.
             let after = self.after.filter(|_| !row.is_parent);
             let ids = self.before.into_iter().chain(after).flat_map(|object| row.ids(object));

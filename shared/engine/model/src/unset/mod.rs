@@ -54,7 +54,7 @@ pub struct Arguments {
 
 impl Arguments {
     /// The arguments of an evaluated configuration of the resource type `ty`.
-    pub fn of(ty: &str, config: &Value) -> Arguments {
+    pub fn from_config(ty: &str, config: &Value) -> Arguments {
         let mut arguments = Arguments::default();
         arguments.add_value(Path::root(), config);
         arguments.add_manifest(ty, config);

@@ -1,6 +1,6 @@
 //! Digests of the inputs of changes, action invocations and outputs.
 
-use super::tracer::{Place, Tracer, for_each};
+use super::tracer::{ExpressionSite, Tracer, for_each};
 use engine_evaluate::evaluation::{EvalContext, Expansion, Named, RepetitionData};
 use engine_evaluate::removed::RemovedProvisioners;
 use engine_model::plan::Plan;
@@ -42,10 +42,13 @@ pub(crate) fn of_changes<'c>(
                 removed.before_destroy(&context.configuration, &change.address)
         {
             let data = &RepetitionData::of_key(&change.address.key);
-            let place = Place { this: Some(&change.before), ..Place::new(&module, data, None) };
+            let place = ExpressionSite {
+                this: Some(&change.before),
+                ..ExpressionSite::new(&module, data, None)
+            };
             parts.extend(provisioners(tracer, place, "destroy_provisioner", &all));
         }
-        (ChangeKey::of(change).to_string(), parts)
+        (ChangeKey::from_change(change).to_string(), parts)
     });
     let invocations = invocations
         .iter()
@@ -80,8 +83,8 @@ pub(super) fn provisioner_arguments(
         let address = &change.address;
         let Some(block) = context.configuration.resource(&address.config()) else { continue };
         let data = &data(context.working.expansion(&address.containing()), &address.key);
-        let place = Place::new(&address.module, data, for_each(&block.repetition));
-        let place = Place { this: Some(&change.after), ..place };
+        let place = ExpressionSite::new(&address.module, data, for_each(&block.repetition));
+        let place = ExpressionSite { this: Some(&change.after), ..place };
         for one in block.provisioners.iter().filter(|it| it.when == ProvisionerWhen::Create) {
             let reduced = tracer.reduce(place, |it| it.body(&one.config, &|_| true));
             found.entry(address.config()).or_default().extend(reduced.map(|it| it.value));
@@ -100,11 +103,11 @@ fn of_block(tracer: &Tracer<'_>, plan: &Plan, change: &ResourceInstanceChange) -
     let resource = &address.resource;
     let schema = plan.schemas.get(&change.provider.provider, resource.mode, &resource.ty)?;
     let data = &data(context.working.expansion(&address.containing()), &address.key);
-    let place = Place::new(&address.module, data, for_each(&block.repetition));
+    let place = ExpressionSite::new(&address.module, data, for_each(&block.repetition));
     let mut parts = arguments(tracer, place, &block.config, &schema.block, &change.after)?;
     if change.action.creates() {
         let created = block.provisioners.iter().filter(|it| it.when == ProvisionerWhen::Create);
-        let place = Place { this: Some(&change.after), ..place };
+        let place = ExpressionSite { this: Some(&change.after), ..place };
         parts.extend(provisioners(tracer, place, "provisioner", created));
     }
     Some(parts)
@@ -116,7 +119,7 @@ fn of_invocation(tracer: &Tracer<'_>, plan: &Plan, invocation: &ActionInvocation
     let block = context.configuration.action(&address.config())?;
     let schema = plan.changes.actions.schema(invocation)?;
     let data = &data(context.working.action_expansion(&address.containing()), &address.key);
-    let place = Place::new(&address.module, data, for_each(&block.repetition));
+    let place = ExpressionSite::new(&address.module, data, for_each(&block.repetition));
     arguments(tracer, place, &block.config, &schema.block, &invocation.config)
 }
 
@@ -127,7 +130,7 @@ fn data(expansion: Option<Arc<Expansion>>, key: &InstanceKey) -> RepetitionData 
 /// The arguments that the planned object does not show in full: unknown and write-only ones.
 fn arguments(
     tracer: &Tracer<'_>,
-    place: Place<'_>,
+    place: ExpressionSite<'_>,
     body: &Body,
     schema: &Block,
     planned: &Value,
@@ -159,14 +162,14 @@ fn is_write_only(schema: &Block, name: &str) -> bool {
 
 fn provisioners<'p>(
     tracer: &Tracer<'_>,
-    place: Place<'_>,
+    place: ExpressionSite<'_>,
     name: &str,
     all: impl IntoIterator<Item = &'p Provisioner>,
 ) -> Parts {
     let parts = all.into_iter().enumerate().filter_map(|(at, provisioner)| {
         let arguments = tracer.reduce(place, |it| it.body(&provisioner.config, &|_| true))?;
         let header = format!("{} {}", provisioner.kind, provisioner.on_failure as u8);
-        let digest = Digest::of(&header, [tracer.digester.digest(&arguments)]);
+        let digest = Digest::new(&header, [tracer.digester.digest(&arguments)]);
         Some((format!("{name}[{at}]"), InputDigest::from(digest)))
     });
     parts.collect()

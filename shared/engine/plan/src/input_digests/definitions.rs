@@ -46,9 +46,9 @@ pub(super) fn of_outputs(context: &EvalContext, plan: &Plan) -> BTreeMap<String,
         let digest = |definitions: &Definitions<'_>| {
             output.map(|output| {
                 let part = Part::Named(Named::Output(name.clone()));
-                let value = definitions.of(&ModuleInstance::root(), part);
+                let value = definitions.residual(&ModuleInstance::root(), part);
                 let header = if output.sensitive { "sensitive" } else { "" };
-                let digest = Digest::of(header, [definitions.digester.digest(&value)]);
+                let digest = Digest::new(header, [definitions.digester.digest(&value)]);
                 digest.0[..16]
                     .iter()
                     .fold(String::new(), |text, byte| text + &format!("{byte:02x}"))
@@ -96,7 +96,7 @@ struct Definitions<'a> {
 }
 
 fn unknown(name: &str, operands: impl IntoIterator<Item = Digest>) -> Residual {
-    Residual { value: Value::dynamic(), pending: Pending::of(name, operands) }
+    Residual { value: Value::dynamic(), pending: Pending::new(name, operands) }
 }
 
 fn object(members: Vec<(Arc<str>, Residual)>) -> Residual {
@@ -129,7 +129,7 @@ fn instances(
 }
 
 impl Definitions<'_> {
-    fn of(&self, module: &ModuleInstance, part: Part) -> Residual {
+    fn residual(&self, module: &ModuleInstance, part: Part) -> Residual {
         let key = (module.clone(), part);
         if let Some(residual) = self.known.borrow().get(&key) {
             return residual.clone();
@@ -252,7 +252,7 @@ impl Definitions<'_> {
         let instance = |key: InstanceKey| {
             let module = parent.child(name.clone(), key);
             let value =
-                |name: &Arc<str>| self.of(&module, Part::Named(Named::Output(name.clone())));
+                |name: &Arc<str>| self.residual(&module, Part::Named(Named::Output(name.clone())));
             object(names.iter().map(|name| (Arc::clone(name), value(name))).collect())
         };
         instances(&*self.context.working.call(parent, name)?, instance)
@@ -270,7 +270,7 @@ struct DefinitionScope<'s, 'a> {
 
 impl DefinitionScope<'_, '_> {
     fn residual(&self, reference: &Reference) -> Residual {
-        let of = |part: Part| self.definitions.of(self.module, part);
+        let of = |part: Part| self.definitions.residual(self.module, part);
         let evaluated = || {
             let value = self.inner.value(reference).ok();
             value.filter(|value| !value.deep_marks().is_ephemeral()).map(Residual::known)

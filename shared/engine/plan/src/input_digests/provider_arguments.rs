@@ -1,7 +1,7 @@
 //! Digests of the arguments of provider blocks. Credentials may differ in every run, so their
 //! values are left out.
 
-use super::tracer::{Place, Tracer};
+use super::tracer::{ExpressionSite, Tracer};
 use engine_evaluate::evaluation::provider_instances::module_of_provider;
 use engine_evaluate::evaluation::{EvalContext, Expansion, RepetitionData, evaluate_expansion};
 use engine_model::saved_plan::input_digest::InputDigest;
@@ -21,7 +21,7 @@ use values::schema::{Attribute, AttributeType, Block, NestedBlock};
 /// credentials.
 pub(crate) fn listed(context: &EvalContext, block: &ProviderConfigAddress) -> Option<Credentials> {
     let has_lists = context.inputs.planned.as_ref().is_none_or(|it| it.has_credential_lists);
-    Credentials::of(&block.provider).filter(|_| has_lists)
+    Credentials::for_provider(&block.provider).filter(|_| has_lists)
 }
 
 /// The arguments of all instances of a provider block, whose references `context` has evaluated.
@@ -62,7 +62,7 @@ fn credential_source(
     let names: BTreeSet<_> = names.collect();
     let module = &module_of_provider(address);
     let data = &RepetitionData::default();
-    let place = Place::new(module, data, block.for_each.as_ref());
+    let place = ExpressionSite::new(module, data, block.for_each.as_ref());
     let credentials =
         source.reduce(place, |it| it.body(&block.config, &|it| names.contains(it)))?;
     Some(source.digester.digest(&credentials).into())
@@ -84,10 +84,10 @@ fn instances(
         })??,
     };
     let body = interpreted(&block.config, schema);
-    let shape = listed(context, address).map_or(Shape::of(schema), Shape::Listed);
+    let shape = listed(context, address).map_or(Shape::from_block(schema), Shape::Listed);
     let instance = |key: InstanceKey| {
         let data = &expansion.data(&key);
-        let place = Place::new(module, data, block.for_each.as_ref());
+        let place = ExpressionSite::new(module, data, block.for_each.as_ref());
         let mut arguments = ProviderArguments::default();
         for (name, argument) in tracer.reduce(place, |it| it.body(&body, &|_| true))?.members()? {
             add(&mut arguments, tracer, format!(".{name}"), &argument, shape.member(&name));
@@ -147,7 +147,7 @@ enum Shape<'a> {
 }
 
 impl<'a> Shape<'a> {
-    fn of(block: &'a Block) -> Shape<'a> {
+    fn from_block(block: &'a Block) -> Shape<'a> {
         Shape::Members(&block.attributes, Some(&block.blocks))
     }
 
@@ -159,7 +159,7 @@ impl<'a> Shape<'a> {
                 Shape::Members(&nested.attributes, None)
             }
             (Some(_), _) => Shape::Plain,
-            (None, Some(nested)) => Shape::of(&nested.block),
+            (None, Some(nested)) => Shape::from_block(&nested.block),
             (None, None) => self,
         }
     }

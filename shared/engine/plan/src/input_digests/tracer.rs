@@ -56,7 +56,7 @@ enum Definition {
 
 /// The module instance and the block instance that an expression belongs to.
 #[derive(Clone, Copy)]
-pub(super) struct Place<'p> {
+pub(super) struct ExpressionSite<'p> {
     pub(super) module: &'p ModuleInstance,
     pub(super) data: &'p RepetitionData,
     pub(super) for_each: Option<&'p Expression>,
@@ -64,13 +64,13 @@ pub(super) struct Place<'p> {
     pub(super) this: Option<&'p Value>,
 }
 
-impl<'p> Place<'p> {
+impl<'p> ExpressionSite<'p> {
     pub(super) fn new(
         module: &'p ModuleInstance,
         data: &'p RepetitionData,
         for_each: Option<&'p Expression>,
-    ) -> Place<'p> {
-        Place { module, data, for_each, this: None }
+    ) -> ExpressionSite<'p> {
+        ExpressionSite { module, data, for_each, this: None }
     }
 }
 
@@ -112,7 +112,7 @@ impl<'a> Tracer<'a> {
     /// `None` if the module is not in the configuration.
     pub(super) fn reduce(
         &self,
-        place: Place<'_>,
+        place: ExpressionSite<'_>,
         reduce: impl FnOnce(&mut Reducer<'_>) -> Residual,
     ) -> Option<Residual> {
         let node = self.context.node(&place.module.path())?;
@@ -152,7 +152,7 @@ impl<'a> Tracer<'a> {
             return pending.clone();
         }
         // The placeholder also ends a reference cycle, which only an invalid configuration has.
-        let unresolved = Pending::of("unresolved", []);
+        let unresolved = Pending::new("unresolved", []);
         self.definitions.borrow_mut().insert(key.clone(), unresolved.clone());
         let pending = match &key.1 {
             Definition::Named(name) => self.follow_named(module, name),
@@ -166,7 +166,7 @@ impl<'a> Tracer<'a> {
     fn follow_named(&self, module: &ModuleInstance, name: &Named) -> Option<Pending> {
         let declarations = &self.context.node(&module.path())?.module;
         let data = &RepetitionData::default();
-        let here = Place::new(module, data, None);
+        let here = ExpressionSite::new(module, data, None);
         let (residual, conversion) = match name {
             Named::Local(name) => {
                 let expression = &declarations.locals.get(name)?.expression;
@@ -177,7 +177,7 @@ impl<'a> Tracer<'a> {
                 let ty = output.constraint.as_ref().and_then(|it| self.constraint(it));
                 (self.reduce(here, |it| it.expression(&output.expression))?, Vec::from_iter(ty))
             }
-            Named::Variable(name) if module.is_root() => return Some(Pending::of(name, [])),
+            Named::Variable(name) if module.is_root() => return Some(Pending::new(name, [])),
             Named::Variable(name) => {
                 let variable = declarations.variables.get(name)?;
                 let default = variable.default.as_ref();
@@ -212,7 +212,7 @@ impl<'a> Tracer<'a> {
         let calls = &self.context.node(&parent.path())?.module.module_calls;
         let call = calls.get(&module.0.last()?.name)?;
         let data = &self.context.working.call_data(module);
-        let place = Place::new(&parent, data, for_each(&call.repetition));
+        let place = ExpressionSite::new(&parent, data, for_each(&call.repetition));
         let expression = &call.config.attribute(name)?.expression;
         self.reduce(place, |it| it.expression(expression))
     }
@@ -221,19 +221,22 @@ impl<'a> Tracer<'a> {
     fn constraint(&self, constraint: &TypeConstraint) -> Option<Digest> {
         let defaults = constraint.defaults.as_deref().map(|it| self.digest_defaults(it));
         (constraint.ty != Type::Dynamic)
-            .then(|| Digest::of(&type_to_json(&constraint.ty), defaults))
+            .then(|| Digest::new(&type_to_json(&constraint.ty), defaults))
     }
 
     fn digest_defaults(&self, defaults: &Defaults) -> Digest {
-        let below = |name: &str, it| Digest::of(name, [with_stack(|| self.digest_defaults(it))]);
+        let below = |name: &str, it| Digest::new(name, [with_stack(|| self.digest_defaults(it))]);
         match defaults {
             Defaults::Elements(inner) => below("", inner),
             Defaults::Tuple(all) => {
-                Digest::of("tuple", all.iter().map(|(at, it)| below(&at.to_string(), it)))
+                Digest::new("tuple", all.iter().map(|(at, it)| below(&at.to_string(), it)))
             }
             Defaults::Object { values, children } => {
                 let own = self.digester.value(&Value::object(values.clone()));
-                Digest::of("object", children.iter().map(|(name, it)| below(name, it)).chain([own]))
+                Digest::new(
+                    "object",
+                    children.iter().map(|(name, it)| below(name, it)).chain([own]),
+                )
             }
         }
     }
@@ -241,9 +244,9 @@ impl<'a> Tracer<'a> {
     fn follow_ephemeral(&self, module: &ModuleInstance, resource: &Resource) -> Option<Pending> {
         let block = self.context.node(&module.path())?.module.resources.get(resource)?;
         let data = &RepetitionData::default();
-        let place = Place::new(module, data, for_each(&block.repetition));
+        let place = ExpressionSite::new(module, data, for_each(&block.repetition));
         let arguments = self.reduce(place, |it| it.body(&block.config, &|_| true))?;
-        Some(Pending::of(&resource.to_string(), [self.digester.digest(&arguments)]))
+        Some(Pending::new(&resource.to_string(), [self.digester.digest(&arguments)]))
     }
 
     /// Traces a reference to a module call. Follows only the outputs that the reference selects,
@@ -268,7 +271,7 @@ impl<'a> Tracer<'a> {
             Pending::of_members(names.iter().map(|name| (Arc::clone(name), pending(name))))
         };
         if self.is_source() {
-            return Some(Pending::of("module", [outputs(InstanceKey::None).digest()]));
+            return Some(Pending::new("module", [outputs(InstanceKey::None).digest()]));
         }
         let expansion = self.context.working.call(parent, name)?;
         let keys = match (&*expansion, step(0)) {
@@ -308,7 +311,7 @@ fn without_ephemeral(value: &Value) -> Value {
 
 struct TracingScope<'s, 'a> {
     tracer: &'s Tracer<'a>,
-    place: Place<'s>,
+    place: ExpressionSite<'s>,
     inner: ModuleScope<'s>,
 }
 
@@ -317,11 +320,11 @@ impl TracingScope<'_, '_> {
         let tracer = self.tracer;
         let place = self.place;
         let for_each = self.place.for_each?;
-        let outside = Place { for_each: None, ..place };
+        let outside = ExpressionSite { for_each: None, ..place };
         let all = tracer.reduce(outside, |it| it.expression(for_each))?;
         match place.data.each_key.as_ref().and_then(Value::as_str).filter(|_| !tracer.is_source()) {
             Some(key) => Some(all.member(key).pending),
-            None => Some(Pending::of("each", [tracer.digester.digest(&all)])),
+            None => Some(Pending::new("each", [tracer.digester.digest(&all)])),
         }
     }
 }
@@ -414,10 +417,10 @@ impl ResidualScope for TracingScope<'_, '_> {
             }
             // An instance with unknown attributes has a change, whose own inputs are recorded.
             Subject::Resource(resource) => {
-                Some(Pending::of(&resource.absolute(module).to_string(), []))
+                Some(Pending::new(&resource.absolute(module).to_string(), []))
             }
             _ => None,
         };
-        followed.unwrap_or_else(|| Pending::of(&reference.subject.to_string(), []))
+        followed.unwrap_or_else(|| Pending::new(&reference.subject.to_string(), []))
     }
 }

@@ -245,7 +245,7 @@ async fn plan_triggered(
         walk.fail(resource, error.at(named.span));
         return false;
     };
-    let Some(declared) = DeclaredAction::of(&walk.context, &config).map(Arc::new) else {
+    let Some(declared) = DeclaredAction::look_up(&walk.context, &config).map(Arc::new) else {
         return false;
     };
     let data = expansion.data(&key);

@@ -177,7 +177,7 @@ async fn read_now(
                 walk,
                 declared,
                 address,
-                Object::of(unread(&declared.schema, config)),
+                Object::from_value(unread(&declared.schema, config)),
                 config,
             );
             plan_read(walk, declared, address, after, ActionReason::ReadBecauseCheckNested);
@@ -275,5 +275,5 @@ async fn read_unchecked(
     let value = mark_by_configuration(schema, config, &answer.state.unmark_deep());
     let private = upstream_secrets::private_data(&address.resource, &answer.state);
     let value = upstream_secrets::conceal(&address.resource, &private, &value);
-    Ok((Object { private, ..Object::of(value) }, warnings))
+    Ok((Object { private, ..Object::from_value(value) }, warnings))
 }

@@ -45,7 +45,9 @@ pub(crate) async fn plan(
     };
     let origin = walk.moves.origin(address);
     if origin.is_some() && walk.context.configuration.resource(&address.config()).is_some() {
-        let Some(declared) = Declared::of(&walk.context, &address.config()) else { return false };
+        let Some(declared) = Declared::look_up(&walk.context, &address.config()) else {
+            return false;
+        };
         let converted = type_change::of_own_type(walk, &declared, address, (*stored).clone());
         let Some(converted) = Box::pin(converted).await else { return false };
         stored = Arc::new(converted);
@@ -60,7 +62,8 @@ pub(crate) async fn plan(
     let is_forgotten = removal::action(walk, address) == Action::Forget;
     let mut seen = if is_forgotten { Seen::Recorded } else { walk.seen() };
     if let Some(object) = &stored.current {
-        let Some(target) = Target::of(walk, provider_of(walk, address, object, selected), address)
+        let Some(target) =
+            Target::resolve(walk, provider_of(walk, address, object, selected), address)
         else {
             return false;
         };
@@ -152,7 +155,7 @@ pub(crate) async fn plan_deposed(
 ) -> Option<DeposedObjects> {
     let mut found = DeposedObjects::new();
     for (key, object) in &stored.deposed {
-        let target = Target::of(walk, provider_of(walk, address, object, selected), address)?;
+        let target = Target::resolve(walk, provider_of(walk, address, object, selected), address)?;
         let refreshed = target.find(walk, address, Some(key), object).await?;
         let Some(now) = refreshed.now else { continue };
         if walk.options.mode != PlanMode::RefreshOnly
@@ -171,7 +174,7 @@ pub(crate) async fn plan_deposed(
 pub(super) async fn plan_only_deposed(walk: &PlanWalk, address: &ResourceInstance) -> Option<()> {
     let stored = walk.prior.instances.get(address)?;
     let first = stored.current.iter().chain(stored.deposed.values()).next()?;
-    let target = Target::of(walk, provider_of(walk, address, first, None), address)?;
+    let target = Target::resolve(walk, provider_of(walk, address, first, None), address)?;
     let _permit = walk.context.permit().await?;
     let deposed = plan_deposed(walk, address, stored, None).await?;
     let mut current = None;
@@ -196,7 +199,7 @@ struct Target {
 }
 
 impl Target {
-    fn of(
+    fn resolve(
         walk: &PlanWalk,
         provider_address: ProviderConfigAddress,
         address: &ResourceInstance,

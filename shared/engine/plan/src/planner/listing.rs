@@ -51,7 +51,7 @@ pub async fn query(
 
 /// Runs all instances of a `list` block. A validation walk only checks them.
 pub(super) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walked {
-    let Some(list) = List::of(&walk, &resource) else { return Walked::Failed };
+    let Some(list) = List::resolve(&walk, &resource) else { return Walked::Failed };
     let list = Arc::new(list);
     let root = ModuleInstance::root();
     let Some(expansion) = list.declared.expand(&walk.context, &root).await else {
@@ -92,8 +92,8 @@ struct List {
 }
 
 impl List {
-    fn of(walk: &Arc<PlanWalk>, resource: &ConfigResource) -> Option<List> {
-        let declared = Declared::of(&walk.context, resource)?;
+    fn resolve(walk: &Arc<PlanWalk>, resource: &ConfigResource) -> Option<List> {
+        let declared = Declared::look_up(&walk.context, resource)?;
         let provider = &declared.provider_address.provider;
         let schemas = walk.context.pool.schema(provider)?;
         let ty = &resource.resource.ty;

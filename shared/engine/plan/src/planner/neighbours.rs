@@ -37,7 +37,7 @@ impl Group {
         Group { resource, scope: module[..repeated.map_or(0, |at| at + 1)].to_vec() }
     }
 
-    fn of(address: &ResourceInstance) -> Group {
+    fn for_instance(address: &ResourceInstance) -> Group {
         Group::new(address.config(), &address.module.0)
     }
 
@@ -153,7 +153,7 @@ impl Neighbours {
     /// The digest of the writes to an instance's dependencies, dependents and siblings. `None`
     /// while a call on one of those is in flight or in doubt.
     pub(super) fn digest(&self, address: &ResourceInstance) -> Option<[u8; 16]> {
-        let writes = self.writes[self.graph.id(&Group::of(address))?.index()];
+        let writes = self.writes[self.graph.id(&Group::for_instance(address))?.index()];
         (writes.unsettled == 0).then(|| writes.sum.to_be_bytes())
     }
 }
@@ -163,7 +163,7 @@ fn records_by_group(reading: &EstateReading) -> HashMap<Group, Records<'_>> {
     // Reading a data source changes nothing, so it only passes dependencies on.
     let is_managed = |address: &ResourceInstance| address.resource.mode == ResourceMode::Managed;
     for (address, instance) in &reading.state.instances {
-        let group = groups.entry(Group::of(address)).or_default();
+        let group = groups.entry(Group::for_instance(address)).or_default();
         group.instances += usize::from(is_managed(address));
         let objects = instance.current.iter().chain(instance.deposed.values());
         group.dependencies.extend(objects.flat_map(|object| object.dependencies.iter()));
@@ -173,13 +173,13 @@ fn records_by_group(reading: &EstateReading) -> HashMap<Group, Records<'_>> {
         }
     }
     for (address, record) in reading.records.iter().filter(|(address, _)| is_managed(address)) {
-        let group = groups.entry(Group::of(address)).or_default();
+        let group = groups.entry(Group::for_instance(address)).or_default();
         group.writes += Writes::of_record(address, record);
         group.named_dependencies.extend(record.claim.iter().flat_map(|it| &it.dependencies));
         group.named_dependencies.extend(record.doubt.iter().flat_map(|it| &it.dependencies));
     }
     for stray in &reading.strays {
-        let group = groups.entry(Group::of(&stray.address)).or_default();
+        let group = groups.entry(Group::for_instance(&stray.address)).or_default();
         group.writes += Writes::UNSETTLED;
         group.named_dependencies.extend(&stray.dependencies);
     }

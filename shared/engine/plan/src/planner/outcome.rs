@@ -36,7 +36,7 @@ struct Inner {
 }
 
 /// The collected results, in address order.
-pub(crate) struct Found {
+pub(crate) struct CollectedResults {
     pub(crate) changes: Vec<ResourceInstanceChange>,
     pub(crate) drift: Vec<ResourceInstanceChange>,
     pub(crate) refreshed: BTreeMap<ResourceInstance, RefreshedInstance>,
@@ -113,7 +113,7 @@ impl Outcome {
         let key = (provider.clone(), mode, ty.clone());
         inner.schemas.entry(key).or_insert_with(|| Arc::new(schema.clone()));
     }
-    pub(crate) fn take(&self) -> Found {
+    pub(crate) fn take(&self) -> CollectedResults {
         let mut inner = std::mem::take(&mut *self.inner());
         inner.actions.all.sort_by_cached_key(ActionInvocation::order);
         // A record may have been written before its arguments were hidden as secrets of another
@@ -125,7 +125,7 @@ impl Outcome {
                 }
             }
         }
-        Found {
+        CollectedResults {
             changes: inner.changes.into_values().map(Arc::unwrap_or_clone).collect(),
             drift: inner.drift.into_values().collect(),
             refreshed: inner.refreshed,

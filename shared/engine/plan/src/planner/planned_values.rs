@@ -13,7 +13,7 @@ use values::address::{AbsoluteResource, InstanceKey, ResourceInstance};
 pub struct PlannedValues(HashMap<AbsoluteResource, BTreeMap<InstanceKey, Value>>);
 
 impl PlannedValues {
-    pub fn of(plan: &Plan) -> PlannedValues {
+    pub fn from_plan(plan: &Plan) -> PlannedValues {
         let mut values = HashMap::<_, BTreeMap<_, _>>::default();
         for (address, instance) in &plan.refreshed {
             if let Some(object) = &instance.current {

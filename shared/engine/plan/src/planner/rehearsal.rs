@@ -1,6 +1,6 @@
 //! The normal plan that precedes a destroy plan, as in Terraform. It is not shown to the user.
 
-use super::outcome::Found;
+use super::outcome::CollectedResults;
 use super::{PlanOptions, contradicting_blocks, plan};
 use engine_evaluate::evaluation::EvalContext;
 use engine_model::plan::changes::Action;
@@ -66,7 +66,7 @@ impl Rehearsed {
     }
 
     /// Adds the refreshed dependencies of a destroy's targets, so that the apply records them.
-    pub(super) fn add_survivors(&self, targets: &[Target], found: &mut Found) {
+    pub(super) fn add_survivors(&self, targets: &[Target], found: &mut CollectedResults) {
         for (address, read) in &self.refreshed {
             if targets.iter().any(|target| target.contains(address))
                 || found.refreshed.contains_key(address)
@@ -107,7 +107,7 @@ pub async fn rehearse(
     )
     .await;
     errors(diagnostics)?;
-    let mut gaps = Gaps::of(&plan);
+    let mut gaps = Gaps::from_plan(&plan);
     // Outputs and resources that are no longer configured keep their recorded values.
     let outputs =
         plan.changes.outputs.into_iter().filter(|(_, change)| {
@@ -150,7 +150,7 @@ struct Gaps {
 }
 
 impl Gaps {
-    fn of(plan: &Plan) -> Gaps {
+    fn from_plan(plan: &Plan) -> Gaps {
         let read = plan.refreshed.iter().filter(|(at, _)| at.resource.mode == ResourceMode::Data);
         let read = read.filter_map(|(at, it)| Some((at, &it.current.as_ref()?.dependencies)));
         let changes = plan.changes.resources.iter();

@@ -29,14 +29,14 @@ use values::address::{
 };
 
 /// The instances read so far. The value is `None` if the read failed.
-type Found = BTreeMap<ResourceInstance, Option<RefreshedInstance>>;
+type RefreshedInstances = BTreeMap<ResourceInstance, Option<RefreshedInstance>>;
 
 /// The state that the reads of one call to `read_world` share.
 pub struct Reading {
     pub walk: PlanWalk,
     /// The data source instances that provider configurations may use, by resource.
     configuring: HashMap<ConfigResource, Vec<(ResourceInstance, RefreshedInstance)>>,
-    found: Mutex<Found>,
+    found: Mutex<RefreshedInstances>,
 }
 
 /// Splits the instances that the plan has read into batches, each of which needs a limited number
@@ -84,7 +84,7 @@ pub async fn read_world(
         let reading = &reading;
         async move { (address.clone(), reading.read(plan, address).await) }
     });
-    let found: Found = read.buffer_unordered(parallelism).collect().await;
+    let found: RefreshedInstances = read.buffer_unordered(parallelism).collect().await;
     ephemeral::close_all(&reading.walk.context).await;
     let before = std::mem::take(&mut *reading.found());
     let all = before.into_iter().chain(found);
@@ -164,7 +164,7 @@ pub async fn with_providers(
 }
 
 impl Reading {
-    fn found(&self) -> MutexGuard<'_, Found> {
+    fn found(&self) -> MutexGuard<'_, RefreshedInstances> {
         self.found.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

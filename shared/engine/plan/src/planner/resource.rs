@@ -218,7 +218,7 @@ pub(super) fn is_wanted(walk: &PlanWalk, address: &ResourceInstance) -> bool {
 }
 
 fn declared_resource(walk: &PlanWalk, resource: &ConfigResource) -> Option<Declared> {
-    let declared = Declared::of(&walk.context, resource)?;
+    let declared = Declared::look_up(&walk.context, resource)?;
     let provider = &declared.provider_address.provider;
     if let Some(unwanted) = provider_meta::unwanted(&walk.context, resource, provider) {
         walk.context.report([unwanted]);

@@ -20,7 +20,7 @@ pub(super) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walk
     let mut ok = import::validate(&walk, &resource).await;
     ok &= repetition(&walk, &resource).await;
     ok &= context.check_depends_on(&resource.module, &block.depends_on);
-    let Some(declared) = Declared::of(context, &resource).map(Arc::new) else {
+    let Some(declared) = Declared::look_up(context, &resource).map(Arc::new) else {
         return Walked::Failed;
     };
     let data = Expansion::unknown(&block.repetition).data(&InstanceKey::None);

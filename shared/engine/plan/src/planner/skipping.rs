@@ -151,7 +151,7 @@ impl CleanTracker {
         // fails.
         let version = walk.prior.instances.get(address)?.version.as_ref()?;
         let mut digest = Fields::default();
-        digest.add(walk.context.provider_fingerprints.as_ref()?.of(provider)?.0);
+        digest.add(walk.context.provider_fingerprints.as_ref()?.get(provider)?.0);
         digest.add(address.to_string()).add(version.as_str());
         let neighbours =
             self.neighbours.get_or_init(|| Neighbours::new(&self.reading, &walk.plan_graph));

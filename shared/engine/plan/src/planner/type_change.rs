@@ -91,7 +91,7 @@ async fn converted(
     }
     let object = Object {
         value: mark_by_schema(&declared.schema, &answer.state),
-        identity: StoredIdentity::of(&declared.schema, answer.identity.as_ref()),
+        identity: StoredIdentity::from_response(&declared.schema, answer.identity.as_ref()),
         private: answer.private,
         dependencies: object.dependencies.clone(),
         create_before_destroy: object.create_before_destroy,

@@ -56,7 +56,7 @@ pub(super) fn adjust(
         return planned.clone();
     }
     let effects = Effects::default();
-    let Some(subject) = Subject::of(saved, address, kept, Some(&effects)) else {
+    let Some(subject) = Subject::prepare(saved, address, kept, Some(&effects)) else {
         return reading.clone();
     };
     let object = |planned: &Object, actual: Option<&Object>| {
@@ -82,7 +82,7 @@ pub(super) fn adjust(
 impl<'a> Subject<'a> {
     /// Prepares the comparison of an instance in the write set, or in the compared part of the read
     /// set.
-    pub(super) fn of(
+    pub(super) fn prepare(
         saved: &'a SavedPlan,
         address: &'a ResourceInstance,
         waivers: &'a [Waiver],

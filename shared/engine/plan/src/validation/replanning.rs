@@ -338,7 +338,7 @@ impl Validation<'_> {
     fn moved_reads(&self, fresh: &Compared) -> BTreeMap<ResourceInstance, Vec<Path>> {
         let effects = Effects::default();
         let moved = fresh.pass.readings.iter().filter_map(|(address, reading)| {
-            let subject = Subject::of(&self.saved, address, &[], Some(&effects))?;
+            let subject = Subject::prepare(&self.saved, address, &[], Some(&effects))?;
             let planned = self.saved.plan.refreshed.get(address)?.current.as_ref()?;
             let found = subject.differences(planned, reading.current.as_ref()?).into_iter();
             let paths = found.map(|found| found.path).filter(|path| subject.looked_at.covers(path));

@@ -41,7 +41,7 @@ pub fn check_resources(
     let mut compared = 0;
     let mut unseen = 0;
     for subject in
-        members.filter_map(|address| Subject::of(plan, address, waivers, world.effects()))
+        members.filter_map(|address| Subject::prepare(plan, address, waivers, world.effects()))
     {
         let address = subject.address;
         let planned = plan.plan.refreshed.get(address);

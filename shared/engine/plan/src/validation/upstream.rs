@@ -32,7 +32,7 @@ pub fn check_upstream(
     };
     let mut verdicts = Vec::new();
     for (address, _) in &read {
-        let subject = Subject::of(plan, address, waivers, world.effects());
+        let subject = Subject::prepare(plan, address, waivers, world.effects());
         let planned = plan.plan.refreshed.get(*address);
         let actual = actual.get(*address);
         verdicts.extend(subject.iter().flat_map(|subject| subject.compare(planned, actual)));

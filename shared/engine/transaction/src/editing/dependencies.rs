@@ -12,7 +12,7 @@ use values::address::{ConfigResource, ResourceInstance};
 pub(super) struct Renames(BTreeMap<ConfigResource, BTreeSet<ConfigResource>>);
 
 impl Renames {
-    pub(super) fn of(edits: &Edits, state: &State) -> Renames {
+    pub(super) fn from_edits(edits: &Edits, state: &State) -> Renames {
         let mut renames = BTreeMap::<ConfigResource, BTreeSet<ConfigResource>>::new();
         for (address, edit) in &edits.by_instance {
             if let Edit::Move(to) = edit {

@@ -28,7 +28,7 @@ impl Edits {
         if !self.restoration.is_empty() {
             return self.restoration.carry_out(&*recorder, state).await;
         }
-        let renames = Renames::of(self, state);
+        let renames = Renames::from_edits(self, state);
         // During the move, dependents name both addresses, so that a crash does not lose the order
         // of deletions.
         let mut unprepared =

@@ -134,7 +134,7 @@ pub struct Adopted {
 }
 
 /// An instance's record as it was read. `body` is `None` if there is no record.
-struct Found {
+struct InstanceRecord {
     key: Key,
     body: Option<InstanceBody>,
     version: Version,
@@ -309,7 +309,7 @@ impl Estate {
         Ok(dismissed)
     }
 
-    async fn doubtful(&self, address: &ResourceInstance) -> Result<Found, AdoptionError> {
+    async fn doubtful(&self, address: &ResourceInstance) -> Result<InstanceRecord, AdoptionError> {
         let found = self.found(address).await?;
         match &found.body {
             Some(body) if body.doubt.is_some() => match body.object {
@@ -322,12 +322,12 @@ impl Estate {
 
     /// Reads the instance's record. Fails if a transaction has claimed it or a takeover has
     /// reserved it.
-    async fn found(&self, address: &ResourceInstance) -> Result<Found, AdoptionError> {
+    async fn found(&self, address: &ResourceInstance) -> Result<InstanceRecord, AdoptionError> {
         // Fails if the estate is sealed.
         self.read_header().await?;
         let key = self.keys.instance(address)?;
         let Some(record) = self.store.get(&key).await? else {
-            return Ok(Found { key, body: None, version: Version::absent() });
+            return Ok(InstanceRecord { key, body: None, version: Version::absent() });
         };
         let body = decode::<InstanceBody>(&key, &record.body)?;
         if let Some(claim) = &body.claim {
@@ -355,7 +355,7 @@ impl Estate {
         if let Some(until) = reserved.filter(|until| self.clock.seconds() < *until) {
             return Err(AdoptionError::BeingAdopted { address: Box::new(address.clone()), until });
         }
-        Ok(Found { key, body: Some(body), version: record.version })
+        Ok(InstanceRecord { key, body: Some(body), version: record.version })
     }
 
     /// All stray results of an instance, or the one whose run has the ID or unique prefix `run`.
@@ -426,7 +426,7 @@ impl Estate {
     async fn take(
         &self,
         address: &ResourceInstance,
-        found: Found,
+        found: InstanceRecord,
         body: InstanceBody,
         decision: Decided,
         by: &Principal,
@@ -472,7 +472,7 @@ impl Estate {
         if let Swapped::Lost(_) = swap_instance(&*self.store, key, body, expected).await? {
             return Err(EstateError::Contended { key: key.clone(), attempts: 1 });
         }
-        let history = self.record_end(Some(history), &Checkpoint::of(by)).await?;
+        let history = self.record_end(Some(history), &Checkpoint::for_writer(by)).await?;
         self.change_header(self.read_header().await?, |header| history.note_in(header)).await?;
         Ok(())
     }

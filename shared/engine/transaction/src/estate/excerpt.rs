@@ -27,7 +27,7 @@ pub struct Excerpt {
 
 impl Excerpt {
     /// An excerpt without outputs.
-    pub async fn of(estate: &Estate) -> Result<Excerpt, EstateError> {
+    pub async fn without_outputs(estate: &Estate) -> Result<Excerpt, EstateError> {
         let mut excerpt = Excerpt::default();
         if let Some(header) = estate.read_header_of_sealed().await? {
             let key = estate.keys.estate()?;

@@ -178,7 +178,7 @@ impl Estate {
         let end = Checkpoint {
             header: Some(&header),
             accepted: Losses::All,
-            ..Checkpoint::of(&written_by)
+            ..Checkpoint::for_writer(&written_by)
         };
         let history = self.record_end(Some(history), &end).await?;
         history.note_in(&mut header);

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use values::address::ResourceInstance;
 
 /// The most tombstones and other records without an object that one cleanup removes.
-const MOST: usize = 1000;
+const MAX_REMOVED_RECORDS: usize = 1000;
 /// The most transactions that one cleanup examines. Each costs a request.
 const MAX_TRANSACTIONS: usize = 8;
 
@@ -43,7 +43,7 @@ impl Estate {
                 && !keeps_void(facts)
         });
         let mut swept = 0;
-        for (address, facts) in old.take(MOST) {
+        for (address, facts) in old.take(MAX_REMOVED_RECORDS) {
             if let Ok(key) = self.keys.instance(address)
                 && self.store.delete(&key, &facts.version).await.is_ok()
             {

@@ -20,7 +20,7 @@ pub(super) struct ClaimNotes {
 }
 
 impl ClaimNotes {
-    pub(super) fn of(saved: &SavedPlan) -> ClaimNotes {
+    pub(super) fn from_plan(saved: &SavedPlan) -> ClaimNotes {
         let plan = &saved.plan;
         let in_place = plan.changes.resources.iter().filter(|change| {
             change.action == Action::Update

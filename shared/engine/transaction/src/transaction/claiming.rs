@@ -59,7 +59,7 @@ impl Transaction {
         members: BTreeMap<ResourceInstance, Member>,
         settler: Option<&dyn Settler>,
     ) -> Result<Vec<Verdict>, TransactionError> {
-        self.notes = ClaimNotes::of(plan);
+        self.notes = ClaimNotes::from_plan(plan);
         self.claim(members, settler).await
     }
 

@@ -411,7 +411,7 @@ fn recorded_meanwhile(
 /// Rejects a destroy plan that would leave an object: one that was recorded since the plan was
 /// made, or that may exist without a record. Instances that `earlier` verdicts reject are left out.
 fn survivors(plan: &SavedPlan, reading: &EstateReading, earlier: &[Verdict]) -> Vec<Verdict> {
-    let Some(scope) = DestroyScope::of(plan) else { return Vec::new() };
+    let Some(scope) = DestroyScope::from_plan(plan) else { return Vec::new() };
     let rejects = earlier.iter().filter(|verdict| verdict.is_reject());
     let rejected: BTreeSet<&str> = rejects.filter_map(|it| it.address.as_deref()).collect();
     let is_open = |address: &ResourceInstance| {

@@ -12,7 +12,7 @@ pub(super) struct DestroyScope {
 
 impl DestroyScope {
     /// `None` unless the plan is a destroy plan.
-    pub(super) fn of(plan: &SavedPlan) -> Option<DestroyScope> {
+    pub(super) fn from_plan(plan: &SavedPlan) -> Option<DestroyScope> {
         let parsed = |texts: &[String]| texts.iter().filter_map(|text| text.parse().ok()).collect();
         (plan.plan.mode == PlanMode::Destroy).then(|| DestroyScope {
             targets: parsed(&plan.options.targets),

@@ -17,7 +17,7 @@ pub enum Holder {
 }
 
 impl Holder {
-    pub(crate) fn of(body: &TransactionBody) -> Holder {
+    pub(crate) fn from_transaction(body: &TransactionBody) -> Holder {
         Holder::Run(body.run.clone(), body.principal.clone())
     }
 }

@@ -26,7 +26,7 @@ pub(crate) fn foreign_claims<'r>(
     contested.extend(overlaps(plan, assumptions.as_ref(), reading).iter().map(|it| it.address));
     contested.extend(with_new_result(plan));
     let existence = LookedAt::Paths(Vec::new());
-    let destroyed = DestroyScope::of(plan);
+    let destroyed = DestroyScope::from_plan(plan);
     let in_the_way = |(address, facts): (&'r ResourceInstance, &'r RecordFacts)| {
         let claim = facts.claim.as_ref().filter(|claim| claim.transaction != plan.id)?;
         let managed = address.resource.mode == ResourceMode::Managed;

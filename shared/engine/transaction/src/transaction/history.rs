@@ -15,8 +15,11 @@ impl Executing {
         let mut leaving = finished.to_vec();
         leaving.push(transaction.plan.clone());
         let written = self.recorder.written();
-        let end =
-            Checkpoint { leaving: &leaving, accepted: Losses::Of(&written), ..Checkpoint::of(&by) };
+        let end = Checkpoint {
+            leaving: &leaving,
+            accepted: Losses::Of(&written),
+            ..Checkpoint::for_writer(&by)
+        };
         let mut head = match estate.record_end(self.history.take(), &end).await {
             Ok(head) => head,
             Err(error) => {

@@ -342,7 +342,7 @@ async fn hold(
     }
     Err(TransactionError::Busy {
         plan: request.plan.clone(),
-        holder: found.as_ref().map_or(Holder::Process, Holder::of),
+        holder: found.as_ref().map_or(Holder::Process, Holder::from_transaction),
         until: found.map_or(estate.clock.seconds() + request.terms.lease, |f| f.lease_until),
     })
 }
@@ -372,7 +372,7 @@ fn next_attempt(
     if live && !held && !found.released {
         return Err(TransactionError::Busy {
             plan: found.plan.clone(),
-            holder: Holder::of(&found),
+            holder: Holder::from_transaction(&found),
             until: found.lease_until,
         });
     }

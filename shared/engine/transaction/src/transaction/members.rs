@@ -60,7 +60,7 @@ pub fn members(plan: &SavedPlan) -> BTreeMap<ResourceInstance, Member> {
     // claim.
     let changes = plan.plan.changes.resources.iter();
     let (deposed, current): (Vec<_>, Vec<_>) = changes.partition(|c| c.deposed.is_some());
-    let mut dependencies = Dependencies::of(&plan.plan);
+    let mut dependencies = Dependencies::from_plan(&plan.plan);
     for change in deposed.into_iter().chain(current) {
         let Some(member) = members.get_mut(&change.address) else { continue };
         let action = ClaimedAction::from(change.action);
@@ -81,7 +81,7 @@ struct Dependencies<'p> {
 }
 
 impl<'p> Dependencies<'p> {
-    fn of(plan: &'p Plan) -> Dependencies<'p> {
+    fn from_plan(plan: &'p Plan) -> Dependencies<'p> {
         let read = plan
             .refreshed
             .iter()

@@ -40,7 +40,7 @@ pub enum ClaimStatus {
 }
 
 impl ClaimStatus {
-    pub(super) fn of(claim: Claim) -> ClaimStatus {
+    pub(super) fn from_claim(claim: Claim) -> ClaimStatus {
         match claim.state {
             ClaimState::Claimed => ClaimStatus::ToDo(claim),
             ClaimState::Applying => ClaimStatus::InFlight(claim),

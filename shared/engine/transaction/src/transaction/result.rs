@@ -63,7 +63,8 @@ impl Committed {
             if let Some(claim) = facts.claim.as_ref().filter(|c| c.transaction == transaction.plan)
             {
                 let state = reading.state.instances.get(address).cloned().unwrap_or_default();
-                let member = MemberProgress { standing: ClaimStatus::of(claim.clone()), state };
+                let member =
+                    MemberProgress { standing: ClaimStatus::from_claim(claim.clone()), state };
                 progress.members.insert(address.clone(), member);
             }
             if facts.doubt.as_ref().is_some_and(|doubt| doubt.transaction == transaction.plan) {

@@ -201,7 +201,7 @@ impl Transaction {
                     if lease::is_held(estate, plan).await? {
                         return Err(TransactionError::AliveHere {
                             plan: plan.clone(),
-                            holder: Holder::of(&body),
+                            holder: Holder::from_transaction(&body),
                         });
                     }
                     make_fenced(&mut body, estate.clock.seconds(), estate, &self.config);

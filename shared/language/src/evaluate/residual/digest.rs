@@ -20,7 +20,7 @@ impl Digest {
     pub(super) const ZERO: Digest = Digest([0; 32]);
 
     /// The digest of a text and a sequence of other digests.
-    pub fn of(text: &str, parts: impl IntoIterator<Item = Digest>) -> Digest {
+    pub fn new(text: &str, parts: impl IntoIterator<Item = Digest>) -> Digest {
         let mut hash = Sha256::new();
         hash.update((text.len() as u64).to_be_bytes());
         hash.update(text);
@@ -74,29 +74,30 @@ impl Digester {
         if self.hides(&residual.value) {
             self.value(&residual.value)
         } else {
-            Digest::of("", [self.value(&residual.value), residual.pending.digest])
+            Digest::new("", [self.value(&residual.value), residual.pending.digest])
         }
     }
 
     /// The digest of a value. All unknown values have the same digest.
     pub fn value(&self, value: &Value) -> Digest {
-        let primitive = |tag: &str, text: &str| Digest::of(tag, [Digest::of(text, [])]);
+        let primitive = |tag: &str, text: &str| Digest::new(tag, [Digest::new(text, [])]);
         match value.kind() {
-            _ if self.hides(value) => Digest::of("secret", []),
-            Kind::Null(_) => Digest::of("null", []),
-            Kind::Unknown(..) => Digest::of("unknown", []),
+            _ if self.hides(value) => Digest::new("secret", []),
+            Kind::Null(_) => Digest::new("null", []),
+            Kind::Unknown(..) => Digest::new("unknown", []),
             Kind::Bool(value) => primitive("bool", &value.to_string()),
             Kind::Number(number) => primitive("number", &number.to_string()),
             Kind::String(text) => primitive("string", &self.portable(text)),
             Kind::List(_, items) | Kind::Set(_, items) | Kind::Tuple(items) => {
                 self.collection(Arc::as_ptr(items).addr(), value, || {
-                    Digest::of("sequence", items.iter().map(|item| self.value(item)))
+                    Digest::new("sequence", items.iter().map(|item| self.value(item)))
                 })
             }
             Kind::Map(_, members) | Kind::Object(members) => {
                 self.collection(Arc::as_ptr(members).addr(), value, || {
-                    let named = members.iter().map(|(name, it)| Digest::of(name, [self.value(it)]));
-                    Digest::of("mapping", named)
+                    let named =
+                        members.iter().map(|(name, it)| Digest::new(name, [self.value(it)]));
+                    Digest::new("mapping", named)
                 })
             }
         }

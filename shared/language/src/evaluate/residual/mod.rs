@@ -48,8 +48,8 @@ impl Pending {
 
     /// An unknown result of the operation `name` on these operands, or a named value that is known
     /// only during the apply.
-    pub fn of(name: &str, operands: impl IntoIterator<Item = Digest>) -> Pending {
-        Pending { digest: Digest::of(name, operands), members: None, conversions: None }
+    pub fn new(name: &str, operands: impl IntoIterator<Item = Digest>) -> Pending {
+        Pending { digest: Digest::new(name, operands), members: None, conversions: None }
     }
 
     /// A collection whose members are computed separately, given by name or position.
@@ -59,9 +59,9 @@ impl Pending {
         if members.is_empty() {
             return Pending::NOTHING;
         }
-        let named = members.iter().map(|(name, member)| Digest::of(name, [member.digest]));
+        let named = members.iter().map(|(name, member)| Digest::new(name, [member.digest]));
         Pending {
-            digest: Digest::of("members", named),
+            digest: Digest::new("members", named),
             members: Some(Arc::new(members)),
             conversions: None,
         }
@@ -80,8 +80,11 @@ impl Pending {
             return self;
         }
         Pending {
-            digest: Digest::of("then", [self.digest, conversion]),
-            conversions: Some(Digest::of("then", self.conversions.into_iter().chain([conversion]))),
+            digest: Digest::new("then", [self.digest, conversion]),
+            conversions: Some(Digest::new(
+                "then",
+                self.conversions.into_iter().chain([conversion]),
+            )),
             ..self
         }
     }
@@ -92,7 +95,7 @@ impl Pending {
             Some(members) => members.get(name).map_or(Pending::NOTHING, |member| {
                 self.conversions.into_iter().fold(member.clone(), Pending::then)
             }),
-            None => Pending::of("member", [self.digest, Digest::of(name, [])]),
+            None => Pending::new("member", [self.digest, Digest::new(name, [])]),
         }
     }
 }
@@ -166,7 +169,7 @@ impl Residual {
                 let from = self.member(&name);
                 (name, with_stack(|| from.converted(member.value, digester)).pending)
             })),
-            None => Pending::of("converted", [digester.digest(self)]),
+            None => Pending::new("converted", [digester.digest(self)]),
         };
         Residual { pending, ..whole }
     }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use values::Value;
 
 use super::{Digester, Pending, Residual, key_name, step_name};
-use crate::evaluate::locals::Found;
+use crate::evaluate::locals::Lookup;
 use crate::evaluate::{Evaluator, Locals};
 use crate::reference::{Reference, Subject, Visit, visit_traversals};
 use crate::scope::Scope;
@@ -90,7 +90,7 @@ impl<'a> Reducer<'a> {
         visit_traversals(expression, None, &mut |visit| {
             let Visit::Traversal(traversal) = visit else { return };
             is_shared = is_shared
-                && matches!(locals.find(&traversal.root), Found::Outside)
+                && matches!(locals.find(&traversal.root), Lookup::Outside)
                 && !self.scope.parse(traversal).is_ok_and(|reference| {
                     use Subject::{CountIndex, EachKey, EachValue, SelfObject};
                     matches!(reference.subject, CountIndex | EachKey | EachValue | SelfObject)
@@ -149,11 +149,11 @@ impl<'a> Reducer<'a> {
 
     /// An unknown value that depends on the whole of each operand.
     pub(super) fn operation(&self, name: &str, operands: &[Residual]) -> Residual {
-        Residual::unknown(Pending::of(name, operands.iter().map(|it| self.digester.digest(it))))
+        Residual::unknown(Pending::new(name, operands.iter().map(|it| self.digester.digest(it))))
     }
 
     fn traversal(&mut self, traversal: &Arc<Traversal>, locals: Locals<'_>) -> Residual {
-        if let Found::Local(value, _) = locals.find(&traversal.root) {
+        if let Lookup::Local(value, _) = locals.find(&traversal.root) {
             return follow(self.bound_name(&traversal.root, value.clone()), &traversal.steps);
         }
         let reference = self.scope.parse(traversal).ok().filter(|_| self.template_depth == 0);

@@ -143,7 +143,7 @@ impl Decoder<'_> {
                     }
                 }
                 name => {
-                    let Some(kind) = Kind::of(name) else { continue };
+                    let Some(kind) = Kind::from_block_type(name) else { continue };
                     let found = self.override_block(block, kind, false);
                     self.add_override(&mut file.overrides, found, kind);
                 }
@@ -232,7 +232,7 @@ impl Decoder<'_> {
                     }
                 }
                 name => {
-                    let Some(kind) = Kind::of(name) else { continue };
+                    let Some(kind) = Kind::from_block_type(name) else { continue };
                     let found = self.override_block(block, kind, false);
                     self.add_override(&mut run.overrides, found, kind);
                 }

@@ -59,7 +59,7 @@ pub(super) enum Kind {
 }
 
 impl Kind {
-    pub(super) fn of(block: &str) -> Option<Kind> {
+    pub(super) fn from_block_type(block: &str) -> Option<Kind> {
         match block {
             "override_resource" => Some(Kind::Resource),
             "override_data" => Some(Kind::Data),
@@ -149,7 +149,7 @@ impl Decoder<'_> {
         let mut places: IndexMap<(bool, Arc<str>), Span> = IndexMap::new();
         for block in blocks {
             let name = block.type_name.clone();
-            if let Some(kind) = Kind::of(&name) {
+            if let Some(kind) = Kind::from_block_type(&name) {
                 let found = self.override_block(block, kind, known_in_plan);
                 self.add_override(&mut mock.overrides, found, kind);
                 continue;

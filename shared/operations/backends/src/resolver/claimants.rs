@@ -2,7 +2,7 @@
 
 use super::Lookup;
 use super::entry::{Entry, Sought};
-use super::owners::{Found, Unregistered, unreadable};
+use super::owners::{RecordedEstate, Unregistered, unreadable};
 use super::unpublished::Unpublished;
 use crate::RunError;
 use crate::decision::{Claimant, Tie};
@@ -50,7 +50,7 @@ impl Lookup<'_> {
             module.checkout.strip_prefix(&module.root).map_or(0, |it| normalize(it).iter().count());
         let project = "../".repeat(depth) + project_settings::FILE;
         let mut claimants = Vec::new();
-        for Found { entry, estate, origin } in found.map_err(unreadable)? {
+        for RecordedEstate { entry, estate, origin } in found.map_err(unreadable)? {
             let Some(tie) = entry.tie(&sought).filter(|_| !origin.moved) else { continue };
             // Records that cannot be read may have such objects.
             if tie == Tie::Objects && matches!(self.declares_objects_of(&estate).await, Ok(false)) {

@@ -44,7 +44,7 @@ impl Summary {
         !self.lineage.is_empty()
     }
 
-    pub(super) fn of(origin: &EstateOrigin) -> Summary {
+    pub(super) fn from_origin(origin: &EstateOrigin) -> Summary {
         let details = origin.owner_details();
         Summary {
             backend: origin.backend.clone(),

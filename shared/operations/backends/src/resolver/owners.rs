@@ -64,7 +64,7 @@ impl Unregistered {
 }
 
 /// An estate with records, as its own header describes it.
-pub(super) struct Found {
+pub(super) struct RecordedEstate {
     pub(super) entry: Entry,
     pub(super) estate: Estate,
     pub(super) origin: EstateOrigin,
@@ -110,7 +110,7 @@ impl Owners {
         &self,
         unregistered: Unregistered,
         matches: &(dyn Fn(&Entry) -> bool + Sync),
-    ) -> Result<Vec<Found>, Failure> {
+    ) -> Result<Vec<RecordedEstate>, Failure> {
         let mut found = Vec::new();
         for (store, entry) in self.entries(unregistered).await? {
             if matches(entry) {
@@ -142,7 +142,7 @@ impl Owners {
             return Ok(());
         }
         let Some(store) = self.store(&self.known.root).await? else { return Ok(()) };
-        let summary = Summary::of(origin);
+        let summary = Summary::from_origin(origin);
         for _ in 0..ATTEMPTS {
             let mut index = Index::read(&store).await?;
             if index.estates.insert(name.to_string(), summary.clone()).as_ref() == Some(&summary) {
@@ -244,7 +244,7 @@ impl Owners {
         let origins: Vec<_> = stream::iter(reads).buffered(PARALLELISM).try_collect().await?;
         for (entry, origin) in missing.iter().zip(origins) {
             let summary = match origin {
-                Header::Present(origin) => Summary::of(&origin),
+                Header::Present(origin) => Summary::from_origin(&origin),
                 // A folder without a header only lists workspaces. Its entry saves reading it
                 // again.
                 Header::Absent if folders.is_some() => Summary::default(),
@@ -291,11 +291,15 @@ impl Owners {
         })
     }
 
-    async fn verify(&self, store: &WholeStore, entry: Entry) -> Result<Option<Found>, Failure> {
+    async fn verify(
+        &self,
+        store: &WholeStore,
+        entry: Entry,
+    ) -> Result<Option<RecordedEstate>, Failure> {
         let Header::Present(origin) = self.origin(store, &entry).await? else { return Ok(None) };
         let estate = self.open(store, &entry.name).await?;
-        let entry = Entry { summary: Summary::of(&origin), ..entry };
-        Ok(origin.has_history.then_some(Found { entry, estate, origin: *origin }))
+        let entry = Entry { summary: Summary::from_origin(&origin), ..entry };
+        Ok(origin.has_history.then_some(RecordedEstate { entry, estate, origin: *origin }))
     }
 
     async fn origin(&self, store: &WholeStore, entry: &Entry) -> Result<Header, Failure> {

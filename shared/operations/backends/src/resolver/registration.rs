@@ -43,7 +43,7 @@ pub struct MissingPointer {
 }
 
 impl MissingPointer {
-    pub fn of(error: &HandoverError) -> MissingPointer {
+    pub fn from_error(error: &HandoverError) -> MissingPointer {
         match error {
             HandoverError::Backend(error) => MissingPointer::of_backend(error),
             error => MissingPointer { problem: error.to_string(), is_repairable: true },
@@ -112,7 +112,7 @@ impl<'a> Registration<'a> {
                     {
                         return Err(StateSourceError::Locked { problem: error.to_string() }.into());
                     }
-                    left => left.err().as_ref().map(MissingPointer::of),
+                    left => left.err().as_ref().map(MissingPointer::from_error),
                 };
                 header = estate.read_header().await?.unwrap_or(header);
             }

@@ -36,7 +36,7 @@ const IGNORED: [&str; 8] = [
     "retry_wait_max",
 ];
 /// The maximum size of a state, in bytes.
-const MOST: u64 = 1 << 30;
+const MAX_STATE_BYTES: u64 = 1 << 30;
 /// GitLab's message if the project is visible and lacks the state. A hidden project has "404
 /// Project Not Found".
 const NO_GITLAB_STATE: &str = "404 Not found";
@@ -130,7 +130,7 @@ impl Client {
 
     async fn send(&self, mut request: Request<Bytes>) -> Result<Response<Bytes>, BackendError> {
         request.extensions_mut().insert(self.connection.clone());
-        Ok(retrying::send(&*self.https, request, MOST).await?)
+        Ok(retrying::send(&*self.https, request, MAX_STATE_BYTES).await?)
     }
 }
 

@@ -26,7 +26,7 @@ type Released = BTreeMap<String, Vec<Arc<str>>>;
 pub(super) struct Configured(BTreeMap<String, Arc<Arguments>>);
 
 impl Configured {
-    pub(super) fn of(bundle: &Bundle) -> Configured {
+    pub(super) fn from_bundle(bundle: &Bundle) -> Configured {
         let Some(json) = bundle.files.get(BUNDLED_PATH) else { return Configured::default() };
         let stored: Stored = serde_json::from_slice(json).unwrap_or_else(|_| {
             let released: Released = serde_json::from_slice(json).unwrap_or_default();
@@ -86,7 +86,7 @@ impl ConfiguredCollector {
 
 impl Hook for ConfiguredCollector {
     fn configured(&self, address: &ResourceInstance, _: &Block, config: &Value, ignored: &[Path]) {
-        let arguments = Arguments::of(&address.resource.ty, config).ignoring(ignored);
+        let arguments = Arguments::from_config(&address.resource.ty, config).ignoring(ignored);
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         all.entry(arguments).or_default().insert(address.clone());
     }

@@ -42,7 +42,7 @@ pub(crate) struct EstateDriftLog {
 }
 
 /// An addition to an object, with the object before it.
-struct Found<'a> {
+struct ObjectAdditions<'a> {
     address: &'a ResourceInstance,
     old: Snapshot<'a>,
     additions: Vec<Addition>,
@@ -63,7 +63,7 @@ impl EstateDriftLog {
             estate: estate.clone(),
             plan,
             changes,
-            configured: Configured::of(&saved.bundle),
+            configured: Configured::from_bundle(&saved.bundle),
             accepted: Accepted::by(saved),
             listed: drift.objects.keys().cloned().collect(),
             explanations: OnceLock::new(),
@@ -193,18 +193,21 @@ impl EstateDriftLog {
         &self,
         change: &'a ObjectChange,
         is_wanted: fn(&Watched<'a>, &Path) -> bool,
-    ) -> (Found<'a>, Snapshot<'a>) {
+    ) -> (ObjectAdditions<'a>, Snapshot<'a>) {
         let address = &change.address;
         let (old, new) = snapshots(change);
         let watched = self.watched(address);
         let attributes = new.arguments();
         let additions = attributes.iter().flat_map(|name| watched.additions(&old, &new, name));
         let additions = additions.filter(|it| is_wanted(&watched, &it.path)).collect();
-        (Found { address, old, additions }, new)
+        (ObjectAdditions { address, old, additions }, new)
     }
 
     /// The additions that no resource of this estate accounts for.
-    fn unexplained<'a>(&self, changes: impl Iterator<Item = &'a ObjectChange>) -> Vec<Found<'a>> {
+    fn unexplained<'a>(
+        &self,
+        changes: impl Iterator<Item = &'a ObjectChange>,
+    ) -> Vec<ObjectAdditions<'a>> {
         let changes = changes.filter(|change| change.before != change.after);
         let found = changes.map(|change| {
             let (mut found, new) = self.additions(change, Watched::is_listed);
@@ -231,7 +234,7 @@ impl EstateDriftLog {
         Ok(())
     }
 
-    async fn list(&self, found: &[Found<'_>], how: Add) -> Result<(), RecordError> {
+    async fn list(&self, found: &[ObjectAdditions<'_>], how: Add) -> Result<(), RecordError> {
         // Even a write that changes nothing copies the whole list, which would be quadratic if many
         // objects have drifted.
         let stored = self.stored.lock().await;
@@ -249,8 +252,8 @@ impl EstateDriftLog {
 }
 
 /// Whether the list has all of these values, as accepted or not.
-fn is_listed(drift: &UnacceptedDrift, found: &[Found<'_>]) -> bool {
-    found.iter().all(|Found { address, additions, .. }| {
+fn is_listed(drift: &UnacceptedDrift, found: &[ObjectAdditions<'_>]) -> bool {
+    found.iter().all(|ObjectAdditions { address, additions, .. }| {
         let object = drift.objects.get(&address.to_string());
         additions.iter().flat_map(|addition| &addition.added).all(|digest| {
             let mut values = object.into_iter().flat_map(|it| &it.values);
@@ -261,8 +264,8 @@ fn is_listed(drift: &UnacceptedDrift, found: &[Found<'_>]) -> bool {
 
 type Add = fn(&mut ObjectDrift, &Snapshot<'_>, &Addition);
 
-fn add(drift: &mut UnacceptedDrift, found: &[Found<'_>], how: Add) {
-    for Found { address, old, additions } in found {
+fn add(drift: &mut UnacceptedDrift, found: &[ObjectAdditions<'_>], how: Add) {
+    for ObjectAdditions { address, old, additions } in found {
         for addition in additions {
             how(drift.objects.entry(address.to_string()).or_default(), old, addition);
         }

@@ -41,7 +41,7 @@ pub async fn suspects(
     saved: &SavedPlan,
 ) -> Result<Vec<Suspect>, RunError> {
     let plan = &saved.plan;
-    let configured = Configured::of(&saved.bundle);
+    let configured = Configured::from_bundle(&saved.bundle);
     if configured.is_empty() {
         return Ok(Vec::new());
     }

@@ -145,7 +145,7 @@ async fn apply(server: &BucketServer, generation: &str) -> Costs {
     let outcome = crate::apply::apply(&context, to_apply(plan, generation)).await.unwrap();
     let applied = outcome.applied.unwrap_or_else(|| panic!("{:?}", outcome.verdicts));
     assert_eq!(applied.ending, Ending::Done, "{:?}", outcome.diagnostics);
-    Costs::of(server)
+    Costs::from_server(server)
 }
 
 /// Requests by kind. Probes, which check that a non-AWS server honours conditional writes, are not
@@ -161,7 +161,7 @@ struct Costs {
 }
 
 impl Costs {
-    fn of(server: &BucketServer) -> Costs {
+    fn from_server(server: &BucketServer) -> Costs {
         let mut costs = Costs::default();
         let is_probe = |received: &Received| received.key.contains("~probe/");
         for received in server.take_received().into_iter().filter(|it| !is_probe(it)) {
@@ -198,7 +198,7 @@ async fn requests_are_as_few_as_is_promised() {
     // The first plan creates the estate, lists it, and checks the store's contract.
     let planned = plan(&estate(&server, "one").await).await;
     assert_eq!(planned.plan().changes.resources.len(), INSTANCES);
-    let contact = Costs::of(&server);
+    let contact = Costs::from_server(&server);
     assert_eq!(contact.contract.len(), 5, "{contact:?}");
     assert_eq!(contact.writes, ["records/estate"], "{contact:?}");
     assert!(contact.lists <= 2 && contact.reads.len() <= 5, "{contact:?}");
@@ -210,7 +210,7 @@ async fn requests_are_as_few_as_is_promised() {
     // Planning an unchanged estate reads no instance record, and does not check the contract.
     let unchanged = plan(&estate(&server, "one").await).await;
     assert!(unchanged.plan().changes.is_empty());
-    let cost = Costs::of(&server);
+    let cost = Costs::from_server(&server);
     assert_eq!(
         (cost.lists, &cost.reads[..]),
         (PAGES, &UNCHANGED.map(String::from)[..]),
@@ -231,7 +231,7 @@ async fn requests_are_as_few_as_is_promised() {
     // The next plan reads only the records that the apply changed.
     let planned = plan(&estate(&server, "two").await).await;
     assert!(planned.plan().changes.is_empty());
-    let cost = Costs::of(&server);
+    let cost = Costs::from_server(&server);
     assert_eq!(cost.lists, PAGES, "{cost:?}");
     let of_instances = Costs::of_instances(&cost.reads);
     assert_eq!(of_instances.len(), CHANGED, "{cost:?}");

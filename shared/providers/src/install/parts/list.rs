@@ -29,7 +29,7 @@ pub(super) struct ListedEntry {
 }
 
 impl ListedEntry {
-    pub(super) fn of(entry: &Entry) -> ListedEntry {
+    pub(super) fn from_entry(entry: &Entry) -> ListedEntry {
         ListedEntry { name: entry.name.clone(), mode: entry.mode, size: entry.size }
     }
 }
@@ -45,7 +45,7 @@ pub(super) struct Part {
 }
 
 impl Part {
-    pub(super) fn of(size: usize, frame: &[u8]) -> Part {
+    pub(super) fn from_frame(size: usize, frame: &[u8]) -> Part {
         Part {
             size,
             frame_size: frame.len() as u64,
@@ -73,7 +73,7 @@ impl PartList {
     /// Whether the archive has the same entries. An `h1:` checksum stays the same if an archive is
     /// replaced to correct a file's mode.
     pub fn describes(&self, archive: &PackageArchive<'_>) -> bool {
-        archive.entries.iter().map(ListedEntry::of).eq(self.entries.iter().cloned())
+        archive.entries.iter().map(ListedEntry::from_entry).eq(self.entries.iter().cloned())
     }
 
     pub(in crate::install) fn files_hash(&self) -> Option<PackageHash> {

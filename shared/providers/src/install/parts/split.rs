@@ -21,7 +21,7 @@ pub(in crate::install) async fn split(
         let mut frames = Frames { to, compressor, pending: Vec::new(), parts: Vec::new() };
         let mut digests = Vec::new();
         for entry in entries {
-            let destination = Destination::of(entry)?;
+            let destination = Destination::for_entry(entry)?;
             let digest = match destination.file_mode {
                 Some(_) => extract(entry, reader, &mut frames)?,
                 None => extract(entry, reader, io::sink())?,
@@ -29,10 +29,10 @@ pub(in crate::install) async fn split(
             digests.push((destination, digest));
         }
         frames.flush()?;
-        Ok((entries.iter().map(ListedEntry::of).collect(), digests, frames.parts))
+        Ok((entries.iter().map(ListedEntry::from_entry).collect(), digests, frames.parts))
     });
     let ((entries, digests, parts), archive_hash) = read.await?;
-    let found = Checksums::of(&digests, archive_hash);
+    let found = Checksums::from_entries(&digests, archive_hash);
     let checksums = found.all().iter().map(ToString::to_string).collect();
     Ok(PartList { files_hash: found.files.to_string(), checksums, entries, parts })
 }
@@ -61,7 +61,7 @@ impl Write for Frames {
         }
         let frame = self.compressor.compress(&self.pending)?;
         self.to.write_all(&frame)?;
-        self.parts.push(Part::of(self.pending.len(), &frame));
+        self.parts.push(Part::from_frame(self.pending.len(), &frame));
         self.pending.clear();
         Ok(())
     }

@@ -85,7 +85,7 @@ pub(super) async fn versions(
     network: &Network,
     provider: &ProviderAddress,
 ) -> Result<Option<Available>, SourceError> {
-    let Some(list) = Registry::of(network, provider).await?.versions().await? else {
+    let Some(list) = Registry::discover(network, provider).await?.versions().await? else {
         return Ok(None);
     };
     let entries = list.versions.unwrap_or_default();
@@ -106,7 +106,7 @@ pub(super) async fn package(
     version: &Version,
     platform: &Platform,
 ) -> Result<Option<PackageLocation>, SourceError> {
-    let registry = Registry::of(network, provider).await?;
+    let registry = Registry::discover(network, provider).await?;
     let path = format!("{version}/download/{}/{}", platform.os(), platform.architecture());
     let Some((download, from)) = registry.get_json::<Download>(&path).await? else {
         return Ok(None);
@@ -156,7 +156,7 @@ pub(super) async fn package(
 }
 
 impl<'a> Registry<'a> {
-    async fn of(
+    async fn discover(
         network: &'a Network,
         provider: &'a ProviderAddress,
     ) -> Result<Registry<'a>, SourceError> {

@@ -29,7 +29,7 @@ const PART: &str = "part";
 ///
 /// # Errors
 /// Returns the problem as a clause for an error message.
-pub(super) fn of(secret: &Secret) -> Result<Option<PartsOf>, &'static str> {
+pub(super) fn from_annotations(secret: &Secret) -> Result<Option<PartsOf>, &'static str> {
     let annotations = secret.metadata.annotations.as_ref();
     let annotation = |name| annotations.and_then(|it| it.get(name));
     match (annotation(PARTS), annotation(DIGEST)) {
@@ -94,7 +94,7 @@ pub(super) fn leftovers(survey: &Survey) -> BTreeMap<String, i64> {
     let mut named = HashSet::new();
     for (_, record) in &survey.records {
         let name = record.metadata.name.as_deref().unwrap_or_default();
-        match of(record) {
+        match from_annotations(record) {
             Ok(spread) => named.extend(spread.iter().flat_map(|spread| names(name, spread))),
             // Any part could belong to this unreadable record, so none counts as left over.
             Err(_) => return BTreeMap::new(),

@@ -17,7 +17,7 @@ use super::strict::{Fault, StrictServer};
 use super::{key, put, store, store_of};
 use crate::page::{FindingTable, matches_template, table};
 
-async fn of(server: &StrictServer) -> Vec<Finding> {
+async fn check_contract(server: &StrictServer) -> Vec<Finding> {
     ClusterContract::new(Arc::new(store(&server.cluster().await))).check(Access::Write).await
 }
 
@@ -93,39 +93,39 @@ async fn every_finding_is_on_the_page_and_the_page_says_nothing_else() {
     // Provoke each finding about read isolation in turn.
     let server = StrictServer::start().await;
     let cluster = server.cluster().await;
-    all.push(of(&server).await);
+    all.push(check_contract(&server).await);
     server.world.fail([Fault::RefuseWith(500)]);
-    all.push(of(&server).await);
+    all.push(check_contract(&server).await);
     server.world.deny("list", "all secrets");
-    all.push(of(&server).await);
+    all.push(check_contract(&server).await);
     put(&store_of(&cluster, "team", "test"), "test/a", "body").await;
-    all.push(of(&server).await);
+    all.push(check_contract(&server).await);
     server.world.allow_group("system:authenticated");
-    all.push(of(&server).await);
+    all.push(check_contract(&server).await);
     let denied = StrictServer::start().await;
     for resource in ["secrets", "all secrets", "validatingadmissionpolicies"] {
         for verb in ["get", "list"] {
             denied.world.deny(verb, resource);
         }
     }
-    all.push(of(&denied).await);
+    all.push(check_contract(&denied).await);
     let ambiguous = StrictServer::start().await;
     ambiguous.world.deny("list", "all secrets");
     put(&store(&ambiguous.cluster().await), "prod/a", "body").await;
     let name = ambiguous.world.secrets("team")[0]["metadata"]["name"].as_str().unwrap().to_owned();
     ambiguous.world.edit("team", &name, |it| it["metadata"]["labels"][MANAGED_BY] = json!("Helm"));
-    all.push(of(&ambiguous).await);
+    all.push(check_contract(&ambiguous).await);
     // Access reviews are denied.
     let silent = StrictServer::start().await;
     silent.world.deny("create", "selfsubjectaccessreviews");
     install(&silent, |_, _| {});
-    all.push(of(&silent).await);
+    all.push(check_contract(&silent).await);
 
     for command in
         [json!(["kube-apiserver"]), json!(["kube-apiserver", "--encryption-provider-config=/x"])]
     {
         server.world.put_object(PODS, pods(command));
-        all.push(of(&server).await);
+        all.push(check_contract(&server).await);
     }
 
     let body = |endpoint: &str, encryption: &str| {
@@ -151,7 +151,7 @@ async fn every_finding_is_on_the_page_and_the_page_says_nothing_else() {
     all.push(down.check(Access::Write).await);
 
     install(&server, |_, _| {});
-    all.push(of(&server).await);
+    all.push(check_contract(&server).await);
     type Change = fn(&mut Value, &mut Value);
     let changes: [Change; 5] = [
         |policy, _| policy["spec"]["failurePolicy"] = json!("Ignore"),
@@ -165,14 +165,14 @@ async fn every_finding_is_on_the_page_and_the_page_says_nothing_else() {
     ];
     for change in changes {
         install(&server, change);
-        all.push(of(&server).await);
+        all.push(check_contract(&server).await);
     }
     server.world.deny("list", "validatingadmissionpolicybindings");
-    all.push(of(&server).await);
+    all.push(check_contract(&server).await);
     let useless = StrictServer::start().await;
     install(&useless, |_, _| {});
     useless.world.deny("use", "estates");
-    all.push(of(&useless).await);
+    all.push(check_contract(&useless).await);
 
     let mut page = FindingTable::below("Kubernetes check results");
     for finding in all.iter().flatten() {

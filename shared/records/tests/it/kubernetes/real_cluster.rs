@@ -299,7 +299,7 @@ async fn findings(cluster: &Cluster, namespace: &str, access: Access) -> Vec<Fin
     ClusterContract::new(Arc::new(store)).check(access).await
 }
 
-fn of(findings: &[Finding], setting: Setting) -> &Finding {
+fn finding_for(findings: &[Finding], setting: Setting) -> &Finding {
     findings.iter().find(|finding| finding.setting == setting).unwrap()
 }
 
@@ -317,11 +317,15 @@ async fn a_planner_reads_and_is_denied_the_rest_by_the_authorizer() {
     let found = refusal(store.put_if_absent(&key("production/a"), "x".into()).await);
     assert!(found.is_authorizers_denial(), "{found}");
     let found = findings(&planner, "planning", Access::Read).await;
-    assert_eq!(of(&found, Setting::NamespaceAccess).outcome, Outcome::Passed, "{found:?}");
-    assert_eq!(of(&found, Setting::ReadIsolation).outcome, Outcome::Passed, "{found:?}");
-    assert_eq!(of(&found, Setting::EstateBoundary).outcome, Outcome::Unreadable, "{found:?}");
+    assert_eq!(finding_for(&found, Setting::NamespaceAccess).outcome, Outcome::Passed, "{found:?}");
+    assert_eq!(finding_for(&found, Setting::ReadIsolation).outcome, Outcome::Passed, "{found:?}");
+    assert_eq!(
+        finding_for(&found, Setting::EstateBoundary).outcome,
+        Outcome::Unreadable,
+        "{found:?}"
+    );
     let found = findings(&planner, "planning", Access::Write).await;
-    assert_eq!(of(&found, Setting::NamespaceAccess).outcome, Outcome::Failed, "{found:?}");
+    assert_eq!(finding_for(&found, Setting::NamespaceAccess).outcome, Outcome::Failed, "{found:?}");
     let stranger = real.connect_as("stranger").await;
     let found = refusal(store_of(&stranger, "planning", "production").list("").await);
     assert!(found.is_authorizers_denial(), "{found}");
@@ -339,7 +343,7 @@ async fn the_shipped_manifests_keep_the_whole_contract() {
     let _policy = POLICY.lock().await;
     // The policy is not installed yet, and there are no API server Pods.
     let found = findings(&applier, "applying", Access::Write).await;
-    let encryption = of(&found, Setting::EncryptionAtRest);
+    let encryption = finding_for(&found, Setting::EncryptionAtRest);
     assert_eq!(encryption.outcome, Outcome::NotChecked, "{found:?}");
 
     real.install_policy("applying").await;

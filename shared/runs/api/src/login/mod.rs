@@ -67,7 +67,8 @@ impl Api<'_> {
             ("POST", LOGOUT) => return login.log_out().await.map(Some),
             _ => {}
         }
-        if request.principal.is_some() || Route::of(&request.method, &request.path)?.is_webhook() {
+        if request.principal.is_some() || Route::parse(&request.method, &request.path)?.is_webhook()
+        {
             return Ok(None);
         }
         let Some(identity) = login.session().await? else { return login.challenge().map(Some) };

@@ -70,7 +70,7 @@ impl Api<'_> {
             let is_own = |run: &RunSummary| {
                 run.is_in_rollout && run.commit.as_ref().is_some_and(|it| it.sha == **sha)
             };
-            let run = state.as_ref().map(RunSummary::of).filter(is_own);
+            let run = state.as_ref().map(RunSummary::from_run).filter(is_own);
             displaced.entry(estate.clone()).or_default().extend(run);
         }
         Ok(displaced)

@@ -38,7 +38,7 @@ impl Api<'_> {
             let status = run.plain_status().rolled_back_if(standing.has_undone(run));
             run_row(&self.deployment, &estate, run, &status)
         };
-        let runs = states.iter().map(RunSummary::of).filter(|run| !run.is_untouched());
+        let runs = states.iter().map(RunSummary::from_run).filter(|run| !run.is_untouched());
         let settings = self.deployment.estates.get(estate.0.as_str());
         let dependencies = self.dependencies(request, &estate).await?;
         let names = |others: Vec<Dependency>| others.into_iter().map(|it| it.estate).collect();

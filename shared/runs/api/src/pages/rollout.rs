@@ -91,12 +91,16 @@ impl Api<'_> {
     ) -> Result<RolloutEstate, ApiError> {
         let mut part = RolloutEstate {
             name: member.estate.0.to_string(),
-            stage: self.deployment.stages.of(&member.estate).map(|stage| stage.name.clone()),
+            stage: self
+                .deployment
+                .stages
+                .for_estate(&member.estate)
+                .map(|stage| stage.name.clone()),
             is_too_large: !reads_plan,
             ..RolloutEstate::default()
         };
         let Some((run, status)) = member.run.as_ref().zip(member.status()) else { return Ok(part) };
-        let mut summary = RunSummary::of(run);
+        let mut summary = RunSummary::from_run(run);
         if let Some(early) = member.early.plan.as_ref().and_then(|plan| plan.rendering.as_ref()) {
             summary.set_counts(early.counts());
         }

@@ -56,7 +56,7 @@ struct RepositoryPages {
 impl RepositoryPages {
     /// `None` for a repository that exists only on this machine, and for one that the deployment
     /// does not list: a run's state could name any site.
-    fn of(deployment: &Deployment, repository: &str) -> Option<RepositoryPages> {
+    fn for_repository(deployment: &Deployment, repository: &str) -> Option<RepositoryPages> {
         let table = deployment.repositories.get(repository)?;
         let host = table.host_kind(repository);
         let (server, path) = repository.split_once('/')?;
@@ -87,7 +87,7 @@ pub(super) fn links_with_pull_requests(
     pull_requests: impl IntoIterator<Item = u64>,
     label: Label,
 ) -> Vec<Link> {
-    let Some(pages) = RepositoryPages::of(deployment, &commit.repository) else {
+    let Some(pages) = RepositoryPages::for_repository(deployment, &commit.repository) else {
         return Vec::new();
     };
     let link = |noun: &str, name: String, url: String| match label {
@@ -110,7 +110,9 @@ pub(super) fn links_with_pull_requests(
 /// Links to an estate's repository and branch.
 pub(super) fn repository_links(deployment: &Deployment, estate: &DeployedEstate) -> Vec<Link> {
     let Some(repository) = &estate.repository else { return Vec::new() };
-    let Some(pages) = RepositoryPages::of(deployment, repository) else { return Vec::new() };
+    let Some(pages) = RepositoryPages::for_repository(deployment, repository) else {
+        return Vec::new();
+    };
     let branch: Vec<_> = estate.branch.split('/').map(percent_encoded).collect();
     let section = match pages.host {
         HostKind::GitHub | HostKind::GitLab => "tree",

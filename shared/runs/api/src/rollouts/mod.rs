@@ -176,7 +176,7 @@ impl Api<'_> {
             member.is_rolled_back = rollout
                 .rollbacks
                 .get(estate)
-                .is_some_and(|it| it.has_undone(&RunSummary::of(&run)));
+                .is_some_and(|it| it.has_undone(&RunSummary::from_run(&run)));
             member.run = Some(run);
         }
         Ok(member)

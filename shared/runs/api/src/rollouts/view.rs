@@ -63,7 +63,11 @@ impl Api<'_> {
         };
         RolloutEstate {
             estate: member.estate.0.to_string(),
-            stage: self.deployment.stages.of(&member.estate).map(|stage| stage.name.clone()),
+            stage: self
+                .deployment
+                .stages
+                .for_estate(&member.estate)
+                .map(|stage| stage.name.clone()),
             run: member
                 .run
                 .as_ref()

@@ -4,7 +4,7 @@ use super::changes::known;
 use crate::examining::Examiner;
 use crate::origin;
 use run_model::author::Author;
-use run_model::branch_log::{BranchLog, Delivery, Move, Place};
+use run_model::branch_log::{BranchLog, CommitPosition, Delivery, Move};
 use run_model::codes::{SOURCE, SUPERSEDED, UNTOUCHED};
 use run_model::earlier_commits::EarlierCommits;
 use run_model::kind::RunKind;
@@ -47,7 +47,7 @@ pub(super) async fn admit(
             let included = ledger.contributions(&step.state.facts());
             let included =
                 included.iter().rev().filter_map(|it| Some((it.commit.as_ref()?, &it.authors)));
-            let earlier = EarlierCommits::of(included, &commit.sha);
+            let earlier = EarlierCommits::from_commits(included, &commit.sha);
             origin::record_earlier_commits(step, earlier).await?;
             origin::record_rollback(step, rollback).await?;
             return Ok(None);
@@ -95,7 +95,7 @@ async fn decide(
 ) -> Result<(Ledger, Result<Effect, Unplaced>), StepError> {
     let Step { states, state: run, .. } = step;
     let deployment = step.environment.deployment().await?;
-    let branch = &Branch::of(commit);
+    let branch = &Branch::from_commit(commit);
     step.settings(&deployment)?;
     let examiner = Examiner { states, repository, branch };
     let estate = follower(&deployment, &run.estate);
@@ -157,14 +157,15 @@ async fn place(
     log: &BranchLog,
     ledger: &Ledger,
     commit: &str,
-) -> Result<Result<Place, Unplaced>, StepError> {
+) -> Result<Result<CommitPosition, Unplaced>, StepError> {
     if let Some(place) = log.place(commit) {
         return Ok(Ok(place));
     }
     if contains(repository, log.head(), commit).await? != Some(true) {
         return Ok(Err(Unplaced::OffBranch));
     }
-    let mut place = Place { later: [].into(), within: log.move_with(commit).map(str::to_owned) };
+    let mut place =
+        CommitPosition { later: [].into(), within: log.move_with(commit).map(str::to_owned) };
     if let Some(applied) = ledger.applied_commit() {
         match contains(repository, commit, applied).await? {
             Some(true) => {}

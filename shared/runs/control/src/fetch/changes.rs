@@ -133,7 +133,7 @@ pub(super) async fn declarations_of_branch(
         let (files, _) =
             download::commit_files(step, repository, &commit.repository, &head).await?;
         // Paths that were strings always have a JSON form.
-        Ok(serde_json::to_vec(&Declarations::of(&files)).unwrap_or_default().into())
+        Ok(serde_json::to_vec(&Declarations::from_files(&files)).unwrap_or_default().into())
     });
     let name = cache_name(step, commit, "declarations");
     match cache::get_or_download(step, &name, &[&commit.sha], read).await {

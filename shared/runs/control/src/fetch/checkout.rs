@@ -60,7 +60,7 @@ pub(super) struct WholeCommit {
 
 impl WholeCommit {
     /// Completes `files`, those of `commit`, with its submodules.
-    pub(super) async fn of(
+    pub(super) async fn assemble(
         step: &Step<'_>,
         repositories: &dyn Repositories,
         repository: Arc<dyn Repository>,
@@ -125,7 +125,7 @@ pub(super) async fn of_commit(
     commit: &Commit,
     (files, links): (BundleFiles, Links),
 ) -> Result<Checkout, StepError> {
-    let mut whole = WholeCommit::of(step, repositories, repository, commit, files).await?;
+    let mut whole = WholeCommit::assemble(step, repositories, repository, commit, files).await?;
     if whole.is_partial {
         let selected = Box::pin(whole.select(step)).await?;
         whole.notes.extend(describe(&selected));

@@ -28,7 +28,7 @@ pub(super) struct Declaration {
 
 impl Declarations {
     /// `None` if `plumb.toml` is invalid.
-    pub(super) fn of(files: &BundleFiles) -> Option<Declarations> {
+    pub(super) fn from_files(files: &BundleFiles) -> Option<Declarations> {
         static PARSED: ParseCache<Declarations> = ParseCache::new();
         let Some(file) = files.get(project_settings::FILE) else {
             return Some(Declarations::default());
@@ -40,7 +40,7 @@ impl Declarations {
                 estates: project
                     .estates
                     .iter()
-                    .map(|(name, it)| (name.clone(), Declaration::of(it)))
+                    .map(|(name, it)| (name.clone(), Declaration::from_table(it)))
                     .collect(),
             })
         };
@@ -54,10 +54,10 @@ impl Declarations {
 }
 
 impl Declaration {
-    fn of(table: &EstateTable) -> Declaration {
+    fn from_table(table: &EstateTable) -> Declaration {
         let mut paths = vec![PathBuf::from(project_settings::FILE)];
         if table.pattern.is_some() {
-            paths.extend(settings_files::of(table).chain([normalize(&table.directory)]));
+            paths.extend(settings_files::for_estate(table).chain([normalize(&table.directory)]));
         }
         Declaration { directory: table.directory.to_string_lossy().into_owned(), paths }
     }

@@ -29,7 +29,7 @@ pub(super) async fn note_fetched(
         progress.uses = if bundle.settings.is_prepared() {
             UsedOutputs::All
         } else {
-            UsedOutputs::of(&source.bundle)
+            UsedOutputs::from_configuration(&source.bundle)
         };
     } else if step.origin()?.proposed_commit().is_some() {
         let proposed = ProposedOrder::declare(&step.states, &deployment, &commit, tables).await?;

@@ -64,7 +64,8 @@ impl<'a> Unpacked<'a> {
         let sha = &commit.sha;
         let repository = repositories.open(name).await?;
         let (files, _) = download::commit_files(step, &*repository, name, sha).await?;
-        let whole = WholeCommit::of(step, repositories, repository.clone(), commit, files).await?;
+        let whole =
+            WholeCommit::assemble(step, repositories, repository.clone(), commit, files).await?;
         let (mut files, outline) = if whole.is_too_large {
             let definitions = whole.definitions(step).await?;
             (definitions, Some(whole.files))
@@ -74,7 +75,7 @@ impl<'a> Unpacked<'a> {
         if whole.marks_gaps {
             files.mark_gaps();
         }
-        let pinned = PinnedSources::of(repositories, repository, commit.clone());
+        let pinned = PinnedSources::new(repositories, repository, commit.clone());
         let unpacked = Unpacked::write(step, files, root, sources)?;
         Ok(Unpacked { outline, oversized: whole.oversized, pinned, ..unpacked })
     }
@@ -123,7 +124,8 @@ impl<'a> Unpacked<'a> {
         problems: &mut Vec<Problem>,
         interruptions: &mut Vec<StepError>,
     ) -> Result<Fetched, StepError> {
-        let bundle = OpenBundle::of(self.root.clone(), self.estates.clone(), &step.run.estate.0)?;
+        let bundle =
+            OpenBundle::for_estate(self.root.clone(), self.estates.clone(), &step.run.estate.0)?;
         let settings = step.run_settings(&bundle).await?;
         let estate = &settings.estate;
         if let Some(outline) = &self.outline {

@@ -133,7 +133,7 @@ async fn review_would_cover_more(history: &History<'_>, base: &str) -> Result<bo
     }
     let ledger = states.stored_ledger(&run.estate).await?;
     let Some(mut ledger) = ledger.filter(|it| it.applied().is_some()) else { return Ok(true) };
-    let branch = &Branch::of(history.commit);
+    let branch = &Branch::from_commit(history.commit);
     let examiner = Examiner { states, repository: history.repository, branch };
     let mut log = match states.branch_log(branch).await? {
         Some(log) if log.head() == base => log,

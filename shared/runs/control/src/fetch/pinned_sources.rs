@@ -69,7 +69,7 @@ pub(super) enum Pin {
 }
 
 impl<'a> PinnedSources<'a> {
-    pub(super) fn of(
+    pub(super) fn new(
         all: &'a dyn Repositories,
         repository: Arc<dyn Repository>,
         commit: Commit,
@@ -195,7 +195,7 @@ impl OwnRepository<'_> {
         let (files, _) =
             download::commit_files(step, &**repository, &commit.repository, &sha).await?;
         let pinned = Commit { sha, ..commit.clone() };
-        let whole = WholeCommit::of(step, *all, repository.clone(), &pinned, files).await?;
+        let whole = WholeCommit::assemble(step, *all, repository.clone(), &pinned, files).await?;
         if whole.is_too_large {
             return Ok(Err(format!(
                 "{revision} is too large to unpack. Use a source without `git::`"

@@ -47,7 +47,7 @@ pub(super) async fn examine(
     if !is_proposal(step) {
         return Ok(None);
     }
-    let proposal = Proposal { repository, commit, declarations: Declarations::of(files) };
+    let proposal = Proposal { repository, commit, declarations: Declarations::from_files(files) };
     proposal.record_new_estates(step).await?;
     let name = step.run.estate.0.as_str();
     if proposal.declarations.as_ref().is_some_and(|it| !it.estates.contains_key(name)) {
@@ -73,7 +73,7 @@ pub(super) async fn examine_unrelated(
         return Ok(());
     }
     let declarations = match merging::files_to_plan(step, repository, commit).await {
-        Ok(((files, _), _)) => Declarations::of(&files),
+        Ok(((files, _), _)) => Declarations::from_files(&files),
         Err(error) if error.is_retryable() => return Err(error),
         // The run itself does not need the files.
         Err(_) => None,

@@ -25,7 +25,7 @@ pub(super) async fn note(step: &Step<'_>, bundle: &OpenBundle) -> Result<(), Ste
     if ledger.predecessor().is_some() || ledger.has_ever_applied() {
         return Ok(());
     }
-    let log = states.branch_log(&Branch::of(commit)).await?;
+    let log = states.branch_log(&Branch::from_commit(commit)).await?;
     let log = log.unwrap_or_else(|| BranchLog::starting_at(&commit.sha));
     let directory = normalize(&bundle.settings.directory);
     let name = gone_estate(step, bundle, &log, &directory).await?;

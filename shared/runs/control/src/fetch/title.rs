@@ -49,7 +49,8 @@ async fn look_up(
             found = clones::describe(&local.folder, environment, &commit.sha).await;
         }
         let found = found.map_err(RepositoryError::from)?;
-        let found = Title::of(&found.message).map(|title| (title, Title::of(&found.author)));
+        let found = Title::from_message(&found.message)
+            .map(|title| (title, Title::from_message(&found.author)));
         // Strings always have a JSON form.
         Ok(serde_json::to_vec(&found).unwrap_or_default().into())
     };

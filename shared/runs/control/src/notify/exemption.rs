@@ -30,7 +30,7 @@ pub(super) enum Exemption {
 }
 
 impl Exemption {
-    pub(super) fn of(run: &Run) -> Option<Exemption> {
+    pub(super) fn for_run(run: &Run) -> Option<Exemption> {
         let code = run.progress.code.as_deref()?;
         let is_broken = run.status() == Status::Rejected
             || (run.status() == Status::Failed && BROKEN.contains(&code));

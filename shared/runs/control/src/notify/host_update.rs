@@ -61,7 +61,7 @@ pub(super) enum StatusKind {
 }
 
 impl StatusKind {
-    pub(super) fn of(state: &Run) -> StatusKind {
+    pub(super) fn for_run(state: &Run) -> StatusKind {
         match (state.request.mode, &state.request.source) {
             (Mode::Plan, RunSource::Revision(_) | RunSource::Bundle(_)) => StatusKind::Plan,
             _ if !state.request.options.is_empty() => StatusKind::Operation,
@@ -82,9 +82,9 @@ fn is_bare_plan(report: &Report) -> bool {
 impl HostUpdate {
     /// Builds the commit status and the single-estate pull request comment for a report. `None` if
     /// the run has no commit, or is for a push that did not affect the estate.
-    pub(super) fn of(report: &Report, kind: StatusKind) -> Option<HostUpdate> {
+    pub(super) fn from_report(report: &Report, kind: StatusKind) -> Option<HostUpdate> {
         let commit = report.commit.clone()?;
-        let status = StatusUpdate::of(report, kind)?;
+        let status = StatusUpdate::from_report(report, kind)?;
         let waits = report.status == Status::WaitingForApproval;
         let comment = (!is_bare_plan(report)).then(|| CommentUpdate {
             estate: report.estate.clone(),
@@ -122,7 +122,7 @@ pub(super) fn unless_forbidden(
 impl StatusUpdate {
     /// Builds the commit status for a run's report. `None` if the run is for a push that did not
     /// affect the estate.
-    pub(super) fn of(report: &Report, kind: StatusKind) -> Option<StatusUpdate> {
+    pub(super) fn from_report(report: &Report, kind: StatusKind) -> Option<StatusUpdate> {
         if is_untouched(report) && report.mode == Mode::Deploy {
             return None;
         }

@@ -50,7 +50,7 @@ impl HostNotifier {
 #[async_trait]
 impl Notifier for HostNotifier {
     async fn notify(&self, report: &Report) -> Result<(), NotifyError> {
-        let Some(update) = HostUpdate::of(report, StatusKind::Plan) else { return Ok(()) };
+        let Some(update) = HostUpdate::from_report(report, StatusKind::Plan) else { return Ok(()) };
         let status = update.status.write(&*self.0, &update.commit).await;
         let comment = self.write_comment(&update).await;
         status.and(comment).map_err(|error| NotifyError {

@@ -25,10 +25,10 @@ pub async fn recipients(
     // Do not notify the git host of a run with plan options, such as a destroy. A `HostNotifier`
     // cannot see the options, so it would overwrite the estate's main commit status, which belongs
     // to the run that applies the commit.
-    let commit =
-        reported_commit(hosts, state).filter(|_| StatusKind::of(state) != StatusKind::Operation);
+    let commit = reported_commit(hosts, state)
+        .filter(|_| StatusKind::for_run(state) != StatusKind::Operation);
     if let Some(Commit { repository, .. }) = commit {
-        recipients.push(match hosts.of(repository).await {
+        recipients.push(match hosts.for_repository(repository).await {
             Ok(host) => Ok(Box::new(HostNotifier(host))),
             Err(error) => Err(NotifyError { to: repository.clone(), problem: error.to_string() }),
         });

@@ -8,6 +8,6 @@ use run_model::state::RunState;
 impl Report {
     /// The report of a run. `api` is the address of the deployment's API, for the link.
     pub fn new(state: &RunState, text: String, api: Option<&str>) -> Report {
-        Report::of(&StoredRun::from(state.clone()).verify(None), text, api)
+        Report::from_run(&StoredRun::from(state.clone()).verify(None), text, api)
     }
 }

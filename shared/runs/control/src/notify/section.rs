@@ -80,10 +80,10 @@ impl Section {
     /// Builds an estate's section of the pull request comment from a run's report. `None` if the
     /// run has no commit, is a plan outside a pull request or of an outdated commit, or is for a
     /// push that does not affect the estate.
-    pub(super) fn of(report: &Report, state: &Run) -> Option<Section> {
+    pub(super) fn from_report(report: &Report, state: &Run) -> Option<Section> {
         let commit = report.commit.clone()?;
         let is_preview = report.mode == Mode::Plan;
-        let exemption = Exemption::of(state);
+        let exemption = Exemption::for_run(state);
         let is_untouched = exemption.is_some()
             || (report.code.as_deref() == Some(UNTOUCHED) && report.status.is_success());
         let is_current = commit.pull_request.is_some() && report.status != Status::Superseded;
@@ -132,7 +132,7 @@ impl Section {
 
     /// The section of a run that waits for other estates. `report` has its early plan.
     pub(super) fn of_early_plan(report: &Report, state: &Run, digest: String) -> Option<Section> {
-        let section = Section::of(report, state)?;
+        let section = Section::from_report(report, state)?;
         let plan = report.details.as_ref()?.plan.as_ref()?;
         Some(Section {
             result: format!("Queued: {}", summary_line(plan)),

@@ -413,7 +413,7 @@ impl Coordinator<'_> {
         let now = self.now();
         if (status == Status::Applied || state.was_overtaken()) && origin.stopped_by.is_some() {
             code = Some(STOPPED.to_owned());
-            let event = Event::of(state, EventKind::StoppedLate);
+            let event = Event::from_run(state, EventKind::StoppedLate);
             self.states.add_event(&TallyId::rollout(rollout), &event, "").await?;
         }
         let is_behind = (origin.is_requested() || origin.rollback.is_some())

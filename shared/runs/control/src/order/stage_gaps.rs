@@ -39,7 +39,7 @@ impl Coordinator<'_> {
             };
             return Ok((ledgers, earlier.iter().map(gap).collect()));
         };
-        let branch = Branch::of(commit);
+        let branch = Branch::from_commit(commit);
         let mut log = self.states.branch_log(&branch).await?;
         // An earlier release may have fetched the run.
         if log.as_ref().is_none_or(|log| log.since(&commit.sha).is_none()) {
@@ -117,7 +117,7 @@ impl Coordinator<'_> {
         {
             let repository = &*repositories.open(&commit.repository).await?;
             let examiner =
-                Examiner { states: &self.states, repository, branch: &Branch::of(commit) };
+                Examiner { states: &self.states, repository, branch: &Branch::from_commit(commit) };
             let paths = examiner.compare(commits[0], commits[1]).await?.and_then(|it| it.paths);
             compared.extend(paths.map(|paths| (key.clone(), ChangedPaths::from_iter(paths))));
         }

@@ -260,7 +260,8 @@ impl Starter<'_> {
         RunsRequest { commit, before, .. }: &RunsRequest,
     ) -> Result<Option<Vec<Move>>, StepError> {
         let repository = &*repositories.open(&commit.repository).await?;
-        let examiner = Examiner { states: self.states, repository, branch: &Branch::of(commit) };
+        let examiner =
+            Examiner { states: self.states, repository, branch: &Branch::from_commit(commit) };
         let log = examiner.update(Some(&commit.sha)).await?;
         Ok(before.as_ref().and_then(|before| log.between(before, &commit.sha)).map(<[_]>::to_vec))
     }
@@ -272,7 +273,7 @@ impl Starter<'_> {
         most_reads: usize,
     ) -> Vec<EstateReference> {
         let moves = moves.or_else(|| Some(vec![Move::of_files(request.files.as_ref()?)]));
-        let branch = &Branch::of(&request.commit);
+        let branch = &Branch::from_commit(&request.commit);
         let edit = Edit { branch, mode: request.mode, moves: moves.as_deref() };
         self.states.affected_estates(self.deployment, edit, most_reads).await
     }
@@ -352,7 +353,7 @@ impl Starter<'_> {
         &self,
         RunsRequest { commit, mode, before, login, authors, .. }: &RunsRequest,
     ) -> Result<Option<ReconcileRequest>, RunStateError> {
-        let branch = Branch::of(commit);
+        let branch = Branch::from_commit(commit);
         let before = before.as_deref();
         let after = &*commit.sha;
         let delivery = Delivery {

@@ -156,7 +156,7 @@ impl Coordinator<'_> {
     /// commit or changed output to apply. No check repeats such a run, so it must not block others.
     async fn was_unnecessary(&self, upstream: &Blocker, run: &Run) -> Result<bool, StepError> {
         let branch = self.followed_branch(&upstream.estate);
-        let has_same_branch = branch.is_some() && branch == run.commit().map(Branch::of);
+        let has_same_branch = branch.is_some() && branch == run.commit().map(Branch::from_commit);
         if upstream.code.as_deref() != Some(UNAVAILABLE) || !has_same_branch {
             return Ok(false);
         }

@@ -74,9 +74,10 @@ async fn objection(
         is_author =
             authors.iter().any(|author| approver.is_unmapped() || approver.has_login(author));
     }
-    let is_promoted_late = deployment.stages.of(estate).is_some_and(|stage| stage.own_approval)
-        && origin.promotion.is_some()
-        && !early.is_promoted;
+    let is_promoted_late =
+        deployment.stages.for_estate(estate).is_some_and(|stage| stage.own_approval)
+            && origin.promotion.is_some()
+            && !early.is_promoted;
     let may_approve = deployment.permits(&early.principal, Action::Approve, &estate.0);
     let expiry = deployment.plan_expiry();
     let too_old = format!("it is more than {expiry} old");

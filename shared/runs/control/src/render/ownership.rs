@@ -101,7 +101,7 @@ struct Transfer<'p> {
 }
 
 impl<'p> Transfer<'p> {
-    fn of(plan: &Plan, change: &'p ResourceInstanceChange) -> Option<Transfer<'p>> {
+    fn from_change(plan: &Plan, change: &'p ResourceInstanceChange) -> Option<Transfer<'p>> {
         let address = &change.address;
         let resource = &change.address.resource;
         let removal = match change.action {
@@ -118,7 +118,7 @@ impl<'p> Transfer<'p> {
             None => instance.current.as_ref(),
         });
         let identity = read.and_then(|object| object.identity.as_ref());
-        let object = ObjectIdentity::of(&resource.ty, &change.before, identity)?;
+        let object = ObjectIdentity::from_object(&resource.ty, &change.before, identity)?;
         Some(Transfer { change, object, removal })
     }
 }
@@ -142,7 +142,7 @@ impl<'p> Ownership<'p> {
     /// destroys or forgets an object that can be identified.
     pub(super) async fn check(step: &Step<'_>, plan: &'p Plan) -> Ownership<'p> {
         let changes = plan.changes.resources.iter();
-        let transfers: Vec<_> = changes.filter_map(|it| Transfer::of(plan, it)).collect();
+        let transfers: Vec<_> = changes.filter_map(|it| Transfer::from_change(plan, it)).collect();
         let mut ownership = Ownership::default();
         if !transfers.is_empty()
             && let Err(error) = ownership.compare(step, &transfers).await
@@ -160,7 +160,7 @@ impl<'p> Ownership<'p> {
         // out a run with plan options, such as a destroy, because its changes are not the ones that
         // the commit describes.
         let commit = origin.commit.as_ref().filter(|_| origin.options.is_empty());
-        let of_commit = commit.map(|commit| Transfers::of(&step.states, commit));
+        let of_commit = commit.map(|commit| Transfers::for_commit(&step.states, commit));
         let (imports, removals) = split(own);
         let planned = planned_imports(step, &deployment, commit, &imports, &removals).await?;
         let importers = match &of_commit {

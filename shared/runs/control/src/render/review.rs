@@ -41,7 +41,7 @@ pub(super) async fn contributions(
     ledger: &Ledger,
     policy: &Approvals,
 ) -> Result<Contributions, StepError> {
-    let mut contributions = Contributions::of(&step.states, hosts, &step.state, ledger).await;
+    let mut contributions = Contributions::collect(&step.states, hosts, &step.state, ledger).await;
     if policy.author_may_approve {
         return Ok(contributions);
     }

@@ -50,7 +50,7 @@ pub(crate) struct Contributions {
 impl Contributions {
     /// Looks up the pull requests of a run's unapplied changes. A commit whose pull request cannot
     /// be read keeps its own authors and its pusher.
-    pub(crate) async fn of(
+    pub(crate) async fn collect(
         states: &RunStates,
         hosts: Option<&RepositoryHosts>,
         run: &Run,

@@ -100,7 +100,7 @@ impl<'a> PlanChanges<'a> {
     /// Collects the changes of a plan for hashing. `None` if the plan is incomplete or partial, or
     /// has not recorded all inputs of its changes, because equal hashes would then not prove that
     /// two plans do the same.
-    pub(super) fn of(
+    pub(super) fn from_plan(
         RenderedPlan { saved: plan, masked }: RenderedPlan<'a>,
     ) -> Option<PlanChanges<'a>> {
         if !plan.plan.complete || plan.plan.is_partial() {

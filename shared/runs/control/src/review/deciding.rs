@@ -69,7 +69,7 @@ pub(crate) async fn decide(
             return Err(refusal(DECLINED));
         }
         let edit = states.last_edit(origin.estate.0.as_str(), commit).await?;
-        let changes = PlanChanges::of(plan);
+        let changes = PlanChanges::from_plan(plan);
         let changes = changes.ok_or_else(|| refusal("it is partial, or its apply would build an archive or read a file that it has not seen"))?;
         let store = ShownStore { states, estate: &origin.estate };
         let merges = contributions.merges.as_ref().ok_or_else(|| refusal(NOT_MERGED))?;

@@ -37,7 +37,7 @@ pub(crate) async fn differences_from(
     let Some(shown) = shown.filter(|shown| shown.run == origin.run) else {
         return Ok(vec!["The approved changes are no longer stored.".to_owned()]);
     };
-    let Some(planned) = PlanChanges::of(plan) else {
+    let Some(planned) = PlanChanges::from_plan(plan) else {
         let text =
             "The apply would now build an archive or read a file that the plan has not seen.";
         return Ok(vec![text.to_owned()]);

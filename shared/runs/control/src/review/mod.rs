@@ -58,7 +58,7 @@ pub(crate) async fn remember(
 /// Hashes the changes of a plan with a new random key, for comparison with a later plan.
 fn shown_changes(origin: &Origin, plan: RenderedPlan<'_>, random: &dyn Random) -> Option<Shown> {
     let commit = origin.commit.clone()?;
-    let changes = PlanChanges::of(plan)?;
+    let changes = PlanChanges::from_plan(plan)?;
     let mut salt = [0; 32];
     random.fill(&mut salt);
     let key = DigestKey { salt: hex::encode(salt), has_lineage: plan.saved.lineage.is_some() };

@@ -18,7 +18,7 @@ pub enum HostKind {
 
 impl HostKind {
     /// The kind of a repository's host, by its name.
-    pub fn of(repository: &str) -> HostKind {
+    pub fn for_repository(repository: &str) -> HostKind {
         let host = repository.split('/').next().unwrap_or_default();
         let has = |name: &str| host.split('.').any(|label| label.eq_ignore_ascii_case(name));
         if has("gitlab") {
@@ -34,6 +34,6 @@ impl HostKind {
 impl RepositoryTable {
     /// The kind of the host: the `kind` setting, or else a guess from the repository's name.
     pub fn host_kind(&self, repository: &str) -> HostKind {
-        self.kind.unwrap_or_else(|| HostKind::of(repository))
+        self.kind.unwrap_or_else(|| HostKind::for_repository(repository))
     }
 }

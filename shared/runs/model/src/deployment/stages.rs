@@ -101,13 +101,13 @@ impl Stages {
         self.0.iter().position(|stage| stage.estates.contains(estate))
     }
 
-    pub fn of(&self, estate: &EstateReference) -> Option<&Stage> {
+    pub fn for_estate(&self, estate: &EstateReference) -> Option<&Stage> {
         self.0.get(self.position(estate)?)
     }
 
     /// The name of an estate's stage. Empty if it is in none.
     pub fn name_of(&self, estate: &EstateReference) -> String {
-        self.of(estate).map(|stage| stage.name.clone()).unwrap_or_default()
+        self.for_estate(estate).map(|stage| stage.name.clone()).unwrap_or_default()
     }
 
     /// The estates of this estate's stage and of the later ones.

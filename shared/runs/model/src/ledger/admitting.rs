@@ -4,7 +4,7 @@ use super::Ledger;
 use super::change::{Change, Impact, Input, KnownCommit, Reach, State};
 use super::event::{Effect, Proposal, Skip};
 use super::open_run::OpenRun;
-use crate::branch_log::{LoggedCommit, Place};
+use crate::branch_log::{CommitPosition, LoggedCommit};
 use crate::changed_paths::ChangedPaths;
 use crate::run_facts::{RunFacts, Scope, Trigger};
 use std::collections::BTreeSet;
@@ -49,7 +49,7 @@ impl Ledger {
         self.admit(run, open);
     }
 
-    fn reach_at(&self, Place { later, within }: &Place) -> Reach {
+    fn reach_at(&self, CommitPosition { later, within }: &CommitPosition) -> Reach {
         let part = self.changes.iter().rfind(|it| Some(&it.commit) == within.as_ref());
         let is_contained = |it: &Change| it.removed_by.is_none() && !later.contains(&it.commit);
         let reach = self.changes.iter().rposition(is_contained).map(|last| self.reach_after(last));
@@ -94,7 +94,7 @@ impl Ledger {
         }
     }
 
-    fn reason_to_skip(&self, open: &OpenRun, place: &Place) -> Option<Skip> {
+    fn reason_to_skip(&self, open: &OpenRun, place: &CommitPosition) -> Option<Skip> {
         let commit = open.commit.as_deref()?;
         if open.trigger.is_move() {
             let contained = || self.changes.iter().filter(|it| open.reach.contains(it));
@@ -124,7 +124,7 @@ impl Ledger {
     }
 
     /// The commit that a run rolls back, even if the ledger has not seen it applied.
-    fn undone_at(&self, open: &OpenRun, place: &Place) -> Option<String> {
+    fn undone_at(&self, open: &OpenRun, place: &CommitPosition) -> Option<String> {
         match self.applied_commit() {
             // A program may read files whose changes are not listed.
             Some(applied) => place.later.contains(applied).then(|| applied.to_owned()),

@@ -3,7 +3,7 @@
 use super::Ledger;
 use super::change::StageVerdict;
 use super::uses::Configuration;
-use crate::branch_log::{BranchLog, Move, Place};
+use crate::branch_log::{BranchLog, CommitPosition, Move};
 use crate::changed_paths::ChangedPaths;
 use crate::hold::Predecessor;
 use crate::reference::EstateReference;
@@ -117,7 +117,7 @@ pub struct Follower<'e> {
 #[derive(Clone, Debug)]
 pub struct Proposal {
     pub run: RunFacts,
-    pub place: Place,
+    pub place: CommitPosition,
 }
 
 #[derive(Clone, Copy, Debug)]

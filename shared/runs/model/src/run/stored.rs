@@ -100,7 +100,7 @@ impl From<RunState> for StoredRun {
             title: order.title,
             stopped_by: state.stopped_by,
             promotion: order.promotion,
-            ..Origin::of(&new, state.requested)
+            ..Origin::from_new_run(&new, state.requested)
         };
         let progress = RunProgress {
             updated: state.updated,

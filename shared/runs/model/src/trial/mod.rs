@@ -11,7 +11,7 @@ mod roles;
 
 pub use crate::deployment::trial::{ESTATE, is_trial};
 pub use grant::Grant;
-pub use probe::{Assumption, Place, Probe, Purpose, RoleAttempt, TrialStep, Uploads};
+pub use probe::{Assumption, Probe, Purpose, RoleAttempt, StepLocation, TrialStep, Uploads};
 pub use quota::{API_RESERVATION, LambdaQuota, Sufficiency};
 pub use roles::{RoleVerdict, judge_roles};
 
@@ -105,7 +105,7 @@ impl Stage {
     }
 
     /// The steps that store a [`Probe`] if the run succeeds, each with where it runs.
-    pub fn places(self) -> Vec<Place> {
+    pub fn places(self) -> Vec<StepLocation> {
         let steps: &[TrialStep] = match self {
             Stage::Preview => &[TrialStep::Preview],
             Stage::Create | Stage::LongRunner => {
@@ -114,6 +114,6 @@ impl Stage {
             Stage::Drift | Stage::Destroy => &[],
         };
         let on_long_runner = self == Stage::LongRunner;
-        steps.iter().map(|step| Place { on_long_runner, step: *step }).collect()
+        steps.iter().map(|step| StepLocation { on_long_runner, step: *step }).collect()
     }
 }

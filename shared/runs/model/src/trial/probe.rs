@@ -16,12 +16,12 @@ pub enum TrialStep {
 
 /// A step, and where it ran.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Place {
+pub struct StepLocation {
     pub on_long_runner: bool,
     pub step: TrialStep,
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for StepLocation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self.step {
             TrialStep::Preview => "preview",
@@ -35,7 +35,7 @@ impl fmt::Display for Place {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Probe {
-    pub place: Place,
+    pub place: StepLocation,
     /// Whether the step could move to a long runner.
     pub can_hand_over: bool,
     pub build_timeout: BuildTimeout,

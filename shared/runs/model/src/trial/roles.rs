@@ -1,6 +1,6 @@
 //! Compares the steps that could assume each role with those that should.
 
-use super::probe::{Assumption, Place, Probe, Purpose, TrialStep};
+use super::probe::{Assumption, Probe, Purpose, StepLocation, TrialStep};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The result of checking one role in one setting. The role is set up correctly if `refused`,
@@ -9,15 +9,15 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct RoleVerdict {
     pub estates: BTreeSet<String>,
     /// The steps that need the role and cannot assume it.
-    pub refused: BTreeSet<Place>,
+    pub refused: BTreeSet<StepLocation>,
     /// The error, if assuming the role failed for a reason other than denied access.
     pub failure: Option<String>,
     /// The steps that can assume the role and should not.
-    pub admitted: BTreeSet<Place>,
+    pub admitted: BTreeSet<StepLocation>,
     /// The plan roles through which a step that should not assume the role can do so.
     pub through: BTreeSet<String>,
     /// The steps that have no result, each with the reason.
-    pub unchecked: BTreeMap<Place, String>,
+    pub unchecked: BTreeMap<StepLocation, String>,
 }
 
 /// The verdicts, by role and setting. Every step must have tried a role in Lambda; the long runner
@@ -53,7 +53,7 @@ pub fn judge_roles(probes: &[Probe]) -> BTreeMap<(String, Purpose), RoleVerdict>
         }
     }
     let steps = [TrialStep::Preview, TrialStep::Plan, TrialStep::Validate, TrialStep::Apply];
-    let in_lambda = steps.map(|step| Place { on_long_runner: false, step });
+    let in_lambda = steps.map(|step| StepLocation { on_long_runner: false, step });
     for ((role, purpose), verdict) in &mut verdicts {
         for place in in_lambda.into_iter().chain(probes.iter().map(|probe| probe.place)) {
             let was_tried = |estate| tried.contains(&(role, *purpose, estate, place));

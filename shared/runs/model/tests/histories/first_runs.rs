@@ -1,7 +1,7 @@
 //! An estate's first run judges moves that no plan has covered.
 
 use engine_model::environment::identifiers::RunId;
-use run_model::branch_log::{BranchLog, Move, Place};
+use run_model::branch_log::{BranchLog, CommitPosition, Move};
 use run_model::hold::HoldReason;
 use run_model::ledger::{Event, Follower, Ledger, Proposal};
 use run_model::run_facts::{RunFacts, Scope, Trigger};
@@ -35,7 +35,8 @@ fn first_plan(moves: Vec<Move>) -> (Option<HoldReason>, Option<String>) {
     };
     let paths = [DIRECTORY.into()].into_iter().collect();
     ledger.handle(&Event::BranchMoved { estate, log: &log });
-    ledger.handle(&Event::Proposed(&Proposal { run: run.clone(), place: Place::default() }));
+    ledger
+        .handle(&Event::Proposed(&Proposal { run: run.clone(), place: CommitPosition::default() }));
     ledger.handle(&Event::Planned {
         run: &run.id,
         usage: &PlanUsage { paths, read: None, is_complete: true },

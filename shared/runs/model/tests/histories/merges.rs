@@ -2,7 +2,7 @@
 
 use engine_model::environment::identifiers::RunId;
 use engine_model::record_format::key::EstateName;
-use run_model::branch_log::{BranchLog, Move, Place};
+use run_model::branch_log::{BranchLog, CommitPosition, Move};
 use run_model::ledger::{Ending, Event, Follower, Ledger, Outcome, Proposal};
 use run_model::reference::EstateReference;
 use run_model::run_facts::{RunFacts, Scope, Trigger};
@@ -28,7 +28,7 @@ pub(crate) fn plan(ledger: &mut Ledger, name: &str, log: &BranchLog, commit: &st
         requested: 0,
     };
     let within = (commit != log.head()).then(|| log.head().to_owned());
-    let place = Place { later: within.iter().cloned().collect(), within };
+    let place = CommitPosition { later: within.iter().cloned().collect(), within };
     let paths = [name.into()].into_iter().collect();
     let usage = &PlanUsage { paths, read: None, is_complete: true };
     let estate = Follower { name, paths: &[name.to_owned()], has_authors: true };

@@ -183,7 +183,7 @@ pub struct OpenBundle {
 
 impl OpenBundle {
     /// Finds an estate among the `estates` of the source archive that is unpacked in `root`.
-    pub fn of(
+    pub fn for_estate(
         root: PathBuf,
         estates: Arc<BTreeMap<String, EstateTable>>,
         estate: &EstateName,
@@ -440,7 +440,7 @@ pub fn find_estate(
     estate: &EstateName,
 ) -> Result<OpenBundle, FunctionEnvironmentError> {
     let estates = Arc::new(read_project(&root, estate)?.estates);
-    OpenBundle::of(root, estates, estate)
+    OpenBundle::for_estate(root, estates, estate)
 }
 
 /// The `plumb.toml` of an unpacked source archive. The error for a missing file names `estate`.

@@ -45,7 +45,7 @@ impl UnpackedChecksums {
         (format!("{provider} {}", lock.version), lock.hashes.clone())
     }
 
-    fn of(&self, provider: &ProviderAddress, lock: &ProviderLock) -> Option<Checksums> {
+    fn get(&self, provider: &ProviderAddress, lock: &ProviderLock) -> Option<Checksums> {
         let known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         known.get(&Self::key(provider, lock)).cloned()
     }
@@ -59,7 +59,7 @@ impl UnpackedChecksums {
     fn added_to(&self, locks: &Locks) -> Locks {
         let mut locks = locks.clone();
         for (provider, lock) in &mut locks.0 {
-            let vouched = self.of(provider, lock);
+            let vouched = self.get(provider, lock);
             lock.hashes.extend(vouched.into_iter().flatten());
         }
         locks

@@ -20,7 +20,7 @@ impl Identities {
     /// A warning if the applying role reaches a change, and an error for each part of the applying
     /// identity that reaches a change and is not known.
     pub fn check(&self, saved: &SavedPlan, configuration: &Configuration) -> Diagnostics {
-        let usage = Usage::of(saved);
+        let usage = Usage::from_plan(saved);
         let mut diagnostics = Diagnostics::new();
         let outputs = Usage::of_outputs(saved);
         for source in &CALLER_SOURCES {

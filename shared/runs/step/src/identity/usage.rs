@@ -94,7 +94,7 @@ pub(super) struct Usage<'p> {
 }
 
 impl<'p> Usage<'p> {
-    pub(super) fn of(saved: &'p SavedPlan) -> Usage<'p> {
+    pub(super) fn from_plan(saved: &'p SavedPlan) -> Usage<'p> {
         let members = saved.read_set.iter().chain(&saved.write_set);
         let members = members.map(|(address, member)| (address, &member.looked_at));
         Usage::new(saved, User::Changes, members)
@@ -209,7 +209,7 @@ pub fn needs_fixed_session(saved: &SavedPlan) -> bool {
     let resources = saved.plan.changes.resources.iter();
     let managed = resources.filter(|it| it.address.resource.mode == ResourceMode::Managed);
     let objects = managed.flat_map(|change| [&change.before, &change.after]);
-    Usage::of(saved).reads.iter().any(reads_name)
+    Usage::from_plan(saved).reads.iter().any(reads_name)
         || strings(objects).any(|text| text.contains(FIXED_SESSION))
 }
 

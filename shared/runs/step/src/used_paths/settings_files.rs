@@ -10,7 +10,7 @@ use std::path::PathBuf;
 /// The ends of the names of files that Terraform loads without being told to.
 const LOADED: [&str; 4] = [".tf", ".tofu", ".auto.tfvars", "terraform.tfvars"];
 
-pub fn of(estate: &EstateTable) -> impl Iterator<Item = PathBuf> {
+pub fn for_estate(estate: &EstateTable) -> impl Iterator<Item = PathBuf> {
     let files = estate.var_files.iter().chain(&estate.backend_files);
     files.map(|file| normalize(&estate.directory.join(file)))
 }
@@ -19,7 +19,7 @@ pub fn of(estate: &EstateTable) -> impl Iterator<Item = PathBuf> {
 pub fn of_own(bundle: &OpenBundle) -> BTreeSet<PathBuf> {
     let directory = own_directory(bundle);
     let files = bundle.settings.var_files.iter().chain(&bundle.settings.backend_files);
-    files.map(|file| normalize(&directory.join(file))).chain(of(&bundle.settings)).collect()
+    files.map(|file| normalize(&directory.join(file))).chain(for_estate(&bundle.settings)).collect()
 }
 
 /// The estate's directory without links. For Terragrunt, that is the unit and not its copy.
@@ -40,5 +40,10 @@ pub fn of_others(bundle: &OpenBundle, links: &Links) -> BTreeSet<PathBuf> {
         // Variable files are loaded only from the root module's directory.
         end.is_some_and(|end| !end.ends_with(".tfvars") || file.parent() == Some(&directory))
     };
-    bundle.estates.values().flat_map(of).filter(|it| !own.contains(it) && !is_loaded(it)).collect()
+    bundle
+        .estates
+        .values()
+        .flat_map(for_estate)
+        .filter(|it| !own.contains(it) && !is_loaded(it))
+        .collect()
 }

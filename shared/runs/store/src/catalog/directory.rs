@@ -25,7 +25,7 @@ const LENGTH: usize = 6;
 pub(super) struct Term(String);
 
 impl Term {
-    fn of(text: &str) -> Term {
+    fn new(text: &str) -> Term {
         let mut digest = URL_SAFE_NO_PAD.encode(&Sha256::digest(text)[..LENGTH]);
         digest.truncate(LENGTH);
         Term(digest)
@@ -34,11 +34,11 @@ impl Term {
     /// The search term that flags an estate in which some resource name is masked. It cannot
     /// collide with the term of a word or a name.
     pub(super) fn masked() -> Term {
-        Term::of("?")
+        Term::new("?")
     }
 
     pub(super) fn of_object(object: &ObjectIdentity) -> Term {
-        Term::of(object.as_str())
+        Term::new(object.as_str())
     }
 }
 
@@ -47,7 +47,7 @@ impl Term {
 pub(super) struct Words(String);
 
 impl Words {
-    pub(super) fn of(name: &str) -> Words {
+    pub(super) fn from_name(name: &str) -> Words {
         let words = name.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
         Words(words.fold(" ".to_owned(), |all, word| all + &word.to_lowercase() + " "))
     }
@@ -58,11 +58,11 @@ impl Words {
     }
 
     pub(super) fn whole(&self) -> Term {
-        Term::of(&self.0)
+        Term::new(&self.0)
     }
 
     pub(super) fn each(&self) -> impl Iterator<Item = Term> {
-        self.0.split_whitespace().map(Term::of)
+        self.0.split_whitespace().map(Term::new)
     }
 }
 
@@ -130,7 +130,7 @@ async fn read_terms(
 fn packed_terms(resources: &[Names]) -> String {
     let mut terms = BTreeSet::new();
     for names in resources {
-        for words in names.texts().map(Words::of) {
+        for words in names.texts().map(Words::from_name) {
             terms.extend(words.each().chain([words.whole()]));
         }
         terms.extend(names.object.as_ref().map(Term::of_object));

@@ -22,7 +22,7 @@ pub struct ObjectIdentity(String);
 impl ObjectIdentity {
     /// Identifies an object by its ARN and ID, or else by a resource identity that names its
     /// account. An ID is not enough: the same one can exist in another account or region.
-    pub fn of(
+    pub fn from_object(
         ty: &str,
         object: &Value,
         identity: Option<&StoredIdentity>,

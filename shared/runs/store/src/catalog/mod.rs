@@ -25,5 +25,5 @@ pub use identity::ObjectIdentity;
 pub use planned_imports::{PlannedImport, PlannedImports};
 pub use publication::Publication;
 pub use resource::{Names, Resource};
-pub use search::{Coverage, Found, Query};
+pub use search::{Coverage, Query, SearchResults};
 pub use transfers::{Removal, Transfers};

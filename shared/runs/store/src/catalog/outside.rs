@@ -12,7 +12,7 @@ use values::Value;
 
 /// An outside change that a refresh has found in one object.
 #[derive(Clone)]
-enum Found {
+enum OutsideChange {
     Deleted,
     /// The attributes that differ from the record, and that the run leaves as they are.
     Changed(BTreeSet<String>),
@@ -21,20 +21,20 @@ enum Found {
 /// The findings of one run's refresh, by address.
 pub(super) struct OutsideChanges<'a> {
     run: &'a RunId,
-    found: BTreeMap<String, Found>,
+    found: BTreeMap<String, OutsideChange>,
 }
 
 impl<'a> OutsideChanges<'a> {
-    pub(super) fn of(run: &'a RunId, plan: &Plan) -> OutsideChanges<'a> {
+    pub(super) fn from_plan(run: &'a RunId, plan: &Plan) -> OutsideChanges<'a> {
         let current = plan.changes.resources.iter().filter(|it| it.deposed.is_none());
         let planned: BTreeMap<_, _> = current.map(|it| (&it.address, it)).collect();
         let found = plan.drift.iter().filter_map(|drift| {
             let own = planned.get(&drift.address).filter(|it| it.action != Action::NoOp);
             let found = match (drift.action, own) {
-                (Action::Delete, _) => Found::Deleted,
-                (Action::Update, None) => Found::Changed(differences(drift)),
+                (Action::Delete, _) => OutsideChange::Deleted,
+                (Action::Update, None) => OutsideChange::Changed(differences(drift)),
                 (Action::Update, Some(own)) if own.action == Action::Update => {
-                    Found::Changed(&differences(drift) - &differences(own))
+                    OutsideChange::Changed(&differences(drift) - &differences(own))
                 }
                 _ => return None,
             };
@@ -58,10 +58,10 @@ impl<'a> OutsideChanges<'a> {
                 found_earlier(&event, published)
             };
             match (event.kind, found) {
-                (RecordEventKind::Removed, Some(Found::Deleted)) => {
+                (RecordEventKind::Removed, Some(OutsideChange::Deleted)) => {
                     event.kind = RecordEventKind::FoundDeleted;
                 }
-                (RecordEventKind::Changed, Some(Found::Changed(names))) => {
+                (RecordEventKind::Changed, Some(OutsideChange::Changed(names))) => {
                     let (attributes, own): (Vec<_>, Vec<_>) =
                         event.attributes.drain(..).partition(|name| names.contains(name));
                     if !attributes.is_empty() {
@@ -80,12 +80,12 @@ impl<'a> OutsideChanges<'a> {
     }
 }
 
-fn found_earlier(event: &RecordEvent, published: &[RecordEvent]) -> Option<Found> {
+fn found_earlier(event: &RecordEvent, published: &[RecordEvent]) -> Option<OutsideChange> {
     let is_same = |it: &&RecordEvent| (&it.run, it.time) == (&event.run, event.time);
     let found = published.iter().filter(is_same).find(|it| it.kind.is_found())?;
     Some(match found.kind {
-        RecordEventKind::FoundDeleted => Found::Deleted,
-        _ => Found::Changed(found.attributes.iter().cloned().collect()),
+        RecordEventKind::FoundDeleted => OutsideChange::Deleted,
+        _ => OutsideChange::Changed(found.attributes.iter().cloned().collect()),
     })
 }
 

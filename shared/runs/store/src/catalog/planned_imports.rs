@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 /// For how many seconds a plan's imports count. Its pull request may have been closed since.
 const LIFETIME: i64 = 14 * 24 * 60 * 60;
 /// The most imports that are kept for one estate.
-const MOST: usize = 1000;
+const MAX_IMPORTS: usize = 1000;
 
 /// The latest plan in which an estate imports an object.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -55,7 +55,7 @@ impl PlannedImports {
                 let own = all.entry(estate.clone()).or_default();
                 own.retain(|object, _| !removes(object));
                 for (object, address) in imports {
-                    if own.len() < MOST || own.contains_key(object) {
+                    if own.len() < MAX_IMPORTS || own.contains_key(object) {
                         let address = address.clone();
                         let sha = sha.clone();
                         let import =

@@ -94,7 +94,7 @@ impl Publication<'_> {
         values.iter().for_each(|(address, value)| redactor.of_object(&address.resource, value));
         let secrets = redactor.detector();
         let mut events = history::by_address(self.history);
-        let outside = OutsideChanges::of(self.run, self.plan);
+        let outside = OutsideChanges::from_plan(self.run, self.plan);
         for (address, events) in &mut events {
             let published = earlier.get(address.as_str()).map_or(&[][..], |it| &it.history);
             outside.separate(address, events, published);
@@ -190,7 +190,7 @@ impl Publication<'_> {
         };
         if !NAMES.iter().any(is_sensitive) {
             let identity = object.and_then(|it| it.identity.as_ref());
-            resource.names.object = ObjectIdentity::of(ty, value, identity);
+            resource.names.object = ObjectIdentity::from_object(ty, value, identity);
         }
         Resource { attributes: Some(attributes), ..resource }
     }

@@ -29,11 +29,11 @@ enum Fit {
 impl Query {
     /// `None` if the text has no letter or digit.
     pub fn new(text: &str) -> Option<Query> {
-        text.contains(char::is_alphanumeric).then(|| Query(Words::of(text)))
+        text.contains(char::is_alphanumeric).then(|| Query(Words::from_name(text)))
     }
 
     fn fit(&self, names: &Names) -> Option<Fit> {
-        let matching = names.texts().map(Words::of).filter(|words| words.contains(&self.0));
+        let matching = names.texts().map(Words::from_name).filter(|words| words.contains(&self.0));
         matching.map(|words| if words == self.0 { Fit::Whole } else { Fit::Part }).min()
     }
 }
@@ -51,7 +51,7 @@ pub struct Coverage {
     pub masked: usize,
 }
 
-pub struct Found {
+pub struct SearchResults {
     pub resources: Vec<(EstateReference, Names)>,
     pub coverage: Coverage,
 }
@@ -64,7 +64,7 @@ impl RunStates {
         estates: &[EstateReference],
         query: &Query,
         budget: &ReadBudget<'_>,
-    ) -> Result<Found, RunStateError> {
+    ) -> Result<SearchResults, RunStateError> {
         let directory = Directory::read(self, estates, budget).await?;
         let words: BTreeSet<Term> = query.0.each().collect();
         let exact = directory.estates_with(&[query.0.whole()].into(), 1);
@@ -82,7 +82,7 @@ impl RunStates {
         estates: &[EstateReference],
         objects: &BTreeSet<&ObjectIdentity>,
         budget: &ReadBudget<'_>,
-    ) -> Result<Found, RunStateError> {
+    ) -> Result<SearchResults, RunStateError> {
         let directory = Directory::read(self, estates, budget).await?;
         let terms = objects.iter().copied().map(Term::of_object).collect();
         let is_wanted =
@@ -96,7 +96,7 @@ async fn read(
     directory: &Directory,
     candidates: Vec<&EstateReference>,
     is_wanted: &(dyn Fn(&Names) -> bool + Sync),
-) -> Result<Found, RunStateError> {
+) -> Result<SearchResults, RunStateError> {
     let coverage = Coverage {
         unpublished: directory.unpublished,
         loading: directory.loading,
@@ -110,5 +110,5 @@ async fn read(
             Ok::<Vec<_>, RunStateError>(wanted.map(|names| (estate.clone(), names)).collect())
         });
     }
-    Ok(Found { resources: iter(reads).buffered(AT_ONCE).try_concat().await?, coverage })
+    Ok(SearchResults { resources: iter(reads).buffered(AT_ONCE).try_concat().await?, coverage })
 }

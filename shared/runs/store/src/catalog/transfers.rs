@@ -44,7 +44,7 @@ pub struct Transfers<'a> {
 }
 
 impl<'a> Transfers<'a> {
-    pub fn of(states: &'a RunStates, commit: &Commit) -> Transfers<'a> {
+    pub fn for_commit(states: &'a RunStates, commit: &Commit) -> Transfers<'a> {
         let name = format!("{} {}", commit.repository, commit.sha);
         Transfers { states, commit: run_model::artifact::digest(name.as_bytes()) }
     }

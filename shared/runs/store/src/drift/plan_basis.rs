@@ -36,7 +36,7 @@ impl Document for PlanBasis {}
 impl PlanBasis {
     /// Collects the instances that a plan reads and writes. The plan must be masked like a drift
     /// check's plan, so that a finding gets the same ID in both.
-    pub fn of(masked: &SavedPlan) -> PlanBasis {
+    pub fn from_plan(masked: &SavedPlan) -> PlanBasis {
         PlanBasis {
             created: masked.created,
             written: masked.write_set.keys().map(ToString::to_string).collect(),

@@ -115,12 +115,12 @@ impl Call {
         let account = account.unwrap_or_default();
         let region = region.unwrap_or_default();
         Ok(Call {
-            id: Digest::of(&[&record.to_string()]),
+            id: Digest::from_parts(&[&record.to_string()]),
             event: record["eventID"].as_str().map(|id| printable(id, LONGEST_NAME)),
             principal: printable(principal.unwrap_or("unknown"), LONGEST_PRINCIPAL),
             name: printable(&format!("{service}:{operation}"), LONGEST_NAME),
             time: time.as_second(),
-            session: Session::of(identity),
+            session: Session::from_identity(identity),
             references: references(record, Scope { service, account, region }),
         })
     }

@@ -18,7 +18,7 @@ impl Digest {
     /// The characters of a digest.
     pub(super) const LENGTH: usize = 8;
 
-    pub(super) fn of(parts: &[&str]) -> Digest {
+    pub(super) fn from_parts(parts: &[&str]) -> Digest {
         let mut hash = Sha256::new();
         for part in parts {
             // Hash each part's length first, so that different lists never give the same bytes.
@@ -44,7 +44,7 @@ pub(super) struct Scope<'a> {
 impl<'a> Scope<'a> {
     pub(super) fn digest(self, name: &str) -> Digest {
         // IAM and RDS accept names in any case.
-        Digest::of(&[self.service, self.account, self.region, &name.to_ascii_lowercase()])
+        Digest::from_parts(&[self.service, self.account, self.region, &name.to_ascii_lowercase()])
     }
 
     /// The digest of two names that identify an object together, such as a cluster and its node
@@ -52,7 +52,7 @@ impl<'a> Scope<'a> {
     pub(super) fn pair_digest(self, first: &str, second: &str) -> Digest {
         let mut names = [first, second].map(str::to_ascii_lowercase);
         names.sort_unstable();
-        Digest::of(&[self.service, self.account, self.region, &names[0], &names[1]])
+        Digest::from_parts(&[self.service, self.account, self.region, &names[0], &names[1]])
     }
 
     /// This scope, and those that do not know its account or region.
@@ -87,7 +87,7 @@ impl<'a> Arn<'a> {
 
     pub(super) fn digest(self) -> Digest {
         let Scope { service, account, region } = self.scope;
-        Digest::of(&["arn", service, account, region, self.resource])
+        Digest::from_parts(&["arn", service, account, region, self.resource])
     }
 
     /// The parts of the path after the type, such as `c`, `workers` and `1` in
@@ -139,7 +139,7 @@ impl<'a> Identifier<'a> {
     pub(super) fn digest(self, scope: Scope<'_>) -> Digest {
         match self {
             Identifier::Arn(arn) => arn.digest(),
-            Identifier::Id(id) => Digest::of(&[id]),
+            Identifier::Id(id) => Digest::from_parts(&[id]),
             Identifier::Name(name) => scope.digest(name),
         }
     }

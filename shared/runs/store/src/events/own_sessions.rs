@@ -19,7 +19,7 @@ pub struct Session {
 
 impl Session {
     /// Reads the `userIdentity` of a record.
-    pub(super) fn of(identity: &Value) -> Option<Session> {
+    pub(super) fn from_identity(identity: &Value) -> Option<Session> {
         let issuer = identity["sessionContext"]["sessionIssuer"]["arn"].as_str()?;
         let role = Role::parse(issuer)?;
         let (_, name) = identity["arn"].as_str()?.rsplit_once('/')?;

@@ -17,7 +17,7 @@ pub struct Branch {
 }
 
 impl Branch {
-    pub fn of(commit: &Commit) -> Branch {
+    pub fn from_commit(commit: &Commit) -> Branch {
         Branch { repository: commit.repository.clone(), name: commit.branch.clone() }
     }
 

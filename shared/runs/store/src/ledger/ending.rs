@@ -6,7 +6,7 @@ use run_model::run::Run;
 use run_model::status::Status;
 
 /// `run` is the state from before its end.
-pub(super) fn of(run: &Run, status: Status, code: Option<&str>, now: i64) -> Ending {
+pub(super) fn from_run(run: &Run, status: Status, code: Option<&str>, now: i64) -> Ending {
     let is_repeatable = !run.is_stopped()
         && matches!(run.status(), Status::Requested | Status::Fetched | Status::Planned);
     let outcome = match (status, code) {

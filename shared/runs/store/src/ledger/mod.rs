@@ -220,7 +220,8 @@ impl RunStates {
         code: Option<&str>,
         approved: Option<i64>,
     ) -> Result<Ledger, RunStateError> {
-        let ending = Ending { approved, ..ending::of(run, status, code, self.clock().seconds()) };
+        let ending =
+            Ending { approved, ..ending::from_run(run, status, code, self.clock().seconds()) };
         // A run that was fetched and is not listed has been closed before.
         let is_unfetched = run.request.archive.is_none() && !run.status().is_final();
         let close = |ledger: &mut Ledger| {

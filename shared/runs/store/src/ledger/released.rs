@@ -73,7 +73,7 @@ impl RunStates {
             None => {}
         }
         if let Some(commit) = related.origins.values().find_map(|origin| origin.commit.as_ref()) {
-            let key = keys::compared_estates(Branch::of(commit).id().as_str())?;
+            let key = keys::compared_estates(Branch::from_commit(commit).id().as_str())?;
             let all: Option<BTreeMap<String, Compared>> = self.read_unless_damaged(&key).await?;
             let own = all.and_then(|mut all| all.remove(estate.0.as_str()));
             related.unaffected = own.and_then(|it| Some((it.base?, it.until)));

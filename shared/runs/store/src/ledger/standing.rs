@@ -57,7 +57,7 @@ impl RunStates {
 
     /// Whether a rollback has undone a run. Costs at most one read.
     pub async fn is_rolled_back(&self, run: &Run) -> Result<bool, RunStateError> {
-        let summary = RunSummary::of(run);
+        let summary = RunSummary::from_run(run);
         let Some(commit) = summary.applied_commit() else { return Ok(false) };
         Ok(self.shown_ledger(&run.estate).await?.is_rolled_back(commit))
     }

@@ -61,7 +61,7 @@ impl RunStates {
         for run in try_join_all(runs.collect::<Vec<_>>()).await? {
             ledger.handle(&Event::Entered(&run.facts()));
             if run.status().is_final() {
-                let ending = ending::of(&run, run.status(), None, run.progress.updated);
+                let ending = ending::from_run(&run, run.status(), None, run.progress.updated);
                 ledger.handle(&Event::Ended { run: &run.facts(), ending });
             }
         }

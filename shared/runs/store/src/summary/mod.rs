@@ -84,7 +84,7 @@ pub struct RunSummary {
 }
 
 impl RunSummary {
-    pub fn of(state: &Run<impl AnyRequest>) -> RunSummary {
+    pub fn from_run(state: &Run<impl AnyRequest>) -> RunSummary {
         let request = state.unverified_request();
         let (changes, record_changes) = PlanCounts::split(state.progress.changes);
         RunSummary {
@@ -203,7 +203,7 @@ impl EstateSummary {
             Mode::Drift if state.progress.code.as_deref() == Some(NOT_ENABLED) => {}
             Mode::Drift if state.status().is_final() => self.add_check(state),
             Mode::Drift => {}
-            _ => self.add_run(RunSummary::of(state)),
+            _ => self.add_run(RunSummary::from_run(state)),
         }
     }
 

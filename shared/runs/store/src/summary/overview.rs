@@ -135,7 +135,7 @@ impl RunStates {
         let mut outdated = Vec::new();
         for known in runs {
             match self.stored_run(estate, &known.run).await {
-                Ok(state) if RunSummary::of(&state) == *known => {}
+                Ok(state) if RunSummary::from_run(&state) == *known => {}
                 Ok(state) => outdated.push((&known.run, Some(state))),
                 Err(RunStateError::Absent { .. } | RunStateError::Unreadable { .. }) => {
                     outdated.push((&known.run, None));

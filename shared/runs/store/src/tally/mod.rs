@@ -295,7 +295,7 @@ impl RunStates {
     pub(crate) async fn join_tallies(&self, state: &StoredRun) -> Result<(), RunStateError> {
         if state.unverified_request().cause.is_some() {
             for id in TallyId::all_of(state.unverified_request()) {
-                self.add_event(&id, &Event::of(state, EventKind::Joined), "").await?;
+                self.add_event(&id, &Event::from_run(state, EventKind::Joined), "").await?;
             }
         }
         Ok(())

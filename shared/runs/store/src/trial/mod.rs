@@ -9,7 +9,7 @@ use crate::keys;
 use engine_model::environment::identifiers::RunId;
 use records::{ArtifactStore, Key, PutMode, StoreError};
 use run_model::artifact::digest;
-use run_model::trial::{Grant, Place, Probe, TrialStep};
+use run_model::trial::{Grant, Probe, StepLocation, TrialStep};
 
 /// The current permission to run `plumb doctor -trial`, from the store of settings. `None` if it is
 /// missing or cannot be decoded.
@@ -35,7 +35,7 @@ fn key(folder: &str, run: &RunId, name: &str) -> Result<Key, StoreError> {
     Key::new(format!("{folder}/{}", digest(format!("{run} {name}").as_bytes())))
 }
 
-fn probe_key(run: &RunId, place: Place) -> Result<Key, StoreError> {
+fn probe_key(run: &RunId, place: StepLocation) -> Result<Key, StoreError> {
     // `preview` cannot write notes.
     let folder =
         if place.step == TrialStep::Preview { keys::preview_results() } else { keys::notes() };
@@ -64,7 +64,7 @@ pub async fn put_probe(
 pub async fn probe(
     artifacts: &dyn ArtifactStore,
     run: &RunId,
-    place: Place,
+    place: StepLocation,
 ) -> Result<Option<Probe>, StoreError> {
     let content = artifacts.get(&probe_key(run, place)?).await?;
     let probe = content.and_then(|content| serde_json::from_slice::<Probe>(&content).ok());

@@ -132,15 +132,15 @@ fn the_description_and_the_routes_are_the_same() {
         ROUTES.iter().map(|(method, path)| ((*method).to_owned(), (*path).to_owned())).collect();
     assert_eq!(described, routes);
     for (method, path) in ROUTES {
-        assert!(Route::of(method, path).is_ok(), "{method} {path}");
+        assert!(Route::parse(method, path).is_ok(), "{method} {path}");
         let other = if method == "GET" { "DELETE" } else { "PUT" };
-        assert!(Route::of(other, path).is_err());
+        assert!(Route::parse(other, path).is_err());
     }
 }
 
 #[test]
 fn parts_of_paths_are_decoded() {
-    let estate = |path: &str| match Route::of("GET", path) {
+    let estate = |path: &str| match Route::parse("GET", path) {
         Ok(Route::ShowDrift { estate }) => Some(estate),
         _ => None,
     };

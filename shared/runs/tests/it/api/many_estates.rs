@@ -74,7 +74,9 @@ impl Fleet {
             ..ApiRequest::default()
         };
         let Fleet { scene, states, .. } = self;
-        let api = Api::of(&scene.environment, states.clone(), &scene.asked, &Vault).await.unwrap();
+        let api = Api::with_states(&scene.environment, states.clone(), &scene.asked, &Vault)
+            .await
+            .unwrap();
         self.store.reset();
         let response = api.handle(&request).await.unwrap_or_else(|error| error.response(&request));
         assert!(json!(response.body).to_string().len() < LAMBDA_LIMIT);
@@ -142,7 +144,9 @@ impl Fleet {
     /// Starts a drift scan, and returns what the state machine was asked.
     async fn scan(&self, time: &str) -> Vec<String> {
         let Fleet { scene, states, .. } = self;
-        let api = Api::of(&scene.environment, states.clone(), &scene.asked, &Vault).await.unwrap();
+        let api = Api::with_states(&scene.environment, states.clone(), &scene.asked, &Vault)
+            .await
+            .unwrap();
         scene.clock.advance(60);
         self.store.reset();
         assert_eq!(api.start_drift_scan(time, None).await.unwrap().len(), self.estates.len());
@@ -431,7 +435,9 @@ async fn a_webhook_for_a_thousand_estates_starts_one_execution_and_reads_few_rec
         })
         .to_string();
         let Fleet { scene, states, store, .. } = &fleet;
-        let api = Api::of(&scene.environment, states.clone(), &scene.asked, &Vault).await.unwrap();
+        let api = Api::with_states(&scene.environment, states.clone(), &scene.asked, &Vault)
+            .await
+            .unwrap();
         store.reset();
         let request = delivery("push", &push, Some(signature(SECRET, &push)));
         assert_eq!(runs(&api.handle(&request).await.unwrap()).len(), 1_000);
@@ -455,7 +461,7 @@ async fn a_push_that_touches_three_estates_costs_the_same_among_a_thousand() {
         let deployment = scene.environment.deployment().await.unwrap();
         let branch = Branch { repository: "github.com/acme/infra".into(), name: "main".into() };
         states.ledgers(&branch.estates(&deployment)).await.unwrap();
-        let api = Api::of(&scene.environment, states, &scene.asked, &Vault).await.unwrap();
+        let api = Api::with_states(&scene.environment, states, &scene.asked, &Vault).await.unwrap();
         assert!(
             runs(&api.handle(&delivery_of_push(&"a".repeat(40), &["README.md"])).await.unwrap())
                 .is_empty()

@@ -34,5 +34,5 @@ fn the_settings_may_spell_a_repository_in_several_ways() {
     let name = "GitLab.com/Acme/Infra";
     assert_eq!(deployment.following(name, "main").len(), 1);
     assert_eq!(deployment.repositories[name].submodules, ["gitlab.com/Acme/Modules"]);
-    assert_eq!(HostKind::of(name), HostKind::GitLab);
+    assert_eq!(HostKind::for_repository(name), HostKind::GitLab);
 }

@@ -25,7 +25,7 @@ use tokio::sync::Notify;
 
 const COMMIT: &str = "0123456789abcdef0123456789abcdef01234567";
 /// More writes and calls than any request in these tests makes.
-const MOST: u64 = 40;
+const MAX_EVENTS: u64 = 40;
 /// The seconds after which a later request treats an unfinished one as interrupted.
 const A_WHILE: i64 = 60;
 
@@ -38,7 +38,7 @@ struct Life {
 }
 
 impl Life {
-    fn of(events: u64, suffix: &'static str) -> Arc<Life> {
+    fn new(events: u64, suffix: &'static str) -> Arc<Life> {
         Arc::new(Life { left: AtomicU64::new(events), suffix, over: Notify::new() })
     }
 
@@ -87,7 +87,7 @@ async fn survives<T>(
     events: u64,
     work: impl AsyncFnOnce(Api<'_>) -> Result<T, ApiError>,
 ) -> Option<T> {
-    outlives(scene, Life::of(events, ""), work).await
+    outlives(scene, Life::new(events, ""), work).await
 }
 
 async fn outlives<T>(
@@ -118,7 +118,7 @@ async fn outlives<T>(
     };
     let states = RunStates::new(store, environment.clock.clone(), environment.random.clone());
     let executions = Mortal(&scene.asked, life.clone());
-    let api = Api::of(environment, states, &executions, &super::Vault).await.unwrap();
+    let api = Api::with_states(environment, states, &executions, &super::Vault).await.unwrap();
     tokio::select! {
         answer = work(api) => Some(answer.unwrap()),
         () = death => None,
@@ -131,7 +131,7 @@ async fn answers(scene: &Scene, events: u64, request: &ApiRequest) -> Option<Api
 
 /// Sends a request in a process that crashes after it has written `states` run states.
 async fn writes_states(scene: &Scene, states: u64, request: &ApiRequest) -> Option<ApiResponse> {
-    outlives(scene, Life::of(states, "/state"), async |api: Api<'_>| api.handle(request).await)
+    outlives(scene, Life::new(states, "/state"), async |api: Api<'_>| api.handle(request).await)
         .await
 }
 
@@ -142,7 +142,7 @@ where
     F: Future<Output = (Scene, bool)>,
     A: Future<Output = ()>,
 {
-    for events in 1..MOST {
+    for events in 1..MAX_EVENTS {
         let (scene, done) = begin(events).await;
         after(scene, events).await;
         if done {
@@ -339,7 +339,7 @@ async fn a_drift_scan_that_never_began_ends_a_day_later() {
     let work = async |api: Api<'_>| api.start_drift_scan("2026-01-01T06:00:00Z", None).await;
     // The process dies after the states of all three estates. The scan has not started, and the
     // event is not repeated.
-    assert!(outlives(&scene, Life::of(3, "/state"), work).await.is_none());
+    assert!(outlives(&scene, Life::new(3, "/state"), work).await.is_none());
     let status = async || {
         scene.get(Some(ADA), "/runs", Some("network")).await;
         let state = listed(&scene, "network").await.remove(0);

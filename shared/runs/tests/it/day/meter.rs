@@ -36,12 +36,12 @@ pub(super) struct Counts {
 }
 
 impl Counts {
-    pub(super) fn of(&self, unit: Unit) -> BTreeMap<String, usize> {
+    pub(super) fn for_unit(&self, unit: Unit) -> BTreeMap<String, usize> {
         self.values.get(&unit).cloned().unwrap_or_default()
     }
 
     pub(super) fn total(&self, unit: Unit) -> usize {
-        self.of(unit).values().sum()
+        self.for_unit(unit).values().sum()
     }
 
     fn value(&mut self, unit: Unit, subject: &str) -> &mut usize {

@@ -28,11 +28,11 @@ fn size_or(estates: usize, hours: usize) -> Size {
 
 fn assert_went_well(size: Size, counts: &Counts) {
     assert!(counts.problems.is_empty(), "{size:?}: {:#?}", counts.problems);
-    assert_eq!(counts.of(Unit::Runs)["drift planned"], size.estates);
+    assert_eq!(counts.for_unit(Unit::Runs)["drift planned"], size.estates);
     assert!(counts.total(Unit::Throttles) > 0, "the day never reaches Lambda's quota");
     // A small team would stay within GitHub's limits even if each run asked for the branch's head.
-    let lookups = counts.of(Unit::HostRequests)["Fetch deploy: GET git/ref/heads/main"];
-    assert!(lookups < counts.of(Unit::Invocations)["Fetch deploy"], "runs share no lookup");
+    let lookups = counts.for_unit(Unit::HostRequests)["Fetch deploy: GET git/ref/heads/main"];
+    assert!(lookups < counts.for_unit(Unit::Invocations)["Fetch deploy"], "runs share no lookup");
 }
 
 #[test]
@@ -67,8 +67,8 @@ fn twice_the_team_makes_twice_the_requests() {
         Unit::Listings,
     ] {
         // Each subject is compared by itself, so that constant counts cannot hide a quadratic one.
-        let before = small.of(unit);
-        let mut excess = large.of(unit);
+        let before = small.for_unit(unit);
+        let mut excess = large.for_unit(unit);
         for (subject, count) in &mut excess {
             *count = count.saturating_sub(2 * before.get(subject).unwrap_or(&0));
         }
@@ -76,8 +76,8 @@ fn twice_the_team_makes_twice_the_requests() {
         let is_linear = excess.values().sum::<usize>() <= large.total(unit) / 33;
         assert!(is_linear, "{unit:?} more than double, by {excess:#?}");
     }
-    let before = small.of(Unit::PeakMilliseconds);
-    for (step, time) in large.of(Unit::PeakMilliseconds) {
+    let before = small.for_unit(Unit::PeakMilliseconds);
+    for (step, time) in large.for_unit(Unit::PeakMilliseconds) {
         // An approval ends in time by itself, and names the plans that it has not reached.
         if step.starts_with("Api") && step != "Api approval" {
             let growth = time.saturating_sub(before[&step]);
@@ -95,7 +95,7 @@ fn the_runs_of_a_later_stage_do_not_each_read_every_earlier_ledger() {
     let counts = Team::simulate(size);
     println!("\n{counts}");
     assert_went_well(size, &counts);
-    let reads = counts.of(Unit::StoreReads)["Report check: runs/~ledger/estates"];
+    let reads = counts.for_unit(Unit::StoreReads)["Report check: runs/~ledger/estates"];
     let pairs = (size.estates / 2).pow(2);
     assert!(reads < pairs * 2 / 3, "{reads} reads for {pairs} pairs of estates");
 }

@@ -6,7 +6,7 @@ use schemars::{JsonSchema, Schema};
 use serde_json::Value;
 
 /// The schema, with descriptions in Markdown.
-pub(super) fn of<T: JsonSchema>(title: &str) -> Value {
+pub(super) fn for_type<T: JsonSchema>(title: &str) -> Value {
     // Editors support draft 7 best. Its transforms would only wrap each described `$ref` in an
     // `allOf`.
     let mut settings = SchemaSettings::draft07();

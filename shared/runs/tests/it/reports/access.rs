@@ -19,7 +19,7 @@ use vcs::repository::RefKind;
 #[tokio::test]
 async fn a_developer_cannot_set_statuses_on_a_branch_that_only_maintainers_merge_to() {
     let rig = rig(GITLAB).await;
-    let host = rig.host.hosts(&rig.scene.environment).await.of(GITLAB).await.unwrap();
+    let host = rig.host.hosts(&rig.scene.environment).await.for_repository(GITLAB).await.unwrap();
     for (level, developers_can_merge, has_gap) in
         [(30, false, true), (30, true, false), (40, false, false)]
     {
@@ -77,7 +77,9 @@ async fn the_token_of_an_app_is_reused_until_it_is_old_or_refused() {
     for _ in 0..4 {
         rig.host.once("access_tokens", response(201, &[], &json!({"token": "t"})));
     }
-    let read = async || hosts.of(name).await.unwrap().commit_at(RefKind::Branch, "a").await.is_ok();
+    let read = async || {
+        hosts.for_repository(name).await.unwrap().commit_at(RefKind::Branch, "a").await.is_ok()
+    };
     assert!(read().await && read().await);
     assert_eq!(rig.host.count("access_tokens"), 1);
     clock.advance(45 * 60);

@@ -14,7 +14,7 @@ use vcs::repository::read_file;
 const CHANGED: [&str; 4] = ["app/edited", "new", "old", "script"];
 
 async fn host(rig: &Rig) -> Arc<dyn RepositoryHost> {
-    rig.host.hosts(&rig.scene.environment).await.of(rig.repository).await.unwrap()
+    rig.host.hosts(&rig.scene.environment).await.for_repository(rig.repository).await.unwrap()
 }
 
 /// The range from `a` to `b`, if their comparison has this status. With 200, it is cut short.

@@ -171,7 +171,10 @@ async fn a_commit_that_arrives_with_the_merge_of_a_pull_belongs_to_that_push() {
         pusher: "grace".into(),
         authors: [].into(),
     };
-    states.note_delivery(&deployment, &Branch::of(&rig.commit('b', None)), &hers).await.unwrap();
+    states
+        .note_delivery(&deployment, &Branch::from_commit(&rig.commit('b', None)), &hers)
+        .await
+        .unwrap();
     let run = rig.fetched_push("network", 'b', 'd').await;
     let run = states.read_run(&run.estate, &run.run).await.unwrap();
     let authors = approval::authors_with(&states, &run, Some(Default::default())).await.unwrap();

@@ -159,7 +159,7 @@ pub(super) enum AccountPolicy {
 impl Stack {
     /// The stack with these parameters set, and defaults for the others.
     pub(super) fn with(given: &[&str]) -> Stack {
-        Stack::of(&Resolver { template: &super::template(), given, entries: 1, values: &[] })
+        Stack::resolve(&Resolver { template: &super::template(), given, entries: 1, values: &[] })
     }
 
     /// The stack with one list parameter set to patterns, with commas between them.
@@ -168,10 +168,10 @@ impl Stack {
     }
 
     pub(super) fn with_values(values: &[(&str, &str)]) -> Stack {
-        Stack::of(&Resolver { template: &super::template(), given: &[], entries: 1, values })
+        Stack::resolve(&Resolver { template: &super::template(), given: &[], entries: 1, values })
     }
 
-    fn of(resolver: &Resolver<'_>) -> Stack {
+    fn resolve(resolver: &Resolver<'_>) -> Stack {
         let all = resolver.template["Resources"].as_object().unwrap().iter();
         let created = all.filter(|(_, resource)| resolver.exists(resource));
         let resolved = created.map(|(name, resource)| (name.clone(), resolver.resolve(resource)));
@@ -199,7 +199,7 @@ impl Stack {
             parameter["Default"] == "" || parameter["Default"] == "disabled"
         });
         let given: Vec<_> = optional.map(|(name, _)| name.as_str()).collect();
-        Stack::of(&Resolver { template: &template, given: &given, entries, values })
+        Stack::resolve(&Resolver { template: &template, given: &given, entries, values })
     }
 
     /// The names and properties of the resources of a type.

@@ -26,7 +26,7 @@ pub(super) type Installation = (String, Option<String>, u64);
 pub(super) struct CachedToken(Arc<tokio::sync::Mutex<Option<(Secret, i64)>>>);
 
 impl AppTokens {
-    pub(super) fn of(&self, installation: Installation) -> CachedToken {
+    pub(super) fn for_installation(&self, installation: Installation) -> CachedToken {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         all.entry(installation).or_default().clone()
     }

@@ -148,7 +148,10 @@ impl RepositoryHosts {
     ///
     /// # Errors
     /// If the repository is not configured, or no token can be obtained.
-    pub async fn of(&self, repository: &str) -> Result<Arc<dyn RepositoryHost>, RepositoryError> {
+    pub async fn for_repository(
+        &self,
+        repository: &str,
+    ) -> Result<Arc<dyn RepositoryHost>, RepositoryError> {
         if let Some(app) = self.app(&self.https, repository) {
             app.token().await?;
         }
@@ -170,8 +173,8 @@ impl RepositoryHosts {
         self.through(Arc::new(https), repository).await
     }
 
-    /// Like [`RepositoryHosts::of`], with another client. An app's token is requested only when it
-    /// is needed.
+    /// Like [`RepositoryHosts::for_repository`], with another client. An app's token is requested
+    /// only when it is needed.
     pub async fn through(
         &self,
         https: Arc<dyn Https>,
@@ -211,7 +214,11 @@ impl RepositoryHosts {
         let settings = self.deployment.repositories.get(repository)?;
         let table = settings.app.clone().filter(|_| settings.token.is_none())?;
         Some(App {
-            cached: self.app_tokens.of((repository.to_owned(), settings.api.clone(), table.id)),
+            cached: self.app_tokens.for_installation((
+                repository.to_owned(),
+                settings.api.clone(),
+                table.id,
+            )),
             table,
             repository: repository.to_owned(),
             api: settings.api.clone(),

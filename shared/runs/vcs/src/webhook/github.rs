@@ -261,7 +261,7 @@ impl<'a> GitHubWebhook<'a> {
             authors: BTreeSet::new(),
             mode: Mode::Plan,
             before: event.before,
-            title: Title::of(&title),
+            title: Title::from_message(&title),
         };
         Ok(Event::Runs(trigger))
     }
@@ -281,7 +281,7 @@ impl<'a> GitHubWebhook<'a> {
             authors: BTreeSet::new(),
             mode: Mode::Plan,
             before: None,
-            title: head_commit.and_then(|commit| Title::of(&commit.message)),
+            title: head_commit.and_then(|commit| Title::from_message(&commit.message)),
         };
         Ok(Event::Runs(trigger))
     }
@@ -304,7 +304,7 @@ impl<'a> GitHubWebhook<'a> {
             login: author.login,
             written: created_at.as_deref().and_then(seconds),
             is_open: event.issue.state == "open",
-            title: Title::of(&event.issue.title),
+            title: Title::from_message(&event.issue.title),
             command,
         }))
     }

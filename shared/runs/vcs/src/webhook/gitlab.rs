@@ -228,7 +228,7 @@ impl<'a> GitLabWebhook<'a> {
             authors: BTreeSet::new(),
             mode: Mode::Plan,
             before: request.oldrev,
-            title: Title::of(&request.title),
+            title: Title::from_message(&request.title),
         };
         Ok(Event::Runs(trigger))
     }
@@ -255,7 +255,7 @@ impl<'a> GitLabWebhook<'a> {
             login: event.user.username,
             written: note.created_at.as_deref().and_then(seconds),
             is_open: request.state == "opened",
-            title: Title::of(&request.title),
+            title: Title::from_message(&request.title),
             command,
         }))
     }

@@ -119,7 +119,9 @@ fn authors(commits: &[PushedCommit]) -> BTreeSet<String> {
 
 /// The title of the commit `sha`, if it is listed.
 fn title(commits: &[PushedCommit], sha: &str) -> Option<Title> {
-    Title::of(commits.iter().find(|commit| commit.id.as_deref() == Some(sha))?.message.as_ref()?)
+    Title::from_message(
+        commits.iter().find(|commit| commit.id.as_deref() == Some(sha))?.message.as_ref()?,
+    )
 }
 
 fn files(commits: Vec<PushedCommit>) -> Vec<String> {

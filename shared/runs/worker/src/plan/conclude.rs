@@ -156,7 +156,7 @@ async fn store(
     if let Some(written) = &written {
         saved.options.written_files_digest = Some(written_files::keep(step, written, &key).await?);
     }
-    Masks::of(&saved.plan, &step.redactor).store(&*step.stores.artifacts, &key).await?;
+    Masks::from_plan(&saved.plan, &step.redactor).store(&*step.stores.artifacts, &key).await?;
     let encoded = saved.encode(&step.environment.key().await?).await.map_err(RunError::from)?;
     let artifact = artifact::put(&*step.stores.artifacts, &key, encoded.bytes).await?;
     let plan = PlanReference { id, plan_digest: encoded.digest.to_string(), artifact };

@@ -18,7 +18,7 @@ pub(super) enum Purpose {
 }
 
 impl Purpose {
-    pub(super) fn of(step: &Step<'_>) -> Purpose {
+    pub(super) fn for_step(step: &Step<'_>) -> Purpose {
         use RunKind::*;
         match step.state.kind() {
             ScheduledCheck | RequestedCheck | EventCheck | RepairCheck => Purpose::Check,

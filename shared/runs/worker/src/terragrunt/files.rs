@@ -25,7 +25,7 @@ const MOCKING: [&str; 4] = [
 /// An entry of `terragrunt find --json --reading --include`. Its paths are relative to the working
 /// directory.
 #[derive(Deserialize)]
-struct Found {
+struct DiscoveredUnit {
     path: PathBuf,
     #[serde(default)]
     include: BTreeMap<String, PathBuf>,
@@ -49,23 +49,23 @@ pub(super) struct UnitFiles {
 
 impl UnitFiles {
     pub(super) fn read(found: &[u8], unit: &Path, checkout: &Path) -> Result<UnitFiles, String> {
-        let found: Vec<Found> = serde_json::from_slice(found).unwrap_or_default();
+        let found: Vec<DiscoveredUnit> = serde_json::from_slice(found).unwrap_or_default();
         let own = found.into_iter().find(|it| it.path == Path::new("."));
         let own = own.ok_or("`terragrunt find` does not list it. Check that it has a terragrunt.hcl, and that no filter excludes it")?;
         let resolve = |path: PathBuf| normalize(&unit.join(path));
         let rendered = OWN_FILES.map(PathBuf::from).into_iter().chain(own.include.into_values());
         let rendered: BTreeSet<PathBuf> = rendered.map(resolve).collect();
-        Ok(UnitFiles::of(&rendered, own.reading.into_iter().map(resolve).collect(), checkout))
+        Ok(UnitFiles::new(&rendered, own.reading.into_iter().map(resolve).collect(), checkout))
     }
 
     pub(super) fn of_parsed(unit: &Unit) -> UnitFiles {
         let own = OWN_FILES.map(|name| unit.directory.join(name));
         let rendered = unit.includes.iter().flatten().cloned().chain(own).collect();
         let read = unit.read.iter().filter(|path| path.starts_with(&unit.root));
-        UnitFiles::of(&rendered, read.cloned().collect(), &unit.root)
+        UnitFiles::new(&rendered, read.cloned().collect(), &unit.root)
     }
 
-    fn of(rendered: &BTreeSet<PathBuf>, mut all: BTreeSet<PathBuf>, checkout: &Path) -> UnitFiles {
+    fn new(rendered: &BTreeSet<PathBuf>, mut all: BTreeSet<PathBuf>, checkout: &Path) -> UnitFiles {
         all.extend(rendered.iter().cloned());
         let is_configuration = |path: &&PathBuf| {
             rendered.contains(*path)

@@ -25,7 +25,7 @@ pub(super) fn check(
     for (name, lines) in files.code() {
         let code = lines.join("\n").replace("[\"", ".").replace("\"]", "");
         let references = code.split(|it: char| !it.is_alphanumeric() && !"._-".contains(it));
-        if let Some(output) = references.filter_map(Use::of).find_map(withheld) {
+        if let Some(output) = references.filter_map(Use::from_reference).find_map(withheld) {
             return Err(format!("{} uses {output}, which is withheld. {ADVICE}", name.display()));
         }
     }
@@ -39,7 +39,7 @@ struct Use<'a> {
 }
 
 impl<'a> Use<'a> {
-    fn of(reference: &'a str) -> Option<Use<'a>> {
+    fn from_reference(reference: &'a str) -> Option<Use<'a>> {
         let parts: Vec<&str> = reference.trim_end_matches('.').split('.').collect();
         if let Some(at) = parts.iter().skip(1).position(|part| *part == "outputs") {
             return Some(Use { label: parts[at], output: parts.get(at + 2).copied() });

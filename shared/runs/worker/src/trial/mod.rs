@@ -4,7 +4,7 @@ mod roles;
 mod uploads;
 
 use run_model::runner::{Runner, StepName};
-use run_model::trial::{Place, Probe, Stage, TrialStep};
+use run_model::trial::{Probe, Stage, StepLocation, TrialStep};
 use run_step::error::StepError;
 use run_step::step::Step;
 use run_store::artifact::ArtifactError;
@@ -33,7 +33,7 @@ pub(crate) async fn probe(
     };
     let deployment = step.environment.deployment().await?;
     let probe = Probe {
-        place: Place { on_long_runner: runner.compute.is_long(), step: own },
+        place: StepLocation { on_long_runner: runner.compute.is_long(), step: own },
         can_hand_over: runner.can_hand_over(),
         build_timeout: runner.build_timeout(),
         has_records_in_cluster: step.environment.has_records_in_cluster(),

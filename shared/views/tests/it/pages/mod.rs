@@ -446,7 +446,7 @@ fn a_refusal_shows_each_cause_and_remedy_once() {
     };
     let verdicts =
         vec![stale("vm.a"), stale("vm.b"), drifted("vm.b", "huge"), drifted("vm.c", "vast")];
-    let text = views::refusal::Refusal::of(&verdicts).unwrap().text("");
+    let text = views::refusal::Refusal::from_verdicts(&verdicts).unwrap().text("");
     let run = RunReport { verdicts, ..RunReport::default() };
     for text in [text, comment(&run, options()), page(&run)] {
         let parts = ["by lin", "vm.a", "vm.b", "huge", "has drifted", "vm.c", "vast", "plan again"];
@@ -465,7 +465,7 @@ fn a_refusal_attributes_to_a_run_only_what_that_run_recorded() {
         let drifted = Verdict::reject(Stage::Resources, RejectCode::Drifted, "it has drifted");
         let drifted = drifted.on("vm.a").compared("present", now);
         let verdicts = [stale.clone(), Verdict { path: path.map(String::from), ..drifted }];
-        let text = views::refusal::Refusal::of(&verdicts).unwrap().text("");
+        let text = views::refusal::Refusal::from_verdicts(&verdicts).unwrap().text("");
         assert!(text.starts_with("vm.a: changed by lin\n\n"), "{text}");
         assert!(text.contains("it has drifted"), "{text}");
     }

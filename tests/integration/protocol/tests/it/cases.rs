@@ -50,13 +50,13 @@ fn keeps_every_invariant(case: Case) {
 }
 
 /// The most states that are explored for one large case, to limit memory. `MODEL_STATES` lowers it.
-const MOST: u64 = 150_000_000;
+const MAX_STATES: u64 = 150_000_000;
 
 #[test]
 #[ignore = "takes hours, so only scripts/soak runs it"]
 fn every_large_case_keeps_every_invariant() {
-    let most =
-        std::env::var("MODEL_STATES").map_or(MOST, |states| MOST.min(states.parse().unwrap()));
+    let most = std::env::var("MODEL_STATES")
+        .map_or(MAX_STATES, |states| MAX_STATES.min(states.parse().unwrap()));
     for case in large_cases() {
         let name = case.name;
         let outcome = Model::new(case, None).explore_up_to(most);

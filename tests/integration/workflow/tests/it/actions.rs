@@ -371,7 +371,7 @@ fn an_action_whose_provider_dies_is_in_doubt() {
 fn parts_of_an_apply_invoke_each_action_once() {
     let trigger = "events = [before_create, after_create]\n actions = [action.test_act.act]";
     paced(|pace| {
-        let slow = format!("slow_ms = {}", pace.of(2100));
+        let slow = format!("slow_ms = {}", pace.scale(2100));
         let estate = Estate::new(&(triggered(&slow, trigger, "name = \"act\"") + DEPENDENT));
         estate.succeed(&["plan", "-out=plan.bin"]);
         let tokens = [("TEST_PROVIDER_REQUEST_TOKENS", "1")];

@@ -95,7 +95,7 @@ fn a_crash_while_the_create_is_finished_neither_records_nor_loses_the_object() {
         let mut child = estate.command(apply).envs([IDENTITY]).spawn().unwrap();
         eventually("the call has taken effect", is_under_way);
         child.kill().unwrap();
-        Ran::of(child);
+        Ran::from_child(child);
     };
     let killed = Estate::new(&thing(&format!("{TAGS}\n slow_ms = 600000")));
     killed.run_with(&["plan", "-out=plan.bin"], &[IDENTITY]);

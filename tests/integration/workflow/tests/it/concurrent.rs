@@ -43,10 +43,10 @@ fn plans_that_do_not_touch_apply_at_once() {
     let held = estate.world().hold("first").unwrap();
     let first = estate.start(&["apply", "first.bin"]);
     eventually("the first is at work", || estate.position("update", "first", "started").is_some());
-    let second = Ran::of(estate.start(&["apply", "second.bin"]));
+    let second = Ran::from_child(estate.start(&["apply", "second.bin"]));
     assert!(second.status.success(), "{}", second.said());
     drop(held);
-    let first = Ran::of(first);
+    let first = Ran::from_child(first);
     assert!(first.status.success(), "{}", first.said());
     assert_eq!(sizes(&estate), (json!(2), json!(2)));
     assert_seen(&estate);
@@ -63,7 +63,8 @@ fn plans_that_do_not_touch_apply_in_either_order() {
         }
         assert_eq!(sizes(&estate), (json!(2), json!(2)));
         assert_seen(&estate);
-        Ran::of(estate.start(&["apply", order[0]])).assert_failed(&["was already used", "done"]);
+        Ran::from_child(estate.start(&["apply", order[0]]))
+            .assert_failed(&["was already used", "done"]);
     }
 }
 
@@ -83,10 +84,10 @@ resource "test_thing" "slow" {
     let first = estate.start(&["apply", "first.bin"]);
     eventually("the first is at work", || estate.names().len() == 3);
     // Try the same plan, another saved plan, and a new plan.
-    let again = Ran::of(estate.start(&["apply", "first.bin"]));
+    let again = Ran::from_child(estate.start(&["apply", "first.bin"]));
     again.assert_failed(&["is being applied by run", "Nothing was changed here"]);
     for arguments in [&["apply", "second.bin"][..], &["apply", "-auto-approve"]] {
-        let ran = Ran::of(estate.start(arguments));
+        let ran = Ran::from_child(estate.start(arguments));
         ran.assert_failed(&["test_thing.slow[0]", "run ", "is changing it", "wait for that run"]);
     }
     // Both commands report the code `busy`, which means that the same plan can be retried.
@@ -99,11 +100,11 @@ resource "test_thing" "slow" {
     let again = estate.run(&["apply", "-verdict-exitcode", "first.bin"]);
     assert_eq!(again.status.code(), Some(BUSY), "{}", again.said());
     drop(held);
-    let first = Ran::of(first);
+    let first = Ran::from_child(first);
     assert!(first.status.success(), "{}", first.said());
     // A plan from before the first apply ended depends on records that have changed. The error says
     // who changed them.
-    let second = Ran::of(estate.start(&["apply", "second.bin"]));
+    let second = Ran::from_child(estate.start(&["apply", "second.bin"]));
     second.assert_failed(&["did not exist when the plan was made, but exists now", "wrote it"]);
     assert_eq!(estate.names().len(), 3);
     estate.assert_settled();
@@ -142,7 +143,7 @@ fn of_two_plans_that_read_what_the_other_changes_at_most_one_applies() {
     estate.configure(&skewed("second", "first", [1, 2]));
     estate.succeed(&["plan", "-out=second.bin"]);
     let both = ["first.bin", "second.bin"].map(|plan| estate.start(&["apply", plan]));
-    let both = both.map(Ran::of);
+    let both = both.map(Ran::from_child);
     let applied = both.iter().filter(|ran| ran.status.success()).count();
     assert!(applied <= 1, "{}\n{}", both[0].said(), both[1].said());
     let (first, second) = sizes(&estate);

@@ -20,7 +20,7 @@ fn what_an_apply_works_on_is_edited_once_it_has_ended() {
     // A record that the running apply does not use can be edited.
     estate.succeed(&["state", "mv", "test_thing.second", "test_thing.third"]);
     drop(held);
-    let applied = Ran::of(apply);
+    let applied = Ran::from_child(apply);
     assert!(applied.status.success(), "{}", applied.said());
     estate.succeed(&["state", "mv", "test_thing.first", "test_thing.other"]);
     let moved = two_things(2, 1)

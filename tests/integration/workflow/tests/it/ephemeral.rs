@@ -165,7 +165,7 @@ output "none" {
     let mut child = console.stdin(Stdio::piped()).spawn().unwrap();
     let input = b"provider::test::upper(test_thing.a.name)\n";
     std::io::Write::write_all(&mut child.stdin.take().unwrap(), input).unwrap();
-    let ran = crate::estate::Ran::of(child);
+    let ran = crate::estate::Ran::from_child(child);
     assert_eq!(ran.stdout, "\"X-Y\"\n", "{}", ran.said());
     estate.assert_no_process_is_left();
 

@@ -157,7 +157,7 @@ impl Estate {
 
     pub(crate) fn run_with(&self, arguments: &[&str], environment: &[(&str, &str)]) -> Ran {
         let mut command = self.command(arguments);
-        Ran::of(command.envs(environment.iter().copied()).spawn().unwrap())
+        Ran::from_child(command.envs(environment.iter().copied()).spawn().unwrap())
     }
 
     /// Runs `plumb` and asserts that it succeeds.
@@ -339,7 +339,7 @@ pub(crate) fn copy(from: &Path, to: &Path) {
 }
 
 impl Ran {
-    pub(crate) fn of(child: Child) -> Ran {
+    pub(crate) fn from_child(child: Child) -> Ran {
         let output = child.wait_with_output().unwrap();
         Ran {
             status: output.status,

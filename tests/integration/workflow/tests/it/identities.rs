@@ -146,7 +146,7 @@ provider "test" {
     let mut first = estate.command(&["apply", "plan"]).envs([tokens]).spawn().unwrap();
     eventually("the import is recorded", || estate.names().len() == 2);
     first.kill().unwrap();
-    Ran::of(first);
+    Ran::from_child(first);
     estate.assert_no_process_is_left();
     let last = estate.run_with(&["apply", "plan"], &[tokens]);
     assert_eq!(estate.thing("a")["kind"], "new", "{}", last.said());

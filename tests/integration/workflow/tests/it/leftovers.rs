@@ -62,7 +62,7 @@ fn a_refused_create_does_not_suspect_the_object_of_another_create_in_flight() {
     };
     eventually("the refusal is checked", || ended("create") == 1 && ended("list") != 1);
     drop(held);
-    Ran::of(child).assert_failed(&["refuses to create"]);
+    Ran::from_child(child).assert_failed(&["refuses to create"]);
     assert!(estate.in_doubt().is_empty() && estate.recorded().contains("test_thing.a"));
 }
 
@@ -80,7 +80,7 @@ fn is_in_doubt_beside(arguments: &str, is_recorded: bool) -> bool {
     let other = estate.run(&only("-target=test_thing.b"));
     let removed = (!is_recorded).then(|| estate.run(&["state", "rm", "test_thing.b"]));
     estate.write("go", "");
-    Ran::of(child).assert_failed(&["refuses to create"]);
+    Ran::from_child(child).assert_failed(&["refuses to create"]);
     for ran in [Some(other), removed].into_iter().flatten() {
         assert!(ran.status.success(), "{}", ran.said());
     }
@@ -119,7 +119,7 @@ fn one_sigterm_cancels_a_create_and_records_its_object() {
     let child = estate.start(APPLY);
     eventually("the object exists", || !estate.names().is_empty());
     kill_process(Pid::from_child(&child), Signal::TERM).unwrap();
-    Ran::of(child).assert_failed(&["was stopped before the object was ready"]);
+    Ran::from_child(child).assert_failed(&["was stopped before the object was ready"]);
     assert_eq!(estate.tainted(), ["test_thing.a"]);
     assert!(estate.in_doubt().is_empty() && estate.in_flight().is_empty());
 }

@@ -37,7 +37,7 @@ fn planned(configuration: &str, environment: &[(&str, &str)]) -> Estate {
 fn apply_unset(estate: &Estate, deadline: &str) -> Ran {
     let apply = || {
         let mut command = estate.command(&["apply", deadline, "plan.bin"]);
-        Ran::of(command.env_remove(FAST_THINGS.0).spawn().unwrap())
+        Ran::from_child(command.env_remove(FAST_THINGS.0).spawn().unwrap())
     };
     (0..20).map(|_| apply()).find(|ran| ran.status.code() != Some(TO_BE_CONTINUED)).unwrap()
 }
@@ -152,7 +152,7 @@ fn lose_provider(estate: &Estate, environment: &[(&str, &str)]) -> Ran {
     eventually("the object exists", || !estate.names().is_empty());
     let pid = estate.calls().into_iter().rfind(|call| call.call == "create").unwrap().pid;
     kill_process(Pid::from_raw(i32::try_from(pid).unwrap()).unwrap(), Signal::KILL).unwrap();
-    Ran::of(child)
+    Ran::from_child(child)
 }
 
 #[test]

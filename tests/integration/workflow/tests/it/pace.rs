@@ -39,16 +39,16 @@ pub(crate) fn paced(test: impl Fn(&Pace)) {
 
 impl Pace {
     /// A time in any unit, scaled for this attempt.
-    pub(crate) fn of(&self, time: u32) -> u32 {
+    pub(crate) fn scale(&self, time: u32) -> u32 {
         time * self.factor
     }
 
     pub(crate) fn seconds(&self, seconds: u32) -> Duration {
-        Duration::from_secs(self.of(seconds).into())
+        Duration::from_secs(self.scale(seconds).into())
     }
 
     pub(crate) fn deadline(&self, seconds: u32) -> String {
-        format!("-deadline={}s", self.of(seconds))
+        format!("-deadline={}s", self.scale(seconds))
     }
 
     /// Records that the machine was too slow for a deadline, so that a failure of this attempt

@@ -120,7 +120,7 @@ fn a_plan_starts_its_provider_once_and_before_it_has_its_inputs() {
     let mut plan = estate.command(&["plan"]).stdin(Stdio::piped()).spawn().unwrap();
     eventually("the provider starts", || !estate.provider_starts().is_empty());
     plan.stdin.take().unwrap().write_all(b"value\n").unwrap();
-    let ran = Ran::of(plan);
+    let ran = Ran::from_child(plan);
     assert!(ran.stdout.contains("2 to add"), "{}", ran.said());
     assert_eq!(estate.provider_starts().len(), 1);
     estate.assert_no_process_is_left();

@@ -53,7 +53,7 @@ fn a_command_runs_once_in_whichever_part_the_object_is_finished() {
     paced(|pace| {
         // The create ends in the second half of the invocation, which is too late to start the
         // provisioner.
-        let estate = planned(&format!("slow_ms = {}", pace.of(3100)));
+        let estate = planned(&format!("slow_ms = {}", pace.scale(3100)));
         let last = pace.parts(&estate, 6, &[TOKENS]).pop().unwrap();
         assert_eq!(last.status.code(), Some(0), "{}", last.said());
         assert_eq!(commands(&estate), 1);

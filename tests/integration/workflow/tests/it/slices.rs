@@ -87,7 +87,7 @@ fn kill_in(
     std::thread::sleep(after);
     // The process may already have ended.
     let _ = child.kill();
-    let ran = Ran::of(child);
+    let ran = Ran::from_child(child);
     estate.assert_no_process_is_left();
     ran
 }
@@ -96,7 +96,7 @@ fn kill_in(
 fn many_slow_creates_are_made_in_slices_each_once() {
     paced(|pace| {
         let count = soak::or(500, 60);
-        let estate = planned(&things(count, pace.of(400)), &[]);
+        let estate = planned(&things(count, pace.scale(400)), &[]);
         let slices = pace.parts(&estate, SLICE, &[]);
         assert!(slices.len() > 1, "all was done at once");
         let last = slices.last().unwrap();
@@ -113,10 +113,10 @@ fn many_slow_creates_are_made_in_slices_each_once() {
 /// Kills each invocation at an arbitrary moment, and then lets the last one finish.
 fn killed_in_every_slice(pace: &Pace, environment: &[(&str, &str)]) -> (Estate, Ran, usize, u64) {
     let count = soak::or(500, 60);
-    let estate = planned(&things(count, pace.of(400)), environment);
+    let estate = planned(&things(count, pace.scale(400)), environment);
     let mut random = soak::Random::new();
     for _ in 0..soak::or(60, 6) {
-        let after = Duration::from_millis(300 + random.below(1500)) * pace.of(1);
+        let after = Duration::from_millis(300 + random.below(1500)) * pace.scale(1);
         let apply = ["apply", &pace.deadline(SLICE), "plan.bin"];
         let ran = pace.without_overrun(SLICE, || kill_in(&estate, &apply, environment, after));
         if !ran.was_killed() && ran.status.code() != Some(TO_BE_CONTINUED) {
@@ -147,7 +147,7 @@ fn more_doubts_than_errors_are_shown_are_all_named() {
     let mut apply = estate.start(&["apply", "-parallelism=30", "plan.bin"]);
     eventually("all are in flight", || estate.names().len() == count);
     apply.kill().unwrap();
-    Ran::of(apply);
+    Ran::from_child(apply);
     estate.assert_no_process_is_left();
     let last = estate.run(&["apply", "plan.bin"]);
     for address in names(count) {
@@ -220,7 +220,7 @@ resource "test_thing" "fourth" {{
     paced(|pace| {
         let estate = Estate::new(&configuration(1, 0));
         estate.succeed(&["apply", "-auto-approve"]);
-        estate.configure(&configuration(2, pace.of(PAST_THE_FIRST_THIRD)));
+        estate.configure(&configuration(2, pace.scale(PAST_THE_FIRST_THIRD)));
         estate.succeed(&["plan", "-out=plan.bin"]);
         // The first update ends too late in its invocation for anything else to start.
         let begun = pace.part(&estate, LONG_SLICE, &[]);
@@ -268,7 +268,7 @@ resource "test_thing" "late" {
 }
 "#;
     paced(|pace| {
-        let slow = pace.of(PAST_THE_FIRST_THIRD).to_string();
+        let slow = pace.scale(PAST_THE_FIRST_THIRD).to_string();
         let estate = planned(&configuration.replace("SLOW", &slow), &[]);
         let slices = pace.parts(&estate, LONG_SLICE, &[]);
         let refused = |ran: &&Ran| ran.flat().contains("The world refuses to create it");
@@ -305,9 +305,9 @@ resource "test_thing" "create_first" {{
     paced(|pace| {
         // No call starts in the second half of such a short deadline, not even that of a
         // replacement that has begun.
-        let estate = Estate::new(&configuration("old", pace.of(4100)));
+        let estate = Estate::new(&configuration("old", pace.scale(4100)));
         estate.succeed(&["apply", "-auto-approve"]);
-        estate.configure(&configuration("new", pace.of(4100)));
+        estate.configure(&configuration("new", pace.scale(4100)));
         estate.succeed(&["plan", "-out=plan.bin"]);
         let slices = pace.parts(&estate, 8, &[]);
         assert!(slices.len() > 1);

@@ -50,7 +50,7 @@ fn kill_provider(estate: &Estate, name: &str) {
 
 /// The value of `transactions.margin` for this many seconds, scaled for this attempt.
 fn margin(pace: &Pace, seconds: u32) -> String {
-    format!("{}s", pace.of(seconds))
+    format!("{}s", pace.scale(seconds))
 }
 
 /// Asserts that a run took at least this long. If it announced no wait, the machine was so slow
@@ -72,7 +72,7 @@ fn what_a_lost_provider_was_asked_is_waited_for_and_a_person_hears_of_it() {
         let child = updating(&estate, &["apply", "plan.bin"], &margin(pace, 2));
         let began = Instant::now();
         kill_provider(&estate, "update");
-        let ran = Ran::of(child);
+        let ran = Ran::from_child(child);
         assert_waited(pace, &ran, began, pace.seconds(2));
         ran.assert_failed(&[
             "test_thing.one: An earlier change was interrupted",
@@ -93,7 +93,7 @@ fn a_delete_that_a_lost_provider_was_asked_for_is_waited_for_too() {
         // From now on, deleting the object takes a very long time.
         let child = updating(&estate, &["apply", "plan.bin"], "0s");
         kill_provider(&estate, "update");
-        Ran::of(child).assert_failed(&["Plugin did not respond", "may not be the cause"]);
+        Ran::from_child(child).assert_failed(&["Plugin did not respond", "may not be the cause"]);
         estate.succeed(&["plan", "-destroy", "-out=destroy.bin"]);
         let child =
             estate.command(&["apply", "destroy.bin"]).env(MARGIN, margin(pace, 2)).spawn().unwrap();
@@ -101,7 +101,7 @@ fn a_delete_that_a_lost_provider_was_asked_for_is_waited_for_too() {
         eventually("the delete is asked for", deletes);
         let began = Instant::now();
         kill_provider(&estate, "delete");
-        let ran = Ran::of(child);
+        let ran = Ran::from_child(child);
         assert_waited(pace, &ran, began, pace.seconds(2));
         ran.assert_failed(&[
             "test_thing.one: An earlier change was interrupted",
@@ -119,7 +119,7 @@ fn a_second_interrupt_does_not_wait_and_leaves_the_plan_to_be_gone_on_with() {
     let estate = estate();
     let mut child = updating(&estate, &["apply", "plan.bin"], "10m");
     interrupt_twice(&mut child);
-    let ran = Ran::of(child);
+    let ran = Ran::from_child(child);
     ran.assert_failed(&[
         "Some changes may still take effect",
         "- test_thing.one",
@@ -137,7 +137,7 @@ fn what_an_apply_without_a_plan_file_left_is_settled_by_the_next_one() {
     let estate = estate();
     let mut child = updating(&estate, &["apply", "-auto-approve"], "10m");
     interrupt_twice(&mut child);
-    let ran = Ran::of(child);
+    let ran = Ran::from_child(child);
     ran.assert_failed(&["Some changes may still take effect", "Run the apply again"]);
     assert_eq!(estate.in_flight(), one());
     // The object already matches the configuration, so the apply only has to record that.
@@ -151,7 +151,7 @@ fn where_no_time_is_left_to_wait_another_invocation_goes_on() {
     let estate = estate();
     let child = updating(&estate, &["apply", "-deadline=5m", "plan.bin"], "10m");
     kill_provider(&estate, "update");
-    let ran = Ran::of(child);
+    let ran = Ran::from_child(child);
     assert_eq!(ran.status.code(), Some(TO_BE_CONTINUED), "{}", ran.said());
     assert_eq!(estate.in_flight(), one());
     estate.run(&["apply", "-deadline=10m", "plan.bin"]).assert_failed(&["ended without a result"]);

@@ -370,7 +370,7 @@ impl Provider for Service {
         logged.call.password = password.and_then(|p| Some(p.as_str()?.to_owned()));
         let meta = meta(request.provider_meta.as_ref())?;
         logged.call.module = module(&meta);
-        let token = request_tokens::of(&meta);
+        let token = request_tokens::from_meta(&meta);
         let ty_name = &request.type_name;
         let changed = self.change(ty_name, action, &prior, &planned, token.as_deref()).await;
         let (state, diagnostics, phase) = match changed {
@@ -506,7 +506,7 @@ impl Provider for Service {
         let request = request.into_inner();
         let ty = ephemeral::schema().block.implied_type();
         let config = decode(request.config.as_ref(), &ty)?;
-        let token = Token::of(&config);
+        let token = Token::from_config(&config);
         let logged = self.begin("open", &request.type_name, token.name.clone())?;
         let (phase, diagnostics) = outcome(&token, "open");
         logged.end(phase)?;
@@ -630,7 +630,7 @@ impl Provider for Service {
     ) -> Answer<wire::plan_action::Response> {
         let request = request.into_inner();
         let config = decode(request.config.as_ref(), &action::schema().block.implied_type())?;
-        let act = Act::of(&config);
+        let act = Act::from_config(&config);
         let logged = self.begin("plan", &request.action_type, act.name.clone())?;
         let (phase, diagnostics) = if act.fails("plan") {
             ("failed", vec![error("The world refuses to plan it")])
@@ -655,7 +655,7 @@ impl Provider for Service {
         use wire::invoke_action::event::{Completed, Progress, Type};
         let request = request.into_inner();
         let config = decode(request.config.as_ref(), &action::schema().block.implied_type())?;
-        let act = Act::of(&config);
+        let act = Act::from_config(&config);
         self.log_arguments("invoke", &config, &action::schema().block.implied_type())?;
         let mut logged = self.begin("invoke", &request.action_type, act.name.clone())?;
         let password = config.attribute("password");

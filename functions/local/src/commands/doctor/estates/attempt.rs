@@ -47,7 +47,7 @@ pub(super) struct Tried {
 }
 
 impl Tried {
-    pub(super) fn of(causes: Vec<(Cause, String)>) -> Tried {
+    pub(super) fn from_causes(causes: Vec<(Cause, String)>) -> Tried {
         Tried { causes, ..Tried::default() }
     }
 }

@@ -63,7 +63,7 @@ pub(super) async fn check(
     };
     let (groups, without_source) = sources::group(target, heads);
     for (name, cause) in without_source {
-        record(name, Tried::of(vec![(cause, String::new())]));
+        record(name, Tried::from_causes(vec![(cause, String::new())]));
     }
     let mut owners_error = None;
     for (source, names) in groups {

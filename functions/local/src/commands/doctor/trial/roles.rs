@@ -2,7 +2,7 @@
 
 use crate::commands::doctor::findings::{Area, Findings};
 use run_model::deployment::Deployment;
-use run_model::trial::{Place, Probe, Purpose, RoleVerdict, judge_roles};
+use run_model::trial::{Probe, Purpose, RoleVerdict, StepLocation, judge_roles};
 use std::collections::BTreeSet;
 
 /// How many estates a message names.
@@ -100,8 +100,9 @@ fn report(role: &str, purpose: Purpose, verdict: &RoleVerdict, findings: &mut Fi
 }
 
 /// Names the long runner only if it differs from the step's function.
-fn places(places: &BTreeSet<Place>) -> String {
-    let in_lambda = |place: &Place| places.contains(&Place { on_long_runner: false, ..*place });
+fn places(places: &BTreeSet<StepLocation>) -> String {
+    let in_lambda =
+        |place: &StepLocation| places.contains(&StepLocation { on_long_runner: false, ..*place });
     let named = places.iter().filter(|place| !place.on_long_runner || !in_lambda(place));
     list(named.map(ToString::to_string).collect())
 }

@@ -1,7 +1,7 @@
 //! Finds the variable files and backend files that may belong to a root module, and the environment
 //! that each is for.
 
-use super::super::root_modules::Found;
+use super::super::root_modules::ConfigDirectories;
 use backends::terraform::{BackendSettings, read_backend_file};
 use language::files::Disk;
 use language::module::Module;
@@ -110,7 +110,7 @@ pub(super) fn is_part_of(environment: &str, folder: &str) -> bool {
 pub(in crate::commands::setup) fn read_all(
     root: &Path,
     listed: &[&str],
-    found: &Found,
+    found: &ConfigDirectories,
 ) -> Vec<SettingsFile> {
     let read = |name: &&str| {
         let path = Path::new(name);
@@ -148,11 +148,11 @@ fn has_backend_extension(name: &str) -> bool {
 }
 
 /// The files that fit the root module in `directory`, which is relative to `root`.
-pub(super) fn of<'f>(
+pub(super) fn for_module<'f>(
     root: &Path,
     (directory, module): (&Path, &Module),
     files: &'f [SettingsFile],
-    found: &Found,
+    found: &ConfigDirectories,
 ) -> Vec<Candidate<'f>> {
     let is_for_other_module = |file: &SettingsFile| {
         let names = |other: &Path| {

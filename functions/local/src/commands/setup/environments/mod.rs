@@ -9,7 +9,7 @@ pub(super) use candidates::{SettingsFile, read_all};
 use super::doubt::Doubt;
 use super::enumeration::enumeration;
 use super::files::list;
-use super::root_modules::Found;
+use super::root_modules::ConfigDirectories;
 use super::state_files;
 use backends::terraform::BackendSettings;
 use candidates::{Candidate, Kind, Role, is_part_of};
@@ -58,8 +58,13 @@ pub(super) struct Root<'a> {
 
 /// A module gets an estate for each state that its backend block, a backend file or a listed
 /// workspace names. Variable files alone prove no state, so they give only guesses.
-pub(super) fn find(root: &Root<'_>, files: &[SettingsFile], found: &Found) -> Environments {
-    let candidates = candidates::of(root.repository, (root.directory, root.module), files, found);
+pub(super) fn find(
+    root: &Root<'_>,
+    files: &[SettingsFile],
+    found: &ConfigDirectories,
+) -> Environments {
+    let candidates =
+        candidates::for_module(root.repository, (root.directory, root.module), files, found);
     let block = BackendSettings::of_storage(root.module.settings.storage.as_ref());
     let of_backends = names(&candidates, Kind::Backend);
     let of_variables = names(&candidates, Kind::Variables);

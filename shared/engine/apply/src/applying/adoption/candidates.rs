@@ -5,7 +5,7 @@ use crate::applying::adoption::{
     CreationTime, Objection, PlannedObject, UnansweredCreate, contradicts,
 };
 use crate::applying::blank::is_blank;
-use crate::applying::lookup::{Found, aws, in_region, text, with_attributes};
+use crate::applying::lookup::{MatchedObject, aws, in_region, text, with_attributes};
 use crate::applying::settling::Settling;
 use engine_evaluate::objects::codec::mark_by_schema;
 use engine_model::object::Object;
@@ -77,7 +77,7 @@ impl Settling<'_> {
         let mut similar = Vec::new();
         let started = create.started();
         let take = |listed: ListedObject| {
-            let is_new = |o: &Value| !CreationTime::of(self.schema, o).precedes(started);
+            let is_new = |o: &Value| !CreationTime::from_object(self.schema, o).precedes(started);
             let object = listed.object.filter(is_new);
             similar.extend(object.and_then(|o| Some((missing_arguments(&o, planned)?, o))));
         };
@@ -135,16 +135,16 @@ impl Settling<'_> {
             {
                 return None;
             }
-            let object = Object::of(mark_by_schema(self.schema, &object));
-            Some(Found { object, id: id.map(|id| in_region(id, region.as_ref())) })
+            let object = Object::from_value(mark_by_schema(self.schema, &object));
+            Some(MatchedObject { object, id: id.map(|id| in_region(id, region.as_ref())) })
         });
-        let candidate = |found: Found| self.candidate(&found, claim, &Objection::HasNoKey);
+        let candidate = |found: MatchedObject| self.candidate(&found, claim, &Objection::HasNoKey);
         unrecorded.take(MAX_SHOWN).map(candidate).collect()
     }
 
     pub(in crate::applying) fn candidate(
         &self,
-        found: &Found,
+        found: &MatchedObject,
         claim: &Claim,
         objection: &Objection,
     ) -> Candidate {

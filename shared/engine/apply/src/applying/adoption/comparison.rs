@@ -130,7 +130,7 @@ mod tests {
         let create = PlannedObject::new(&object(unset.clone(), tags(&[])), &planned);
         let unread = ["delay", "force_destroy", "key"].map(|name| (name.into(), unset.clone()));
         let reread = Reread {
-            object: engine_model::object::Object::of(planned.clone()),
+            object: engine_model::object::Object::from_value(planned.clone()),
             unread: unread.into(),
         };
         let names = |found: &Value| unconfirmed(&reread, found, &create).join(" ");
@@ -147,7 +147,7 @@ mod tests {
         let planned = object(tags(&[("team", "shop")]));
         let create = PlannedObject::new(&planned, &planned);
         let reread = Reread {
-            object: engine_model::object::Object::of(planned.clone()),
+            object: engine_model::object::Object::from_value(planned.clone()),
             unread: Vec::new(),
         };
         assert!(unconfirmed(&reread, &planned, &create).is_empty());

@@ -24,7 +24,7 @@ pub(crate) enum CreationTime {
 }
 
 impl CreationTime {
-    pub(crate) fn of(schema: &TypedSchema, object: &Value) -> CreationTime {
+    pub(crate) fn from_object(schema: &TypedSchema, object: &Value) -> CreationTime {
         let attributes = schema.block.attributes.iter();
         let reported = attributes
             .filter(|(name, a)| a.computed && !a.optional && is_creation_time(name))

@@ -149,8 +149,11 @@ impl Settling<'_> {
         let value = write_only::conceal(&plan.config, state, self.schema);
         Ok(Object {
             private: result.private.clone(),
-            identity: StoredIdentity::of(self.schema, identity.or(plan.identity.as_ref())),
-            ..Object::of(mark_by_schema(self.schema, &value))
+            identity: StoredIdentity::from_response(
+                self.schema,
+                identity.or(plan.identity.as_ref()),
+            ),
+            ..Object::from_value(mark_by_schema(self.schema, &value))
         })
     }
 }

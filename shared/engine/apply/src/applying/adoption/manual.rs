@@ -17,7 +17,7 @@ pub(crate) async fn complete_adopted(
 ) -> Result<(Object, Vec<Diagnostic>), Vec<Diagnostic>> {
     // The plan of a create adds the defaults. As for an import, the configuration may be too
     // incomplete to be planned.
-    let nothing = Object::of(settling.schema.null());
+    let nothing = Object::from_value(settling.schema.null());
     let plan = settling.plan_update(&nothing, &config.unmark_deep()).await;
     let create = PlannedObject::new(config, plan.as_ref().map_or(config, |plan| &plan.planned));
     let reread = settling.read_as_planned(imported, &create, Seeding::KeepingNames).await?;

@@ -19,7 +19,7 @@ pub(super) use finishing::{Finishing, Unfinished};
 pub(crate) use manual::complete_adopted;
 pub(super) use planned_object::PlannedObject;
 
-use super::lookup::{Found, Lookup};
+use super::lookup::{Lookup, MatchedObject};
 use super::settling::Settling;
 use comparison::{other_code, unconfirmed};
 use engine_model::durations::Estimate;
@@ -195,10 +195,10 @@ impl Settling<'_> {
     async fn judge(
         &self,
         create: &UnansweredCreate<'_>,
-        found: &Found,
+        found: &MatchedObject,
         id: Option<String>,
     ) -> Result<Decision, Objection> {
-        let time = CreationTime::of(self.schema, &found.object.value);
+        let time = CreationTime::from_object(self.schema, &found.object.value);
         if !create.is_proven() && !time.fits(create.started(), create.estimate.duration) {
             return Err(Objection::CreatedAtAnotherTime(time));
         }

@@ -53,13 +53,13 @@ impl<'a> Costs<'a> {
         self.by_vertex.push(cost);
     }
 
-    pub(in crate::applying) fn of(&self, id: VertexId) -> Cost {
+    pub(in crate::applying) fn for_vertex(&self, id: VertexId) -> Cost {
         self.by_vertex[id.index()]
     }
 
     /// How long a limited call keeps the next one from starting. `None` if no limit slows it.
     pub(super) fn spacing(&self, id: VertexId) -> Option<Duration> {
-        let Cost { duration, work, .. } = self.of(id);
+        let Cost { duration, work, .. } = self.for_vertex(id);
         (work > duration).then(|| work / saturated(self.parallelism))
     }
 }

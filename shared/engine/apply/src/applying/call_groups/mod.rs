@@ -56,9 +56,9 @@ impl CallGroups {
         graph: &Graph<Vertex>,
         costs: &Costs<'_>,
     ) -> CallGroups {
-        let ties = Ties::of(configuration, plan, graph);
+        let ties = Ties::from_plan(configuration, plan, graph);
         let mut groups = CallGroups::of_cycles(&ties.graph);
-        let timeline = Timeline::of(graph, costs);
+        let timeline = Timeline::simulate(graph, costs);
         groups.duration = timeline.ends.iter().copied().max().unwrap_or_default();
         groups.estimate(ties, graph, costs, &timeline);
         groups
@@ -127,7 +127,7 @@ impl CallGroups {
         let mut chains = vec![Cost::default(); count];
         for id in timeline.order.iter().copied() {
             let own = self.index_of(id);
-            let cost = costs.of(id);
+            let cost = costs.for_vertex(id);
             let earlier = graph.dependencies(id).filter(|on| self.index_of(*on) == own);
             let before = earlier.map(|on| chain_to[on.index()]).max_by_key(|chain| chain.duration);
             let before = before.unwrap_or_default();
@@ -142,7 +142,7 @@ impl CallGroups {
             let group = &mut self.groups[own];
             group.work = group.work.saturating_add(cost.work);
             group.is_limited |= cost.is_limited;
-            let is_slower = |other| costs.of(other).duration < cost.duration;
+            let is_slower = |other| costs.for_vertex(other).duration < cost.duration;
             if has_effects(graph.vertex(id))
                 && !cost.duration.is_zero()
                 && group.slowest.is_none_or(is_slower)
@@ -150,7 +150,7 @@ impl CallGroups {
                 group.slowest = Some(id);
             }
         }
-        let timed = graph.ids().filter(|id| !costs.of(*id).duration.is_zero());
+        let timed = graph.ids().filter(|id| !costs.for_vertex(*id).duration.is_zero());
         let mut follows_a_call = vec![false; count];
         for (index, follows) in ties.graph.depending(timed.collect()).into_iter().enumerate() {
             follows_a_call[self.group_of[index]] |= follows;

@@ -28,7 +28,11 @@ pub(super) struct Ties {
 }
 
 impl Ties {
-    pub(super) fn of(configuration: &Configuration, plan: &Plan, apply: &Graph<Vertex>) -> Ties {
+    pub(super) fn from_plan(
+        configuration: &Configuration,
+        plan: &Plan,
+        apply: &Graph<Vertex>,
+    ) -> Ties {
         let mut ties = Ties { graph: Graph::new(), bonds: Vec::new() };
         for id in apply.ids() {
             ties.graph.add(id.index());

@@ -16,7 +16,7 @@ pub(super) struct Timeline {
 
 impl Timeline {
     /// Like the real walk, this starts vertices in the order in which they become ready.
-    pub(super) fn of<V: Clone + Eq + Hash>(graph: &Graph<V>, costs: &Costs<'_>) -> Timeline {
+    pub(super) fn simulate<V: Clone + Eq + Hash>(graph: &Graph<V>, costs: &Costs<'_>) -> Timeline {
         let dependents = graph.dependents();
         let mut waiting: Vec<usize> =
             graph.ids().map(|id| graph.dependencies(id).count()).collect();
@@ -35,7 +35,7 @@ impl Timeline {
                     start = now.max(next_limited);
                     next_limited = start.saturating_add(spacing);
                 }
-                running.push(Reverse((start.saturating_add(costs.of(id).duration), id)));
+                running.push(Reverse((start.saturating_add(costs.for_vertex(id).duration), id)));
             }
             let Some(Reverse((end, id))) = running.pop() else { return timeline };
             now = end;

@@ -53,7 +53,7 @@ impl<'a> Chains<'a> {
             let next: Vec<Link> = match links.vertex(id) {
                 Link::Dependent(index) => {
                     let part = &parts[*index];
-                    let lists = dependencies.of(part.change);
+                    let lists = dependencies.for_change(part.change);
                     lists.map(|list| Link::List(list.clone(), scope_of(part))).collect()
                 }
                 Link::List(list, scope) => {

@@ -82,7 +82,10 @@ impl<'a> Dependencies<'a> {
     }
 
     /// The lists of a change's object. A deposed object also has that of the current one.
-    pub(super) fn of(&self, change: &'a ResourceInstanceChange) -> impl Iterator<Item = &List> {
+    pub(super) fn for_change(
+        &self,
+        change: &'a ResourceInstanceChange,
+    ) -> impl Iterator<Item = &List> {
         let keys = [None].into_iter().chain(change.deposed.as_ref().map(Some));
         keys.filter_map(move |key| self.objects.get(&(&change.address, key)))
     }

@@ -7,11 +7,11 @@ use engine_model::hashing::HashMap;
 /// The joins of a graph. The same vertices always get the same join, and one vertex needs none.
 pub(super) struct Joins<'g> {
     graph: &'g mut Graph<Vertex>,
-    known: HashMap<(Place, Vec<VertexId>), VertexId>,
+    known: HashMap<(Side, Vec<VertexId>), VertexId>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-enum Place {
+enum Side {
     Before,
     After,
 }
@@ -23,15 +23,15 @@ impl<'g> Joins<'g> {
 
     /// A vertex that waits for all of these. `None` if there are none.
     pub(super) fn after(&mut self, vertices: Vec<VertexId>) -> Option<VertexId> {
-        self.join(Place::After, vertices)
+        self.join(Side::After, vertices)
     }
 
     /// A vertex that all of these wait for. `None` if there are none.
     pub(super) fn before(&mut self, vertices: Vec<VertexId>) -> Option<VertexId> {
-        self.join(Place::Before, vertices)
+        self.join(Side::Before, vertices)
     }
 
-    fn join(&mut self, place: Place, mut vertices: Vec<VertexId>) -> Option<VertexId> {
+    fn join(&mut self, place: Side, mut vertices: Vec<VertexId>) -> Option<VertexId> {
         vertices.sort_unstable();
         vertices.dedup();
         if vertices.len() < 2 {
@@ -42,8 +42,8 @@ impl<'g> Joins<'g> {
             let join = graph.add(Vertex::Join(graph.len()));
             for id in vertices {
                 match place {
-                    Place::Before => graph.connect(*id, join),
-                    Place::After => graph.connect(join, *id),
+                    Side::Before => graph.connect(*id, join),
+                    Side::After => graph.connect(join, *id),
                 }
             }
             join

@@ -6,7 +6,7 @@ use language::diagnostics::Diagnostic;
 use values::Value;
 
 pub(crate) enum Lookup {
-    Found(Box<Found>),
+    Found(Box<MatchedObject>),
     Absent,
     NoKey,
     /// The provider refused to import an identity, which is how some providers report a missing
@@ -19,13 +19,13 @@ pub(crate) enum Lookup {
 }
 
 /// An object as its provider imported and read it.
-pub(crate) struct Found {
+pub(crate) struct MatchedObject {
     pub(crate) object: Object,
     /// The ID that `plumb adopt` takes.
     pub(crate) id: Option<String>,
 }
 
-impl Found {
+impl MatchedObject {
     /// The ID, unless it contains a value that the schema or the create's configuration marks as
     /// sensitive.
     pub(crate) fn shown_id(&self, claim: &Claim) -> Option<String> {

@@ -10,7 +10,7 @@ mod initial;
 mod locator;
 mod shared_keys;
 
-pub(super) use found::{Found, Lookup};
+pub(super) use found::{Lookup, MatchedObject};
 
 pub(super) use shared_keys::SharedKeys;
 
@@ -81,7 +81,7 @@ pub(super) fn in_region(id: String, region: Option<&String>) -> String {
 
 impl Settling<'_> {
     fn rule(&self) -> Option<&'static LookupRule> {
-        ProviderFacts::of(&self.configured.provider).lookup(&self.address.resource.ty)
+        ProviderFacts::for_provider(&self.configured.provider).lookup(&self.address.resource.ty)
     }
 
     /// Whether an unanswered create can be sent again without making a second object.
@@ -192,7 +192,7 @@ impl Settling<'_> {
         if let Some(planned) = text(new.planned, name) {
             return Some(planned);
         }
-        let listed = &ProviderFacts::of(&self.configured.provider).placeholders;
+        let listed = &ProviderFacts::for_provider(&self.configured.provider).placeholders;
         let (name, fact) = listed.get_key_value(name)?;
         let region = new.region().filter(|_| fact.flag.is_some());
         let key = (self.configured.clone(), name.as_str(), region.clone());
@@ -259,7 +259,7 @@ impl Settling<'_> {
             }
             Locator::Identity(_) => own_id,
         };
-        Lookup::Found(Box::new(Found { object, id }))
+        Lookup::Found(Box::new(MatchedObject { object, id }))
     }
 
     /// Reads the object that a listing has identified.
@@ -341,7 +341,10 @@ impl Settling<'_> {
                 id.split_once('@').map_or((id, None), |(id, region)| (id, Some(region)));
             let known = [("id", id)].into_iter().chain(region.map(|region| (aws::REGION, region)));
             let known = known.map(|(name, text)| (name, Value::string(text)));
-            return Ok(Some(Object::of(with_attributes(&self.schema.block.empty_value(), known))));
+            return Ok(Some(Object::from_value(with_attributes(
+                &self.schema.block.empty_value(),
+                known,
+            ))));
         }
         let request = ImportResourceRequest {
             ty: self.address.resource.ty.clone(),

@@ -6,7 +6,7 @@ use values::address::ProviderAddress;
 const NAMESPACES: [&str; 2] = ["hashicorp", "opentofu"];
 
 fn official_facts(provider: &ProviderAddress) -> Option<&'static ProviderFacts> {
-    NAMESPACES.contains(&&*provider.namespace).then(|| ProviderFacts::of(provider))
+    NAMESPACES.contains(&&*provider.namespace).then(|| ProviderFacts::for_provider(provider))
 }
 
 /// Whether the provider is listed: it tolerates many reads at once, and they have no effects on

@@ -84,7 +84,7 @@ struct Running {
 }
 
 impl OwnWindow {
-    fn of(size: usize) -> Window {
+    fn with_size(size: usize) -> Window {
         Window::Own(OwnWindow { size, quick: 0, reduced_at: None, unexplained: 0 })
     }
 
@@ -131,7 +131,7 @@ impl Windows {
     /// one of each type at a time.
     pub(super) fn enqueue(&mut self, read: Read) -> ReadId {
         let window = if self.slowed.contains(&read.service.0) {
-            OwnWindow::of(self.parallelism)
+            OwnWindow::with_size(self.parallelism)
         } else {
             Window::Shared
         };
@@ -227,7 +227,7 @@ impl Windows {
     /// others are close to their limits.
     fn separate_services_of(&mut self, provider: &ProviderConfigAddress) {
         for (_, service) in self.services.iter_mut().filter(|((own, _), _)| own == provider) {
-            service.window = OwnWindow::of(match service.running {
+            service.window = OwnWindow::with_size(match service.running {
                 0 => self.parallelism,
                 running => running.max(MIN_WINDOW),
             });

@@ -9,8 +9,8 @@ pub struct Credentials(&'static [String]);
 
 impl Credentials {
     /// `None` if the provider has no list.
-    pub fn of(provider: &ProviderAddress) -> Option<Credentials> {
-        ProviderFacts::of(provider).credentials.as_deref().map(Credentials)
+    pub fn for_provider(provider: &ProviderAddress) -> Option<Credentials> {
+        ProviderFacts::for_provider(provider).credentials.as_deref().map(Credentials)
     }
 
     /// Whether the argument at a path such as `.exec[0].env["TOKEN"]` is a credential, or part of

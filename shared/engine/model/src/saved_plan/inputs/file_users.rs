@@ -76,7 +76,7 @@ impl FileUsers {
             let Some(user) = found.add(&block, &change.dependencies, waiters) else { continue };
             user.add_value(&change.after);
             user.has_hidden_inputs |=
-                inputs.changes.contains_key(&ChangeKey::of(change).to_string());
+                inputs.changes.contains_key(&ChangeKey::from_change(change).to_string());
             let waits =
                 |on: &&ConfigResource| waiters.get(*on).is_some_and(|it| it.contains(&block));
             user.awaited.extend(change.dependencies.iter().filter(waits).cloned());
@@ -109,7 +109,7 @@ impl FileUsers {
     }
 
     /// The users of a data source.
-    pub(super) fn of(&self, source: &ConfigResource) -> Vec<&User> {
+    pub(super) fn for_source(&self, source: &ConfigResource) -> Vec<&User> {
         let blocks = self.by_source.get(source).into_iter().flatten();
         blocks.filter_map(|block| self.users.get(block)).collect()
     }

@@ -79,7 +79,7 @@ impl PlanInputs {
     ///
     /// # Errors
     /// If they cannot be read.
-    pub fn of(bundle: &Bundle) -> Result<Option<PlanInputs>, SavedPlanError> {
+    pub fn from_bundle(bundle: &Bundle) -> Result<Option<PlanInputs>, SavedPlanError> {
         let stored = bundle.files.get(BUNDLED_PATH).map(|json| serde_json::from_slice(json));
         let damaged = |_| SavedPlanError::Damaged { problem: "its inputs cannot be read".into() };
         stored.transpose().map_err(damaged)
@@ -106,7 +106,7 @@ impl SavedPlan {
     /// The recorded inputs, or `None` if the plan was made without them. Parsing a plan file has
     /// checked that they can be read.
     pub fn inputs(&self) -> Option<PlanInputs> {
-        PlanInputs::of(&self.bundle).ok().flatten()
+        PlanInputs::from_bundle(&self.bundle).ok().flatten()
     }
 
     /// Reads only [`PlanInputs::assumptions`]. A plan without them may also lack some of the paths
@@ -143,7 +143,7 @@ impl SavedPlan {
             });
             let key = key.to_string();
             let own = digest_of(&inputs.changes.get(&key));
-            (key, Digest::of("", [provider, own].into_iter().chain(files)).0)
+            (key, Digest::new("", [provider, own].into_iter().chain(files)).0)
         };
         let mut written = BTreeMap::<_, Vec<_>>::new();
         for (address, file) in inputs.written_files().filter(|(_, file)| file.reaches_change) {
@@ -154,7 +154,11 @@ impl SavedPlan {
         let mut changes = BTreeMap::new();
         for change in self.plan.effective_changes() {
             let files = change.dependencies.iter().filter_map(|on| written.get(on).copied());
-            changes.extend([digest(ChangeKey::of(change), &change.provider, files.collect())]);
+            changes.extend([digest(
+                ChangeKey::from_change(change),
+                &change.provider,
+                files.collect(),
+            )]);
         }
         for invocation in &self.plan.changes.actions.all {
             let key = ChangeKey::Invocation(invocation.id());
@@ -175,7 +179,7 @@ impl PlanInputs {
 }
 
 fn digest_of(part: &impl Serialize) -> Digest {
-    Digest::of(&serde_json::to_string(part).unwrap_or_default(), [])
+    Digest::new(&serde_json::to_string(part).unwrap_or_default(), [])
 }
 
 /// Which directories, such as the working directory, a plan's expressions have asked for. Only

@@ -150,7 +150,7 @@ struct Usage<'a> {
 impl Usage<'_> {
     /// Whether a data source's result may reach a provider without showing in planned values.
     fn has_hidden_user(&self, source: &ConfigResource) -> bool {
-        self.has_actions || self.users.of(source).iter().any(|user| user.has_hidden_inputs)
+        self.has_actions || self.users.for_source(source).iter().any(|user| user.has_hidden_inputs)
     }
 }
 
@@ -187,7 +187,7 @@ impl WrittenFiles<'_> {
         let value = archive_path(&address.resource, arguments)?;
         let path = value.as_str()?;
         let block = address.config();
-        let users = usage.users.of(&block);
+        let users = usage.users.for_source(&block);
         let is_used = match self.plan.reads.instances.get(address) {
             // If only the archive's hash is read, a provisioner's script may still upload it.
             Some(read) => {
@@ -211,7 +211,7 @@ impl WrittenFiles<'_> {
     ) -> Option<Vec<WrittenFile>> {
         let block = address.config();
         let named = &usage.named;
-        let users = usage.users.of(&block);
+        let users = usage.users.for_source(&block);
         let waiting = Vec::from_iter(users.iter().filter(|user| user.awaited.contains(&block)));
         let read = self.plan.reads.instances.get(address);
         let is_only_awaited = read.is_none() && !waiting.is_empty();

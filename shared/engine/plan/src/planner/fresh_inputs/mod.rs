@@ -93,7 +93,7 @@ impl FreshInputs {
         let changed = plan.changes.resources.iter().map(|change| &change.address);
         let deferred = changed.filter(|address| address.resource.mode == ResourceMode::Data);
         FreshInputs {
-            planned: PlannedValues::of(plan),
+            planned: PlannedValues::from_plan(plan),
             graph: value_graph(configuration, &readable),
             readable,
             deferred: deferred.cloned().collect(),

@@ -121,7 +121,7 @@ impl Scope {
     async fn read_again(&self, resource: &ConfigResource) -> Option<()> {
         let context = &self.context;
         let working = &self.context.working;
-        let declared = Arc::new(Declared::of(context, resource)?);
+        let declared = Arc::new(Declared::look_up(context, resource)?);
         for module in working.module_instances(&resource.module).iter() {
             let absolute = resource.resource.absolute(module);
             let expansion = declared.expand(context, module).await?;

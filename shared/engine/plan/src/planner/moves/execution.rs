@@ -20,7 +20,7 @@ pub(super) struct Addresses {
 
 impl Addresses {
     /// Includes only managed instances. Data sources are read again at their new addresses.
-    pub(super) fn of(previous: &State) -> Addresses {
+    pub(super) fn from_state(previous: &State) -> Addresses {
         let mut addresses = Addresses {
             origins: BTreeMap::new(),
             by_resource: BTreeMap::new(),

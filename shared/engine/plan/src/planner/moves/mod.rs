@@ -60,7 +60,7 @@ impl Moves {
         }
         let mut moves = Moves::default();
         if let Ok(order) = statement::in_order(&statements) {
-            let mut addresses = Addresses::of(previous);
+            let mut addresses = Addresses::from_state(previous);
             // Implied moves come first, because they use recorded addresses, which a module move
             // would change.
             for (from, to) in implied {

@@ -60,7 +60,7 @@ struct Visit {
 
 /// The reads of one instance that the search has found so far.
 #[derive(Default)]
-struct Found {
+struct InstanceReads {
     planned: HashSet<Steps>,
     configuring: HashSet<Steps>,
     /// Whether the plan depends on the instance's existence.
@@ -79,7 +79,7 @@ struct Search<'a> {
     /// Visits for `Use::Configuring`, which run after all others.
     postponed: Vec<Visit>,
     purpose: Use,
-    found: BTreeMap<ResourceInstance, Found>,
+    found: BTreeMap<ResourceInstance, InstanceReads>,
     key_sets: BTreeSet<AbsoluteResource>,
     module_sets: BTreeMap<AddressPrefix, BTreeSet<AddressPrefix>>,
 }
@@ -462,7 +462,7 @@ impl<'a> Search<'a> {
     }
 }
 
-impl Found {
+impl InstanceReads {
     /// A data source that configures a provider is read again. The attributes of a managed resource
     /// keep their planned values there, so they are listed even if other attributes affect changes.
     fn looked_at(self, mode: ResourceMode, value: Option<&Value>) -> LookedAt {

@@ -39,7 +39,7 @@ pub(crate) fn readers<'c>(
     };
     for change in changes {
         search.change(change);
-        collect(&mut search, ChangeKey::of(change));
+        collect(&mut search, ChangeKey::from_change(change));
     }
     for invocation in invocations {
         search.invocation(invocation);

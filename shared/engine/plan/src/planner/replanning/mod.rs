@@ -117,7 +117,7 @@ impl Replanned {
         readers(
             &self.walk,
             &self.logs,
-            changes.filter(|change| select(&ChangeKey::of(change))),
+            changes.filter(|change| select(&ChangeKey::from_change(change))),
             invocations.filter(|invocation| select(&ChangeKey::Invocation(invocation.id()))),
         )
     }
@@ -135,11 +135,11 @@ struct Walk {
     pass: Pass,
     plan: Arc<PlanWalk>,
     work: HashMap<ConfigResource, Work>,
-    found: RwLock<Found>,
+    found: RwLock<PassResults>,
 }
 
 #[derive(Default)]
-struct Found {
+struct PassResults {
     changes: Vec<ResourceInstanceChange>,
     additional: Vec<ResourceInstanceChange>,
     imports: BTreeMap<ResourceInstance, ImportKey>,

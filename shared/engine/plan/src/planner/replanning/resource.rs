@@ -130,7 +130,7 @@ impl Walk {
     async fn instances(&self, resource: &ConfigResource, work: &Work) -> bool {
         let mut declared = None;
         if work.evaluates_arguments() {
-            declared = Declared::of(&self.plan.context, resource).map(Arc::new);
+            declared = Declared::look_up(&self.plan.context, resource).map(Arc::new);
             let Some(imports) = import::targets(&self.plan, resource).await else { return false };
             write(&self.found).imports.extend(imports);
             if declared.is_none() {

@@ -24,7 +24,8 @@ pub(super) fn with_saved_unset_values(
     }
     let ty = &saved.address.resource.ty;
     if !matches!(saved.action, Action::Update | Action::NoOp) {
-        let before = restore_service_values(&Arguments::of(ty, config), saved, &fresh.before);
+        let before =
+            restore_service_values(&Arguments::from_config(ty, config), saved, &fresh.before);
         return ResourceInstanceChange { before, ..fresh };
     }
     let mut before = fresh.before.clone();

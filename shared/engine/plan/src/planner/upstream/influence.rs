@@ -48,7 +48,7 @@ impl Influences {
     /// Notes a resource after its visit, and so before that of any block that reads it.
     pub(super) fn note_resource(&self, walk: &PlanWalk, resource: &ConfigResource) {
         if resource.resource.mode == ResourceMode::Managed {
-            let influence = self.of(walk, Sources::of_resource(walk, resource));
+            let influence = self.for_sources(walk, Sources::of_resource(walk, resource));
             write(&self.0).resources.insert(resource.clone(), influence);
         }
     }
@@ -57,7 +57,7 @@ impl Influences {
         write(&self.0).excused.insert(address.to_string());
     }
 
-    pub(super) fn of(&self, walk: &PlanWalk, sources: Sources) -> Influence {
+    pub(super) fn for_sources(&self, walk: &PlanWalk, sources: Sources) -> Influence {
         let noted = read(&self.0);
         let mut found = Influence::default();
         for (address, path) in sources.0 {

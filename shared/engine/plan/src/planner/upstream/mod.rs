@@ -86,7 +86,7 @@ pub(super) fn defer_failed_import(walk: &PlanWalk, address: &ResourceInstance) {
     if !walk.influences.has_any() {
         return;
     }
-    let influence = walk.influences.of(walk, Sources::of_import(walk, address));
+    let influence = walk.influences.for_sources(walk, Sources::of_import(walk, address));
     if defers_instance(walk, address, influence.changed) {
         walk.influences.excuse(address);
     }
@@ -129,5 +129,5 @@ fn influence_on(walk: &PlanWalk, address: &ResourceInstance) -> Influence {
     if !walk.influences.has_any() {
         return Influence::default();
     }
-    walk.influences.of(walk, Sources::of_instance(walk, address))
+    walk.influences.for_sources(walk, Sources::of_instance(walk, address))
 }

@@ -130,7 +130,8 @@ impl Needs {
     ) {
         let found = trial(walk, module, data, is_known).filter(|it| !it.diagnostics.has_errors());
         let Some(Trial { result: is_known, reads, .. }) = found else { return };
-        let influence = walk.influences.of(walk, Sources::of_reads(walk, module, reads.iter()));
+        let influence =
+            walk.influences.for_sources(walk, Sources::of_reads(walk, module, reads.iter()));
         self.influence.changed.extend(influence.changed);
         if !is_known {
             self.influence.awaited.extend(influence.awaited);

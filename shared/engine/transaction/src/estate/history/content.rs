@@ -66,7 +66,7 @@ pub(super) fn contents(key: &Key, state: &State) -> Result<Contents, BodyError> 
         all.push((Subject::Checks, json(key, &to_forms(&state.checks.results))?));
     }
     let with_digest = |(subject, content): (Subject, Box<RawValue>)| {
-        let digest = Digest::of(&subject.stored_name(), content.get());
+        let digest = Digest::new(&subject.stored_name(), content.get());
         (subject, (digest, content))
     };
     Ok(all.into_iter().map(with_digest).collect())

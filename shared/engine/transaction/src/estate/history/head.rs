@@ -40,7 +40,7 @@ impl EstateHeader {
 
 pub(super) fn address_checksum<'s>(subjects: impl Iterator<Item = &'s Subject>) -> Digest {
     let managed = subjects.filter(|subject| subject.managed().is_some());
-    Digest::sum(managed.map(|subject| Digest::of(&subject.stored_name(), "")))
+    Digest::sum(managed.map(|subject| Digest::new(&subject.stored_name(), "")))
 }
 
 impl Head {

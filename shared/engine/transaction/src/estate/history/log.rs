@@ -141,7 +141,7 @@ impl HistoryLog {
             match &change.content {
                 None => purged.push(subject.clone()),
                 Some(stored)
-                    if change.digest == Some(Digest::of(&subject.stored_name(), stored.get())) =>
+                    if change.digest == Some(Digest::new(&subject.stored_name(), stored.get())) =>
                 {
                     content::insert(key, &mut state, subject, stored).ok_or_else(incomplete)?;
                 }

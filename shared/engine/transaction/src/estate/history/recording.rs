@@ -37,7 +37,7 @@ pub(crate) struct Checkpoint<'a> {
 }
 
 impl<'a> Checkpoint<'a> {
-    pub(crate) fn of(by: &'a WrittenBy) -> Checkpoint<'a> {
+    pub(crate) fn for_writer(by: &'a WrittenBy) -> Checkpoint<'a> {
         Checkpoint { by, leaving: by.transaction.as_slice(), header: None, accepted: Losses::None }
     }
 }
@@ -65,7 +65,7 @@ impl Estate {
                 return Ok(Head { number, time, index: Some(index), pruned_until: None });
             }
         }
-        self.append(None, Moment::Before, Extent::Changes, &Checkpoint::of(by)).await
+        self.append(None, Moment::Before, Extent::Changes, &Checkpoint::for_writer(by)).await
     }
 
     /// Adds the state at the end of a run to the history. `known` saves reading the log, unless

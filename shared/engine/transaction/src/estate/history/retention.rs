@@ -85,7 +85,7 @@ impl Estate {
         let run = RunId::new(&*self.random);
         let by = WrittenBy { transaction: None, run, principal: by.clone() };
         let extent = if selection.is_everything() { Extent::Complete } else { Extent::Changes };
-        let head = self.append(None, Moment::After, extent, &Checkpoint::of(&by)).await?;
+        let head = self.append(None, Moment::After, extent, &Checkpoint::for_writer(&by)).await?;
         self.change_header(reading.header, |header| head.note_in(header)).await?;
         let log = self.history_log().await?;
         let purged = match extent {

@@ -330,7 +330,7 @@ impl EstateRecorder {
     pub(crate) fn progress(&self) -> Progress {
         let slots = lock(&self.slots);
         let member = |(address, slot): (&ResourceInstance, &Arc<Slot>)| {
-            let standing = ClaimStatus::of(self.own_claim(slot)?);
+            let standing = ClaimStatus::from_claim(self.own_claim(slot)?);
             let state = slot.state.clone();
             Some((address.clone(), MemberProgress { standing, state }))
         };

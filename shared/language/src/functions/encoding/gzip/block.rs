@@ -32,7 +32,7 @@ pub(super) fn write(out: &mut Bits, tokens: &[Token], text: &[u8]) {
     let fixed = FIXED_LENGTHS.into_iter().flat_map(|(count, bits)| repeat_n(bits, count));
     let fixed = [fixed.collect(), vec![5; 30]].map(Code::with_lengths);
     let dynamic = [&literals, &distances].map(|symbols| Code::optimal(symbols, 15));
-    let description = Description::of(&dynamic);
+    let description = Description::from_codes(&dynamic);
 
     let cost = |codes: &[Code; 2]| 3 + codes[0].cost(&literals) + codes[1].cost(&distances);
     let fixed_cost = cost(&fixed);
@@ -97,7 +97,7 @@ struct Description {
 }
 
 impl Description {
-    fn of([literals, distances]: &[Code; 2]) -> Description {
+    fn from_codes([literals, distances]: &[Code; 2]) -> Description {
         let lengths = [&*literals.lengths, &*distances.lengths].concat();
         let runs: Vec<Symbol> =
             lengths.chunk_by(|a, b| a == b).flat_map(|run| repeated(run[0], run.len())).collect();

@@ -61,7 +61,7 @@ impl Iterator for Tokens<'_> {
 }
 
 impl Tokens<'_> {
-    pub(super) fn of(text: &[u8]) -> Tokens<'_> {
+    pub(super) fn new(text: &[u8]) -> Tokens<'_> {
         let newest = vec![0; 1 << HASH_BITS];
         let older = vec![0; WINDOW];
         Tokens { text, position: 0, chained: 0, newest, older }

@@ -22,7 +22,7 @@ const LAST_BLOCK: [u8; 5] = [1, 0, 0, 0xff, 0xff];
 pub(super) fn compress(input: &[u8]) -> Vec<u8> {
     let mut out = Bits::default();
     out.bytes(&HEADER);
-    let mut tokens = Tokens::of(input);
+    let mut tokens = Tokens::new(input);
     let mut rest = input;
     while !rest.is_empty() {
         let tokens: Vec<Token> = tokens.by_ref().take(TOKENS_OF_BLOCK).collect();

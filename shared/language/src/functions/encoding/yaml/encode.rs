@@ -15,7 +15,7 @@ const LONGEST_SIMPLE_KEY: usize = 128;
 
 pub(in super::super) fn encode(value: &Value) -> Result<String, Failure> {
     let mut writer = Writer { out: String::new() };
-    writer.node(value, 0, Place::Root)?;
+    writer.node(value, 0, NodePosition::Root)?;
     writer.line(0);
     // A bare scalar needs the end-of-document marker.
     if matches!(value.kind(), Kind::Null(_) | Kind::Bool(_) | Kind::Number(_)) {
@@ -30,7 +30,7 @@ struct Writer {
 
 /// The position of a node in its parent.
 #[derive(Clone, Copy, PartialEq)]
-enum Place {
+enum NodePosition {
     Root,
     /// After `key:`
     Value,
@@ -49,8 +49,8 @@ impl Writer {
 
     /// Writes a node. `indent` is the indentation of its parent. After `- `, the node's first line
     /// has already been started.
-    fn node(&mut self, value: &Value, indent: usize, place: Place) -> Result<(), Failure> {
-        let space = if place == Place::Value { " " } else { "" };
+    fn node(&mut self, value: &Value, indent: usize, place: NodePosition) -> Result<(), Failure> {
+        let space = if place == NodePosition::Value { " " } else { "" };
         match value.kind() {
             Kind::Null(_) => self.out.extend([space, "null"]),
             Kind::Bool(b) => self.out.extend([space, if *b { "true" } else { "false" }]),
@@ -60,7 +60,7 @@ impl Writer {
             }
             Kind::String(s) => {
                 self.out.push_str(space);
-                let indent = if place == Place::Root { 2 } else { indent + 2 };
+                let indent = if place == NodePosition::Root { 2 } else { indent + 2 };
                 self.string(s, indent);
             }
             Kind::Unknown(..) => return Err(Failure::other("cannot encode an unknown value")),
@@ -83,15 +83,20 @@ impl Writer {
         Ok(())
     }
 
-    fn items(&mut self, items: &[Value], indent: usize, place: Place) -> Result<(), Failure> {
+    fn items(
+        &mut self,
+        items: &[Value],
+        indent: usize,
+        place: NodePosition,
+    ) -> Result<(), Failure> {
         // A sequence in a mapping is not indented further.
-        let indent = if place == Place::Item { indent + 2 } else { indent };
+        let indent = if place == NodePosition::Item { indent + 2 } else { indent };
         for (i, item) in items.iter().enumerate() {
-            if i > 0 || place != Place::Item {
+            if i > 0 || place != NodePosition::Item {
                 self.line(indent);
             }
             self.out.push_str("- ");
-            self.node(item, indent, Place::Item)?;
+            self.node(item, indent, NodePosition::Item)?;
         }
         Ok(())
     }
@@ -100,24 +105,24 @@ impl Writer {
         &mut self,
         pairs: impl Iterator<Item = (&'v str, &'v Value)>,
         indent: usize,
-        place: Place,
+        place: NodePosition,
     ) -> Result<(), Failure> {
-        let indent = if place == Place::Root { 0 } else { indent + 2 };
+        let indent = if place == NodePosition::Root { 0 } else { indent + 2 };
         for (i, (key, value)) in pairs.enumerate() {
-            if i > 0 || place != Place::Item {
+            if i > 0 || place != NodePosition::Item {
                 self.line(indent);
             }
             if !key.contains(is_break) && key.len() <= LONGEST_SIMPLE_KEY {
                 self.quoted(key, indent + 2, false);
                 self.out.push(':');
-                self.node(value, indent, Place::Value)?;
+                self.node(value, indent, NodePosition::Value)?;
                 continue;
             }
             self.out.push_str("? ");
             self.string(key, indent + 2);
             self.line(indent);
             self.out.push_str(": ");
-            self.node(value, indent, Place::Item)?;
+            self.node(value, indent, NodePosition::Item)?;
         }
         Ok(())
     }

@@ -48,7 +48,7 @@ pub(super) fn to_string(scalar: &Value) -> Result<Value, Failure> {
 /// Returns `None` if the text is not valid for the tag.
 fn tagged(Scalar { text, style }: &Scalar, tag: Tag) -> Result<Option<Value>, Failure> {
     let as_text = || Some(Value::string(text));
-    Ok(match (tag, Appearance::of(text, *style)) {
+    Ok(match (tag, Appearance::classify(text, *style)) {
         (Tag::Binary, _) => as_text().filter(|_| base64::decode(text).is_ok()),
         (Tag::String, _) | (_, Appearance::QuotedValue) => as_text(),
         (_, Appearance::Keyword(value)) => Some(value),
@@ -76,7 +76,7 @@ enum Appearance {
 }
 
 impl Appearance {
-    fn of(text: &str, style: Style) -> Appearance {
+    fn classify(text: &str, style: Style) -> Appearance {
         let begins_value =
             |c: char| c.is_ascii_digit() || "+-.~fnoty".contains(c.to_ascii_lowercase());
         match style {

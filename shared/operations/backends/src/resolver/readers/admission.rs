@@ -4,7 +4,7 @@ use super::Wanted;
 use crate::pointer::Pointer;
 use crate::resolver::access::Boundary;
 use crate::resolver::entry::Entry;
-use crate::resolver::owners::{Failure, Found, Owners};
+use crate::resolver::owners::{Failure, Owners, RecordedEstate};
 use crate::resolver::unpublished::Unpublished;
 use crate::state_comparison::{has_lineage_of, is_superseded};
 use crate::state_content::{StateVersion, has_content, parse};
@@ -82,13 +82,15 @@ impl Owners {
     /// unprotected estate claims the state. If nothing else has the state, a listing confirms one.
     pub(super) async fn believable(
         &self,
-        found: Vec<Found>,
+        found: Vec<RecordedEstate>,
         wanted: &Wanted<'_>,
-    ) -> Result<Vec<Found>, Failure> {
+    ) -> Result<Vec<RecordedEstate>, Failure> {
         let Some(access) = &self.access else { return Ok(found) };
-        let (claimed, trusted): (Vec<Found>, Vec<Found>) = found.into_iter().partition(|it| {
-            access.boundary(&it.entry.name) == Boundary::Untrusted && !self.holds_file(it, wanted)
-        });
+        let (claimed, trusted): (Vec<RecordedEstate>, Vec<RecordedEstate>) =
+            found.into_iter().partition(|it| {
+                access.boundary(&it.entry.name) == Boundary::Untrusted
+                    && !self.holds_file(it, wanted)
+            });
         if !trusted.is_empty() {
             return Ok(trusted);
         }
@@ -131,7 +133,7 @@ impl Owners {
     }
 
     /// Whether the state is a file in the estate's directory, which the commit defines.
-    fn holds_file(&self, found: &Found, Wanted { backend, .. }: &Wanted<'_>) -> bool {
+    fn holds_file(&self, found: &RecordedEstate, Wanted { backend, .. }: &Wanted<'_>) -> bool {
         let path = backend.string("path").filter(|_| backend.kind == BackendSettings::LOCAL);
         path.zip(found.entry.directory.as_deref()).is_some_and(|(path, directory)| {
             normalize(&self.known.working_directory.join(path)).parent() == Some(directory)

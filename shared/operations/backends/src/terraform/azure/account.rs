@@ -44,7 +44,7 @@ impl Account {
         let credentials: &[&str] =
             if looks_up_endpoint { &[] } else { &["access_key", "sas_token"] };
         access.guard_endpoint(settings, "metadata_host", credentials)?;
-        let cloud = Cloud::of(settings, access).await?;
+        let cloud = Cloud::resolve(settings, access).await?;
         let given = given_authorization(settings, access, &cloud).await?;
         let (endpoint, authorization) = match given {
             Some(given) if !looks_up_endpoint => {
@@ -81,7 +81,7 @@ async fn given_authorization(
     if !settings.switch("use_azuread_auth")? {
         return Ok(None);
     }
-    let granted = Identity::of(settings, access)?.token(access, cloud, STORAGE).await;
+    let granted = Identity::from_settings(settings, access)?.token(access, cloud, STORAGE).await;
     let granted = granted.map_err(|problem| settings.no_credentials(problem))?;
     Ok(Some(Authorization::Token(granted.token)))
 }
@@ -104,7 +104,8 @@ impl<'a> Resource<'a> {
             let problem = "is needed to look up the account. Set it, or set access_key, sas_token or use_azuread_auth without lookup_blob_endpoint";
             settings.wrong("resource_group_name", problem)
         })?;
-        let granted = Identity::of(settings, access)?.token(access, cloud, &cloud.manager).await;
+        let granted =
+            Identity::from_settings(settings, access)?.token(access, cloud, &cloud.manager).await;
         let granted = granted.map_err(|problem| settings.no_credentials(problem))?;
         let subscription = settings.text("subscription_id")?.or(granted.subscription.as_deref());
         let subscription =

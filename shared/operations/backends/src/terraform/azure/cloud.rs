@@ -17,7 +17,7 @@ pub(super) struct Cloud {
 
 impl Cloud {
     /// The cloud that `metadata_host` describes, or else the one that `environment` names.
-    pub(super) async fn of(
+    pub(super) async fn resolve(
         settings: &BackendSettings,
         access: &Access,
     ) -> Result<Cloud, BackendError> {

@@ -66,7 +66,7 @@ fn agreed(
 
 impl Identity {
     /// `settings` must have been completed from the environment.
-    pub(super) fn of(
+    pub(super) fn from_settings(
         settings: &BackendSettings,
         access: &Access,
     ) -> Result<Identity, BackendError> {
@@ -75,7 +75,7 @@ impl Identity {
         let tenant = agreed(settings, access, "tenant_id", injected("AZURE_TENANT_ID"))?;
         let client = agreed(settings, access, "client_id", injected("AZURE_CLIENT_ID"))?;
         if let (Some(tenant), Some(client)) = (tenant.clone(), client)
-            && let Some(proof) = Proof::of(settings, access, is_aks)?
+            && let Some(proof) = Proof::from_settings(settings, access, is_aks)?
         {
             return Ok(Identity::Application { tenant, client, proof });
         }
@@ -136,7 +136,7 @@ impl Identity {
 const OTHER_METHODS: &str = "Set ARM_ACCESS_KEY or ARM_SAS_TOKEN, or set ARM_TENANT_ID and ARM_CLIENT_ID with a client secret or OIDC";
 
 impl Proof {
-    fn of(
+    fn from_settings(
         settings: &BackendSettings,
         access: &Access,
         is_aks: bool,

@@ -153,7 +153,10 @@ enum Encryption {
 }
 
 impl Encryption {
-    fn of(settings: &BackendSettings, access: &Access) -> Result<Encryption, BackendError> {
+    fn from_settings(
+        settings: &BackendSettings,
+        access: &Access,
+    ) -> Result<Encryption, BackendError> {
         match (settings.text("encryption_key")?, settings.text("kms_encryption_key")?) {
             (None, None) => Ok(Encryption::BucketDefault),
             (None, Some(name)) => Ok(Encryption::Kms(name.to_owned())),
@@ -214,7 +217,7 @@ impl Bucket {
                 access.guard_credentials(settings, SETTING, &["encryption_key"])?;
             }
         }
-        let encryption = Encryption::of(settings, &access)?;
+        let encryption = Encryption::from_settings(settings, &access)?;
         let token = credentials::access_token(settings, &access).await?;
         Ok(Bucket { access, token, endpoint, name, folder: folder(settings), encryption })
     }

@@ -18,7 +18,7 @@ enum Strategy {
 }
 
 impl Mapping {
-    pub(super) fn of(settings: &BackendSettings) -> Result<Mapping, BackendError> {
+    pub(super) fn from_settings(settings: &BackendSettings) -> Result<Mapping, BackendError> {
         let block = settings.object("workspaces")?;
         let block = block.unwrap_or_else(|| BackendSettings::empty(&settings.kind));
         let is_cloud = settings.kind == "cloud";

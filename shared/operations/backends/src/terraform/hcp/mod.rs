@@ -35,7 +35,7 @@ pub(super) struct Hcp;
 #[async_trait]
 impl Backend for Hcp {
     fn state_id(&self, settings: &BackendSettings, workspace: &str) -> Option<String> {
-        let name = Mapping::of(settings).ok()?.name(workspace).ok()?;
+        let name = Mapping::from_settings(settings).ok()?.name(workspace).ok()?;
         Some(format!("{}/{name}", settings.string("organization")?))
     }
 
@@ -71,7 +71,7 @@ impl Backend for Hcp {
         reader: &BackendReader,
         settings: &BackendSettings,
     ) -> Result<BTreeSet<String>, BackendError> {
-        if !Mapping::of(settings).is_ok_and(|mapping| mapping.filters().is_some()) {
+        if !Mapping::from_settings(settings).is_ok_and(|mapping| mapping.filters().is_some()) {
             return Ok(BTreeSet::new());
         }
         Organization::connect(settings, reader.access(settings)?).await?.workspaces(None).await
@@ -142,7 +142,7 @@ impl Organization {
         }
         settings.check(&USED, &[])?;
         let name = settings.required("organization")?.to_owned();
-        let mapping = Mapping::of(settings)?;
+        let mapping = Mapping::from_settings(settings)?;
         let host = settings.text("hostname")?.unwrap_or(HOST).parse();
         let host: HostName = host.map_err(|_| settings.wrong("hostname", "is not a host name"))?;
         let hosts = access.environment.hosts.as_ref();

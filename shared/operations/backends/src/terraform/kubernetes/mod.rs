@@ -51,7 +51,7 @@ const LONGEST_NAME: usize = 253;
 /// An upper bound on the number of Secrets for one state.
 const MAX_PARTS: usize = 1024;
 /// The maximum size of a decompressed state, in bytes.
-const MOST: u64 = 1 << 30;
+const MAX_STATE_BYTES: u64 = 1 << 30;
 
 pub(super) struct Kubernetes;
 
@@ -208,12 +208,12 @@ async fn read(secret: &StateSecret) -> Result<BackendState, BackendError> {
     }
     let mut file = Vec::new();
     // Leftover parts of an earlier, longer state follow the end of the gzip stream and are ignored.
-    let mut unpacking = GzDecoder::new(packed.as_slice()).take(MOST + 1);
+    let mut unpacking = GzDecoder::new(packed.as_slice()).take(MAX_STATE_BYTES + 1);
     match unpacking.read_to_end(&mut file) {
         Err(_) => Err(refused(
             "the compressed state is incomplete or damaged; if it is being written, try again afterwards",
         )),
-        Ok(_) if file.len() as u64 > MOST => {
+        Ok(_) if file.len() as u64 > MAX_STATE_BYTES => {
             Err(refused("it is larger than 1 GiB when decompressed"))
         }
         Ok(_) => Ok(BackendState { place, file: Some(Bytes::from(file)) }),

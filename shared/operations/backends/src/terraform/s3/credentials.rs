@@ -56,7 +56,7 @@ pub(super) fn with_nested_role(settings: &BackendSettings) -> BackendSettings {
 }
 
 /// The AWS configuration with the backend's credentials.
-pub(super) async fn of(
+pub(super) async fn resolve(
     settings: &BackendSettings,
     mut sdk: SdkConfig,
 ) -> Result<SdkConfig, BackendError> {

@@ -25,7 +25,7 @@ pub(super) struct LockTable {
 
 impl LockTable {
     /// The table of an `s3` backend, or `None` if it has none.
-    pub(super) fn of(
+    pub(super) fn from_settings(
         settings: &BackendSettings,
         path: String,
         sdk: &SdkConfig,

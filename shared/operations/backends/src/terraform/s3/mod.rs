@@ -215,7 +215,7 @@ impl S3Backend {
         if settings.settings.contains_key("use_dualstack_endpoint") {
             sdk = sdk.use_dual_stack(settings.switch("use_dualstack_endpoint")?);
         }
-        let sdk = credentials::of(settings, sdk.build()).await?;
+        let sdk = credentials::resolve(settings, sdk.build()).await?;
         credentials::check_account(settings, &sdk).await?;
         // As in Terraform, a custom endpoint takes precedence over the variants of AWS's own. The
         // SDK would refuse the combination.

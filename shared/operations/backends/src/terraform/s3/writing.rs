@@ -41,7 +41,7 @@ impl S3State {
             lock_file: settings.switch("use_lockfile")?.then(|| format!("{key}.tflock")),
             info: holder.to_json(&path),
             found_info: OnceLock::new(),
-            table: LockTable::of(settings, path, &bucket.sdk, reader)?,
+            table: LockTable::from_settings(settings, path, &bucket.sdk, reader)?,
             encryption: encrypt.then_some(if kms_key.is_some() { "aws:kms" } else { "AES256" }),
             acl: settings.text("acl")?.map(str::to_owned),
             kms_key,

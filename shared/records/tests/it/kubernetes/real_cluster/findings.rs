@@ -15,7 +15,7 @@ use records::kubernetes::{BINDING_NAME, Cluster, ClusterContract, POLICY_NAME};
 use serde_json::json;
 
 use super::super::{put, store_of};
-use super::{POLICY, RealCluster, findings, of};
+use super::{POLICY, RealCluster, finding_for, findings};
 
 /// Waits for the finding to have this outcome, since RBAC changes take a moment.
 async fn becomes(
@@ -25,7 +25,8 @@ async fn becomes(
 ) -> Finding {
     let started = Instant::now();
     loop {
-        let found = of(&findings(cluster, namespace, Access::Write).await, setting).clone();
+        let found =
+            finding_for(&findings(cluster, namespace, Access::Write).await, setting).clone();
         if found.outcome == outcome {
             return found;
         }
@@ -83,11 +84,14 @@ async fn a_certificate_that_is_not_verified_fails() {
         })
         .await;
     let found = findings(&unverified, "default", Access::Read).await;
-    let found = of(&found, Setting::TlsVerification);
+    let found = finding_for(&found, Setting::TlsVerification);
     assert_eq!((found.outcome, found.waivable), (Outcome::Failed, true), "{found:#?}");
     assert_eq!(
-        of(&findings(&real.cluster, "default", Access::Read).await, Setting::TlsVerification)
-            .outcome,
+        finding_for(
+            &findings(&real.cluster, "default", Access::Read).await,
+            Setting::TlsVerification
+        )
+        .outcome,
         Outcome::Passed
     );
 }
@@ -107,10 +111,10 @@ async fn a_boundary_that_is_missing_or_only_looks_like_one_is_found() {
     // An estate that the identity may not use.
     let other = ClusterContract::new(Arc::new(store_of(&applier, "bounded", "other")));
     let found = other.check(Access::Write).await;
-    let found = of(&found, Setting::EstateBoundary);
+    let found = finding_for(&found, Setting::EstateBoundary);
     assert_eq!((found.outcome, found.waivable), (Outcome::Failed, false), "{found:#?}");
     let found = other.check(Access::Read).await;
-    assert_eq!(of(&found, Setting::EstateBoundary).outcome, Outcome::Passed);
+    assert_eq!(finding_for(&found, Setting::EstateBoundary).outcome, Outcome::Passed);
 
     let policies: Api<ValidatingAdmissionPolicy> = Api::all(real.client.clone());
     let bindings: Api<ValidatingAdmissionPolicyBinding> = Api::all(real.client.clone());

@@ -24,7 +24,7 @@ pub(super) struct ChatNotifier {
 
 impl ChatNotifier {
     /// `None` if no channel receives anything about this run.
-    pub(super) fn of(outbox: &Outbox, state: &Run) -> Option<ChatNotifier> {
+    pub(super) fn for_run(outbox: &Outbox, state: &Run) -> Option<ChatNotifier> {
         let event = event_of(state)?;
         let chats = outbox.hosts.deployment.notifications.chat.iter();
         let channels: BTreeMap<_, _> = chats

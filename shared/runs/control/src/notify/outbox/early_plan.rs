@@ -41,7 +41,7 @@ impl Outbox {
         let Some(tally) = progress.tallies.last().filter(|_| is_approvable) else {
             return Ok(None);
         };
-        if self.states.has_event(tally, &Event::of(&state, EventKind::PlannedEarly)).await? {
+        if self.states.has_event(tally, &Event::from_run(&state, EventKind::PlannedEarly)).await? {
             return Ok(None);
         }
         let stores = environment.stores_for_notes(&estate.0).await?;
@@ -53,11 +53,11 @@ impl Outbox {
         details.tell(part);
         let report = Report {
             details: Some(details),
-            ..Report::of(&state, String::new(), self.pages.as_deref())
+            ..Report::from_run(&state, String::new(), self.pages.as_deref())
         };
         let update = Section::of_early_plan(&report, &state, digest).map(|section| {
             let commit = section.commit.clone();
-            let position = Position::of(&state);
+            let position = Position::from_run(&state);
             Box::new(EstateUpdate { commit, position, status: None, section: Some(section) })
         });
         Ok(tally_notifier::publish(self, progress, update, Retry::NewExecution).await.err())

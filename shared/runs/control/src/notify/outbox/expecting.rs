@@ -55,7 +55,7 @@ pub async fn expect_estates(
         Body::Progress { progress: Box::new(Progress::without_event(holder, id)), estate: None };
     let now = states.clock().seconds();
     let message = Message { destination: commit.repository.clone(), created: now, body };
-    Ok(Some(DeliveryInvocation::of(message.store(states).await?, now)))
+    Ok(Some(DeliveryInvocation::new(message.store(states).await?, now)))
 }
 
 /// Records that a pull request's commit does not affect these estates, so that its status and
@@ -80,5 +80,5 @@ pub(crate) async fn pass_unaffected(
     let position = Position::of_unaffected(request.clone(), now);
     let body = Body::Unaffected { position, commit: commit.clone(), estates };
     let message = Message { destination: commit.repository.clone(), created: now, body };
-    Ok(Some(DeliveryInvocation::of(message.store(states).await?, now)))
+    Ok(Some(DeliveryInvocation::new(message.store(states).await?, now)))
 }

@@ -137,7 +137,7 @@ pub struct DeliveryInvocation {
 }
 
 impl DeliveryInvocation {
-    fn of(id: String, at: i64) -> DeliveryInvocation {
+    fn new(id: String, at: i64) -> DeliveryInvocation {
         DeliveryInvocation { delivery: Delivery { id, at: moment(at), others: Vec::new() } }
     }
 
@@ -327,7 +327,7 @@ impl Outbox {
         }
         let detached = take(&mut *locked(&self.detached));
         for (id, at) in detached {
-            let started = DeliveryInvocation::of(id, at).start(executions).await;
+            let started = DeliveryInvocation::new(id, at).start(executions).await;
             results.push(started.map_err(|error| unscheduled(error.into())));
         }
         combined(results)
@@ -343,12 +343,12 @@ impl Outbox {
         let mut recipients: Vec<Result<Box<dyn Notifier>, NotifyError>> = Vec::new();
         if TallyId::all_of(&state.request).is_empty() {
             if reported_commit(&self.hosts, state).is_some() {
-                let kind = StatusKind::of(state);
+                let kind = StatusKind::for_run(state);
                 let outbox = self.clone();
-                let position = Position::of(state);
+                let position = Position::from_run(state);
                 recipients.push(Ok(Box::new(StatusNotifier { outbox, position, kind })));
             }
-            if let Some(chats) = ChatNotifier::of(self, state) {
+            if let Some(chats) = ChatNotifier::for_run(self, state) {
                 recipients.push(Ok(Box::new(chats)));
             }
         } else {
@@ -528,7 +528,7 @@ pub async fn store_reply(
     let created = states.clock().seconds();
     let body = Body::Reply { pull_request, comment, text };
     let id = Message { destination: repository.to_owned(), created, body }.store(states).await?;
-    Ok(DeliveryInvocation::of(id, created))
+    Ok(DeliveryInvocation::new(id, created))
 }
 
 /// Like [`store_reply`], for the request to sign the comments of an earlier release.
@@ -539,7 +539,10 @@ pub async fn store_adoption(
     let body = Body::Adoption { pull_request: command.pull_request, comment: command.id };
     let destination = command.repository.clone();
     let created = states.clock().seconds();
-    Ok(DeliveryInvocation::of(Message { destination, created, body }.store(states).await?, created))
+    Ok(DeliveryInvocation::new(
+        Message { destination, created, body }.store(states).await?,
+        created,
+    ))
 }
 
 /// Sets the commit status of a standalone run, such as a plan that a person submitted or a destroy.
@@ -553,7 +556,7 @@ struct StatusNotifier {
 #[async_trait]
 impl Notifier for StatusNotifier {
     async fn notify(&self, report: &Report) -> Result<(), NotifyError> {
-        let status = StatusUpdate::of(report, self.kind);
+        let status = StatusUpdate::from_report(report, self.kind);
         let Some((commit, status)) = report.commit.clone().zip(status) else { return Ok(()) };
         let update = HostUpdate { commit, status, comment: None };
         let message = Message {

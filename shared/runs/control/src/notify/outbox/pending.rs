@@ -42,9 +42,9 @@ impl Outbox {
             return Ok(None);
         }
         tally_notifier::expect_other_previews(self, state).await?;
-        let report = Report::of(state, String::new(), self.pages.as_deref());
+        let report = Report::from_run(state, String::new(), self.pages.as_deref());
         let position = Position::of_start(state);
-        let status = StatusUpdate::of(&report, StatusKind::Estate);
+        let status = StatusUpdate::from_report(&report, StatusKind::Estate);
         Ok(report
             .commit
             .map(|commit| Box::new(EstateUpdate { commit, position, status, section: None })))

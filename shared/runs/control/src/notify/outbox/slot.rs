@@ -44,7 +44,7 @@ pub(super) struct Position {
 }
 
 impl Position {
-    pub(super) fn of(state: &Run) -> Position {
+    pub(super) fn from_run(state: &Run) -> Position {
         let run = state.id.clone();
         let requested = state.request.requested;
         Position {
@@ -58,7 +58,7 @@ impl Position {
     }
 
     pub(super) fn of_start(state: &Run) -> Position {
-        Position { is_start: true, ..Position::of(state) }
+        Position { is_start: true, ..Position::from_run(state) }
     }
 
     /// The position of a preview that needed no run. `request` is the ID of the webhook's request.

@@ -37,7 +37,7 @@ pub(super) fn progress(state: &Run, kind: EventKind) -> Progress {
         holder: state.id.clone(),
         repository: state.commit().map(|commit| commit.repository.clone()),
         tallies: TallyId::all_of(&state.request),
-        event: Some(Event::of(state, kind)),
+        event: Some(Event::from_run(state, kind)),
         announcement: String::new(),
         is_overdue: false,
         is_of_run: true,
@@ -103,7 +103,7 @@ pub(super) async fn expect_other_previews(
 impl Notifier for TallyNotifier {
     async fn notify(&self, report: &Report) -> Result<(), NotifyError> {
         let state = &self.state;
-        let exemption = Exemption::of(&self.state);
+        let exemption = Exemption::for_run(&self.state);
         let kind = if exemption.is_some() { EventKind::Untouched } else { event_kind(report) };
         let expected = expect_other_previews(&self.outbox, state).await.map_err(|error| {
             NotifyError { to: "the repository".to_owned(), problem: error.to_string() }
@@ -114,7 +114,7 @@ impl Notifier for TallyNotifier {
             progress.announcement =
                 serde_json::to_string(&ChatMessage::of_run(report, state)).unwrap_or_default();
         }
-        let mut status = StatusUpdate::of(report, StatusKind::Estate);
+        let mut status = StatusUpdate::from_report(report, StatusKind::Estate);
         if let Some(exemption) = exemption {
             // As for any unaffected estate, a pull request gets a passing status, and a push none.
             status = status.filter(|_| report.mode == Mode::Plan).map(|status| StatusUpdate {
@@ -124,8 +124,8 @@ impl Notifier for TallyNotifier {
             });
         }
         let estate = report.commit.clone().zip(status).map(|(commit, status)| {
-            let position = Position::of(state);
-            let section = Section::of(report, state);
+            let position = Position::from_run(state);
+            let section = Section::from_report(report, state);
             Box::new(EstateUpdate { commit, position, status: Some(status), section })
         });
         let retry = self.outbox.retry_for(report.status);

@@ -69,7 +69,7 @@ impl Outbox {
         executions: &dyn Executions,
     ) -> Result<(), StepError> {
         let id = timer.store(&self.states).await.map_err(RunStateError::from)?;
-        DeliveryInvocation::of(id, timer.created).start(executions).await?;
+        DeliveryInvocation::new(id, timer.created).start(executions).await?;
         let (tally, note) = match &timer.body {
             Body::Timer { tally, number, .. } => (tally, Note::TimerStarted(*number)),
             Body::Refresh { tally, .. } => (tally, Note::RefreshStarted(timer.created)),

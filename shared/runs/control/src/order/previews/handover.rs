@@ -81,7 +81,8 @@ impl Reader<'_> {
             for (name, output) in
                 outputs.iter_mut().filter(|(_, it)| **it == PlannedOutput::Sensitive)
             {
-                *output = PlannedOutput::of(&placeholder(upstream.as_str(), name, &Type::String));
+                *output =
+                    PlannedOutput::from_value(&placeholder(upstream.as_str(), name, &Type::String));
             }
         }
         self.deployment.lists_reader(upstream, own).then_some(planned)

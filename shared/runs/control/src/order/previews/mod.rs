@@ -276,7 +276,7 @@ impl Coordinator<'_> {
             bundle: None,
             plan: None,
         };
-        let mut origin = Origin::of(&new, ended.now);
+        let mut origin = Origin::from_new_run(&new, ended.now);
         origin.title = request.title.clone();
         origin.cause = Some(cause);
         Ok(self.states.begin_run(origin).await?.0)

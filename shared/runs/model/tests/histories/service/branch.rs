@@ -4,7 +4,7 @@
 use super::{Fault, Phase, Push, Run, Service, number};
 use crate::oracle::Violation;
 use crate::repository::{Commit, STAGES, Stage};
-use run_model::branch_log::{BranchLog, Delivery, LoggedCommit, Move, Place};
+use run_model::branch_log::{BranchLog, CommitPosition, Delivery, LoggedCommit, Move};
 use run_model::ledger::{Event, Follower, Impact, Ledger};
 use run_model::run_facts::Trigger;
 use std::rc::Rc;
@@ -135,7 +135,7 @@ impl Service {
     }
 
     /// `None` if the commit is not on the branch.
-    pub(super) fn place(&self, stage: Stage, commit: Commit) -> Option<Place> {
+    pub(super) fn place(&self, stage: Stage, commit: Commit) -> Option<CommitPosition> {
         let git = &self.oracle.git;
         let ledger = self.ledger(stage);
         let hash = commit.to_string();
@@ -143,7 +143,7 @@ impl Service {
             let lacks = |other: &&str| !git.contains(commit, number(other));
             let later = ledger.history().rev().take_while(lacks);
             let later = later.chain(ledger.applied_commit().filter(lacks));
-            git.contains(git.head, commit).then(|| Place {
+            git.contains(git.head, commit).then(|| CommitPosition {
                 later: later.map(str::to_owned).collect(),
                 within: self.log.move_with(&hash).map(str::to_owned),
             })

@@ -13,7 +13,7 @@ use tempfile::NamedTempFile;
 pub(crate) struct MirrorFolder(PathBuf);
 
 impl MirrorFolder {
-    pub(super) fn of(folder: PathBuf) -> MirrorFolder {
+    pub(super) fn new(folder: PathBuf) -> MirrorFolder {
         MirrorFolder(folder)
     }
 

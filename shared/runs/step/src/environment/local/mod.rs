@@ -80,7 +80,7 @@ impl LocalDeployment {
 
     /// The mirror of provider packages.
     pub fn providers(&self) -> impl ArtifactStore + use<> {
-        MirrorFolder::of(self.folder.join("providers"))
+        MirrorFolder::new(self.folder.join("providers"))
     }
 
     pub fn root(&self) -> &Path {

@@ -167,7 +167,7 @@ fn only_names_that_are_unique_across_accounts_and_regions_identify_an_object() {
         let object = Value::object([("id", Value::string("x")), ("arn", Value::string(arn))]);
         let identity =
             StoredIdentity { schema_version: 0, attributes: identity.to_string().into() };
-        ObjectIdentity::of(ty, &object, Some(&identity))
+        ObjectIdentity::from_object(ty, &object, Some(&identity))
     };
     let by_arn = |ty, arn| identify(ty, arn, json!({}));
     assert!(by_arn("aws_s3_bucket", "arn:aws:s3:::x").is_some());

@@ -11,7 +11,7 @@ pub(super) const SHARED_DIRECTORY: &str = "service";
 /// Where an estate's second input is written. The first is always in its main file: `main.tf`, or
 /// its variable file in a shared directory.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub(super) enum Place {
+pub(super) enum InputLocation {
     #[default]
     MainFile,
     /// Another file of the root module.
@@ -32,7 +32,7 @@ pub(super) struct Names(pub(super) [usize; 3]);
 
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(super) struct Layout {
-    pub(super) places: [Place; 3],
+    pub(super) places: [InputLocation; 3],
     pub(super) names: Names,
     /// The number of an application's generated files. Hosts list them before any estate's files.
     pub(super) generated_files: usize,
@@ -56,7 +56,7 @@ pub(super) fn estate_named(name: &str) -> usize {
 }
 
 impl Names {
-    pub(super) fn of(self, estate: usize) -> String {
+    pub(super) fn for_estate(self, estate: usize) -> String {
         match self.0[estate] {
             0 => ESTATES[estate].to_owned(),
             renames => format!("{}{renames}", ESTATES[estate]),
@@ -67,7 +67,7 @@ impl Names {
 impl Layout {
     /// Sets an input, in every estate that reads it.
     pub(super) fn set(self, tree: &mut Tree, estate: usize, resource: usize, input: u64) {
-        let is_shared = |it: usize| resource == 1 && self.places[it] == Place::SharedFile;
+        let is_shared = |it: usize| resource == 1 && self.places[it] == InputLocation::SharedFile;
         for (other, inputs) in tree.iter_mut().enumerate() {
             if other == estate || (is_shared(estate) && is_shared(other)) {
                 inputs[resource] = input;
@@ -140,7 +140,7 @@ impl Git {
     fn project(&self, Layout { names, comment, sandbox, .. }: Layout) -> String {
         let mut project = format!("# Version {comment}\n");
         for (estate, name) in ESTATES.into_iter().enumerate() {
-            project += &format!("[estates.{}]\n", names.of(estate));
+            project += &format!("[estates.{}]\n", names.for_estate(estate));
             project += &if self.has_shared_directory {
                 format!("directory = '{SHARED_DIRECTORY}'\nvar_files = ['{name}.tfvars']\n")
             } else {
@@ -148,7 +148,10 @@ impl Git {
             };
             if self.has_upstream(estate) || self.middle == Some(estate) {
                 let upstream = self.middle.filter(|it| *it != estate).unwrap_or(GUARDED);
-                let all = [upstream].into_iter().chain(self.second_upstream).map(|it| names.of(it));
+                let all = [upstream]
+                    .into_iter()
+                    .chain(self.second_upstream)
+                    .map(|it| names.for_estate(it));
                 project += &format!("depends_on = ['{}']\n", Vec::from_iter(all).join("', '"));
             }
         }
@@ -170,7 +173,7 @@ impl Git {
         let (b, other_file) = second_input(place, name, b);
         let reads_upstream = estate == self.downstream && self.reads_upstream;
         let mut main = resources(&a, &b) + if reads_upstream { NOTE_OF_UPSTREAM } else { NOTE };
-        if place == Place::Module {
+        if place == InputLocation::Module {
             main += &format!("module \"b\" {{ source = \"../modules/{name}\" }}\n");
         }
         other_file.into_iter().chain([(format!("{name}/main.tf"), main)]).collect()
@@ -187,8 +190,13 @@ fn resources(a: &str, b: &str) -> String {
 }
 
 /// The root module and an estate's variable file. All estates must have the same `place`.
-fn files_in_shared_directory(name: &str, place: Place, a: &str, b: &str) -> [(String, String); 2] {
-    let (main, variables) = if place == Place::SharedFile {
+fn files_in_shared_directory(
+    name: &str,
+    place: InputLocation,
+    a: &str,
+    b: &str,
+) -> [(String, String); 2] {
+    let (main, variables) = if place == InputLocation::SharedFile {
         (resources("var.a", b), format!("a = {a}\n"))
     } else {
         (resources("var.a", "var.b") + "variable \"b\" {}\n", format!("a = {a}\nb = {b}\n"))
@@ -215,21 +223,25 @@ fn literal(input: u64) -> String {
 
 /// The expression for an estate's second input, and the path and content of the file that it refers
 /// to.
-fn second_input(place: Place, directory: &str, b: String) -> (String, Option<(String, String)>) {
+fn second_input(
+    place: InputLocation,
+    directory: &str,
+    b: String,
+) -> (String, Option<(String, String)>) {
     let read = |path: String| (format!("tonumber(file(\"${{path.module}}/../{path}\"))"), path);
     let ((expression, path), content) = match place {
-        Place::MainFile => return (b, None),
-        Place::SecondFile => (
+        InputLocation::MainFile => return (b, None),
+        InputLocation::SecondFile => (
             ("local.b".to_owned(), format!("{directory}/locals.tf")),
             format!("locals {{ b = {b} }}\n"),
         ),
-        Place::Module => (
+        InputLocation::Module => (
             ("module.b.b".to_owned(), format!("modules/{directory}/main.tf")),
             format!("output \"b\" {{ value = {b} }}\n"),
         ),
-        Place::DataFile(number) => (read(format!("data/{directory}-{number}.txt")), b),
-        Place::SharedFile => (read("data/shared.txt".to_owned()), b),
-        Place::FileName => {
+        InputLocation::DataFile(number) => (read(format!("data/{directory}-{number}.txt")), b),
+        InputLocation::SharedFile => (read("data/shared.txt".to_owned()), b),
+        InputLocation::FileName => {
             let found = format!("tonumber(one(fileset(\"../flags/{directory}\", \"*\")))");
             ((found, format!("flags/{directory}/{b}")), String::new())
         }

@@ -89,7 +89,8 @@ impl Stages {
 
     fn settings(self, names: Names) -> String {
         let table = |(position, stage): (usize, &&[usize])| {
-            let estates: Vec<String> = stage.iter().map(|estate| names.of(*estate)).collect();
+            let estates: Vec<String> =
+                stage.iter().map(|estate| names.for_estate(*estate)).collect();
             let own_approval = self.own_approval && position > 0;
             format!(
                 "[[stages]]\nname = 's{position}'\nestates = {estates:?}\nown_approval = {own_approval}\n"
@@ -136,7 +137,7 @@ impl Setup {
             settings += &format!(
                 "[estates.{}]\nrepository = '{repository}'\npaths = ['{}']\n\
                  approvals = {{ {approvals} }}\n",
-                names.of(estate),
+                names.for_estate(estate),
                 if self.has_shared_directory { SHARED_DIRECTORY } else { ESTATES[estate] }
             );
         }
@@ -334,7 +335,7 @@ impl Team {
         let request = ApiRequest {
             method: "GET".into(),
             path: path.into(),
-            query: [("estate".to_owned(), self.names.of(estate))].into(),
+            query: [("estate".to_owned(), self.names.for_estate(estate))].into(),
             principal: Some(Principal::from_stored(APPROVER)),
             ..ApiRequest::default()
         };
@@ -345,7 +346,8 @@ impl Team {
     fn declare_new(&self, estate: usize) {
         let environment = &self.scene.environment;
         let name =
-            engine_model::record_format::key::EstateName::new(&self.names.of(estate)).unwrap();
+            engine_model::record_format::key::EstateName::new(&self.names.for_estate(estate))
+                .unwrap();
         process::run(async {
             let records = environment.stores(&name).await.unwrap().records;
             let clock = environment.clock.clone();
@@ -357,7 +359,8 @@ impl Team {
 
     /// The inputs that an estate's resources really have, as its outputs show them.
     fn inputs(&self, estate: usize) -> Inputs {
-        let shown = self.get(&format!("/estates/{}/outputs", self.names.of(estate)), estate);
+        let shown =
+            self.get(&format!("/estates/{}/outputs", self.names.for_estate(estate)), estate);
         [0, 1].map(|output| shown["outputs"][output]["value"].as_u64().unwrap())
     }
 
@@ -373,7 +376,7 @@ impl Team {
     fn is_deployed(&self, run: &RunReference) -> bool {
         let name = run.estate.0.as_str();
         let estate = estate_named(name);
-        self.oracle.setup.estates.contains(&estate) && self.names.of(estate) == name
+        self.oracle.setup.estates.contains(&estate) && self.names.for_estate(estate) == name
     }
 
     /// The estate, commit and requester of a run that has been fetched.

@@ -415,7 +415,7 @@ impl Oracle {
         let is_usable = request.merge.unwrap().commit == merge
             && !self.used_reviews.contains(&merge)
             && reviews.iter().all(|it| it.verdict != Verdict::ChangesRequested);
-        let name = format!("`{}`", hosted.git.layout(merge).names.of(REVIEWED));
+        let name = format!("`{}`", hosted.git.layout(merge).names.for_estate(REVIEWED));
         let has_result = |line: &str| line.contains(&name) && !line.starts_with("**No result yet");
         let comment = (hosted.comments.iter())
             .find(|it| it.pull_request == number && it.has_plans())

@@ -168,7 +168,7 @@ impl Team {
     /// Requests a run that applies. `request` has its source and options.
     pub(super) fn submit(&self, who: Person, estate: usize, mut request: Value) {
         self.clock.advance(1);
-        request["estate"] = json!(self.names.of(estate));
+        request["estate"] = json!(self.names.for_estate(estate));
         request["apply"] = json!(true);
         let response = self.post(who, "/runs", &request).map(Result::unwrap);
         self.note(format!("{who} submits {request}: {}", json!(response)));

@@ -7,7 +7,7 @@ mod decisions;
 mod monorepo;
 mod openings;
 
-use super::files::{Layout, Place};
+use super::files::{InputLocation, Layout};
 use super::git::{Commit, ESTATES, GUARDED, OPEN, REVIEWED};
 use super::machine::Stage;
 use super::{Faults, STACK, Setup, Stages, Team};
@@ -87,9 +87,9 @@ impl Team {
             team.oracle.count("a shared directory");
         }
         let places = match team.pick(5) {
-            0 | 1 => [Place::MainFile; 3],
-            _ if has_shared_directory => [Place::SharedFile; 3],
-            2 => [Place::SharedFile, team.any_place(), Place::SharedFile],
+            0 | 1 => [InputLocation::MainFile; 3],
+            _ if has_shared_directory => [InputLocation::SharedFile; 3],
+            2 => [InputLocation::SharedFile, team.any_place(), InputLocation::SharedFile],
             _ => [(); 3].map(|()| team.any_place()),
         };
         let downstream =

@@ -1,6 +1,6 @@
 //! When a push that an earlier stage has missed needs an override, and what ends that need.
 
-use super::files::{Layout, Place};
+use super::files::{InputLocation, Layout};
 use super::git::{BROKEN, Commit, GUARDED, OPEN, REVIEWED, Tree, sha};
 use super::rollouts::{TWO_STAGES, scenario};
 use super::{APPROVER, MERGER, PLANNER, Stages, Team};
@@ -8,7 +8,7 @@ use serde_json::json;
 
 impl Team {
     /// Pushes a commit that has the earlier stage's second input in `place`.
-    fn push_with_place(&mut self, tree: Tree, place: Place) {
+    fn push_with_place(&mut self, tree: Tree, place: InputLocation) {
         let mut layout = Layout::default();
         layout.places[GUARDED] = place;
         let commit = Commit { layout: Some(layout), ..Commit::new(self.head(), tree, "ada") };
@@ -90,7 +90,7 @@ fn a_skipped_commit_passes_with_a_later_one_for_both_stages() {
 #[test]
 fn a_push_passes_if_the_earlier_stage_has_nothing_to_do_or_applies_it_on_a_retry() {
     scenario(TWO_STAGES, |team| {
-        team.push_with_place(team.changing(&[OPEN], 3), Place::SecondFile);
+        team.push_with_place(team.changing(&[OPEN], 3), InputLocation::SecondFile);
         team.check_continued();
         team.change("ada", &[GUARDED, OPEN], 4);
         let rejected = team.reject_only();
@@ -104,7 +104,7 @@ fn a_push_passes_if_the_earlier_stage_has_nothing_to_do_or_applies_it_on_a_retry
 #[test]
 fn a_missed_push_passes_with_a_later_commit_that_leaves_its_files_unchanged() {
     scenario(TWO_STAGES, |team| {
-        team.push_with_place(team.tree(), Place::SecondFile);
+        team.push_with_place(team.tree(), InputLocation::SecondFile);
         for (input, is_rejected) in [(3, true), (4, false)] {
             team.change("ada", &[GUARDED, OPEN], input);
             if is_rejected {
@@ -133,12 +133,14 @@ fn a_failed_push_that_is_fixed_for_the_earlier_stage_alone_needs_an_override() {
 fn a_missed_push_needs_an_override_if_the_earlier_stage_stops_using_its_file() {
     scenario(TWO_STAGES, |team| {
         let mut layout = Layout::default();
-        layout.places[GUARDED] = Place::SharedFile;
-        layout.places[OPEN] = Place::SharedFile;
+        layout.places[GUARDED] = InputLocation::SharedFile;
+        layout.places[OPEN] = InputLocation::SharedFile;
         let mut tree = team.tree();
-        for (place, inputs) in
-            [(Place::SharedFile, (2, 2)), (Place::SharedFile, (3, 3)), (Place::MainFile, (4, 3))]
-        {
+        for (place, inputs) in [
+            (InputLocation::SharedFile, (2, 2)),
+            (InputLocation::SharedFile, (3, 3)),
+            (InputLocation::MainFile, (4, 3)),
+        ] {
             layout.places[GUARDED] = place;
             (tree[GUARDED][1], tree[OPEN][1]) = inputs;
             let commit = Commit { layout: Some(layout), ..Commit::new(team.head(), tree, "ada") };

@@ -15,7 +15,9 @@ impl Team {
     pub(super) fn next_apply(&mut self, estate: usize) -> Option<RunReference> {
         for _ in 0..40 {
             let mut runs = self.machine.at(&Stage::Apply).into_iter();
-            if let Some(run) = runs.find(|run| run.estate.0.as_str() == self.names.of(estate)) {
+            if let Some(run) =
+                runs.find(|run| run.estate.0.as_str() == self.names.for_estate(estate))
+            {
                 return Some(run);
             }
             self.step();

@@ -22,7 +22,7 @@ fn is_accepted(planned: &Planned, flows: &[&Flow]) -> bool {
     let (estate, case) = planned.edited(flows);
     let things = estate.things();
     let applied = try_to_apply(&estate);
-    let received = Received::of(&estate, &applied);
+    let received = Received::from_apply(&estate, &applied);
     let reach = flows[0].reach;
     if applied.status.success() {
         received.assert_same(&planned.received.with_fresh_credentials(flows), &case);

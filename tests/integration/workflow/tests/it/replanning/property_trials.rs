@@ -43,7 +43,7 @@ pub(super) fn for_seeds<T: Send>(count: usize, check: fn(usize) -> Vec<T>) -> Ve
 pub(super) struct Received(Vec<String>);
 
 impl Received {
-    pub(super) fn of(estate: &Estate, applied: &Ran) -> Received {
+    pub(super) fn from_apply(estate: &Estate, applied: &Ran) -> Received {
         let [calls, commands] =
             logs(estate).map(|log| std::fs::read_to_string(log).unwrap_or_default());
         let calls = calls.lines().filter_map(|line| change(estate, line));
@@ -149,7 +149,7 @@ pub(super) fn try_to_apply(estate: &Estate) -> Ran {
 
 #[track_caller]
 pub(super) fn apply(estate: &Estate, case: &str) -> Received {
-    Received::of(estate, &succeed(estate, &["apply", "-json", "plan.bin"], case))
+    Received::from_apply(estate, &succeed(estate, &["apply", "-json", "plan.bin"], case))
 }
 
 pub(super) struct Planned {

@@ -22,7 +22,7 @@ pub struct HistorySummary {
 pub struct Digest(u128);
 
 impl Digest {
-    pub fn of(name: &str, content: &str) -> Digest {
+    pub fn new(name: &str, content: &str) -> Digest {
         let hash = Sha256::new().chain_update(name).chain_update([0]);
         let hash = hash.chain_update(content).finalize();
         Digest(hash.iter().take(16).fold(0, |sum, byte| (sum << 8) | u128::from(*byte)))

@@ -38,7 +38,7 @@ pub(super) struct Written {
 }
 
 impl Written {
-    fn of(own: &OwnResult) -> Written {
+    fn from_result(own: &OwnResult) -> Written {
         Written { status: own.status.clone(), lacks_comment: own.lacks_comment, is_conflict: false }
     }
 
@@ -96,7 +96,7 @@ impl Shared for CombinedStatus<'_> {
         if has_just_found_conflict {
             return Ok(None);
         }
-        Ok(self.own_result(last).await?.filter(|own| Written::of(own).is_due(last)))
+        Ok(self.own_result(last).await?.filter(|own| Written::from_result(own).is_due(last)))
     }
 
     /// Looks for another deployment before a write that could hide its failure, and again after
@@ -119,7 +119,7 @@ impl Shared for CombinedStatus<'_> {
                 own = self.own_result(last).await?.unwrap_or(own);
             }
         }
-        let written = Written::of(&own);
+        let written = Written::from_result(&own);
         if written.is_due(last) {
             self.write(&own.status).await?;
         }

@@ -63,7 +63,7 @@ impl CommitRuns<'_> {
         if skipped.is_empty() {
             return Ok(skipped);
         }
-        let log = states.branch_log(&Branch::of(self.commit)).await?;
+        let log = states.branch_log(&Branch::from_commit(self.commit)).await?;
         for event in events {
             if event.kind != EventKind::Succeeded || !skipped.contains(&event.estate) {
                 continue;
@@ -74,7 +74,7 @@ impl CommitRuns<'_> {
                 && let Some(origin) = states.origin(&estate, &event.run).await?
                 && let Some(applied) = origin.commit
                 && applied.sha != self.commit.sha
-                && Branch::of(&applied) == Branch::of(self.commit)
+                && Branch::from_commit(&applied) == Branch::from_commit(self.commit)
             {
                 let ledger = states.stored_ledger(&estate).await?.unwrap_or_default();
                 let estate = follower(deployment, &estate);

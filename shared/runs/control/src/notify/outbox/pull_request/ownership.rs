@@ -78,7 +78,7 @@ impl<'a> Comments<'a> {
             let Some(marker) = [PLANS, MERGED].into_iter().find(|it| has_marker(body, it)) else {
                 continue;
             };
-            let is_namesake = match Signature::of(body) {
+            let is_namesake = match Signature::from_comment(body) {
                 Some(other) => other.id != *id && other.name == *name,
                 None => name.is_none() && self.is_foreign(marker, body).await?,
             };

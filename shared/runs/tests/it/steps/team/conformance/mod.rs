@@ -6,7 +6,7 @@ mod gitea_merges;
 mod gitea_server;
 mod mocks;
 
-use super::files::{Layout, Place};
+use super::files::{InputLocation, Layout};
 use super::git::{self, Git, Person};
 use super::host::{Verdict, address};
 use super::machine::SECRET;
@@ -66,7 +66,8 @@ trait Server {
 fn history() -> Git {
     let mut git = Git::new();
     let layout = |file, generated_files| {
-        let places = [Place::DataFile(file), Place::Module, Place::MainFile];
+        let places =
+            [InputLocation::DataFile(file), InputLocation::Module, InputLocation::MainFile];
         Some(Layout { places, generated_files, ..Layout::default() })
     };
     let edit =
@@ -97,7 +98,7 @@ async fn conforms(server: &impl Server) {
 fn verified(request: &ApiRequest, secret: &str) -> Result<Event, WebhookError> {
     let delivery = Delivery { headers: &request.headers, body: &request.body };
     let secret = Secret::new(secret);
-    match Route::of(&request.method, &request.path).unwrap() {
+    match Route::parse(&request.method, &request.path).unwrap() {
         Route::GitHubWebhook | Route::GiteaWebhook => {
             GitHubWebhook::read(delivery)?.verify(&secret)
         }
@@ -264,7 +265,7 @@ async fn keeps_one_comment(server: &impl Server, number: u64) {
     }
     let mut marked = host.marked_comments(number).await.unwrap();
     marked.sort_by_key(|it| it.id);
-    let signatures: Vec<_> = marked.iter().map(|it| Signature::of(&it.body)).collect();
+    let signatures: Vec<_> = marked.iter().map(|it| Signature::from_comment(&it.body)).collect();
     assert_eq!(signatures, [Some(signature("a1")), None]);
 }
 
@@ -298,7 +299,7 @@ async fn reports_a_merge(server: &impl Server, number: u64) {
     // A deployment gets its own comment, or else that of an earlier release.
     for (id, expected) in [("a1", Some(signature("a1"))), ("a", None)] {
         let found = host.merged_pull_request(last, &signature(id).prefix(PLANS)).await.unwrap();
-        assert_eq!(Signature::of(&found.unwrap().comment.unwrap().body), expected);
+        assert_eq!(Signature::from_comment(&found.unwrap().comment.unwrap().body), expected);
     }
     // Carol has approved an earlier commit.
     let standing = (merged.reviews.iter())

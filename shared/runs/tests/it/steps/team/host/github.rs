@@ -40,7 +40,7 @@ pub(super) fn respond(hosted: &mut Hosted, request: &Request<Bytes>, now: i64) -
     }
     let path: Vec<&str> = path.split('/').collect();
     let sent: Value = serde_json::from_slice(request.body()).unwrap_or_default();
-    let query = Query::of(request);
+    let query = Query::from_request(request);
     match (request.method().as_str(), &*path) {
         ("GET", ["tarball", commit]) => Response::new(hosted.git.archive(position(commit))),
         ("GET", ["git", "trees", commit]) => {

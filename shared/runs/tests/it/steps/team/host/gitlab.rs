@@ -27,7 +27,7 @@ pub(super) fn respond(hosted: &mut Hosted, request: &Request<Bytes>, now: i64) -
     }
     let path = uri.path().strip_prefix("/api/v4/projects/acme%2Finfra/").unwrap();
     let path: Vec<&str> = path.split('/').collect();
-    let query = Query::of(request);
+    let query = Query::from_request(request);
     let sent: Value = serde_json::from_slice(request.body()).unwrap_or_default();
     match (request.method().as_str(), &*path) {
         ("GET", ["repository", "archive.tar.gz"]) => {

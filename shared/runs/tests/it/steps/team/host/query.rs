@@ -11,7 +11,7 @@ const LARGEST_PAGE: usize = 100;
 pub(super) struct Query(BTreeMap<String, String>);
 
 impl Query {
-    pub(super) fn of(request: &Request<Bytes>) -> Query {
+    pub(super) fn from_request(request: &Request<Bytes>) -> Query {
         let query = request.uri().query().unwrap_or_default();
         Query(form_urlencoded::parse(query.as_bytes()).into_owned().collect())
     }

@@ -1,6 +1,6 @@
 //! What people and the host do at random.
 
-use super::super::files::{Layout, Place};
+use super::super::files::{InputLocation, Layout};
 use super::super::git::{BROKEN, Commit, ESTATES, GUARDED, OPEN, Person, REVIEWED, Tree, sha};
 use super::super::host::{Downtime, Verdict};
 use super::super::machine::Stage;
@@ -17,13 +17,13 @@ impl Team {
     }
 
     /// A place that only one estate reads.
-    pub(super) fn any_place(&self) -> Place {
-        let file = Place::DataFile(self.pick(100));
+    pub(super) fn any_place(&self) -> InputLocation {
+        let file = InputLocation::DataFile(self.pick(100));
         self.one_of(&[
-            Place::MainFile,
-            Place::SecondFile,
-            Place::Module,
-            Place::FileName,
+            InputLocation::MainFile,
+            InputLocation::SecondFile,
+            InputLocation::Module,
+            InputLocation::FileName,
             file,
             file,
         ])
@@ -172,7 +172,8 @@ impl Team {
     pub(super) fn push_directly(&mut self, tree: Tree) {
         let before = self.tree();
         let places = self.layout().places;
-        let is_outside = |it: usize| !matches!(places[it], Place::MainFile | Place::SecondFile);
+        let is_outside =
+            |it: usize| !matches!(places[it], InputLocation::MainFile | InputLocation::SecondFile);
         let changes_only_outside = |it: usize| {
             is_outside(it) && before[it][0] == tree[it][0] && before[it][1] != tree[it][1]
         };
@@ -194,7 +195,7 @@ impl Team {
                 .machine
                 .at(&stage)
                 .into_iter()
-                .find(|run| run.estate.0.as_str() == self.names.of(estate));
+                .find(|run| run.estate.0.as_str() == self.names.for_estate(estate));
             self.slow = run.map(|run| run.run.to_string());
             if self.slow.is_some() {
                 break;
@@ -230,7 +231,9 @@ impl Team {
     /// is planned.
     fn move_file(&mut self, estate: usize) {
         let mut layout = self.layout();
-        if layout.places[estate] != Place::SharedFile && !self.oracle.setup.has_shared_directory {
+        if layout.places[estate] != InputLocation::SharedFile
+            && !self.oracle.setup.has_shared_directory
+        {
             layout.places[estate] = self.any_place();
             self.oracle.count("moved files");
             self.rearrange(layout);
