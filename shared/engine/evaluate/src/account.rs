@@ -29,7 +29,8 @@ pub struct AccountLookup<'a> {
 impl AccountLookup<'_> {
     /// `None` if the provider has no way to report an account.
     pub async fn account(&self) -> Result<Option<Coordinate>, LookupFailure> {
-        let skips = |name| self.config.attribute(name).and_then(|it| it.as_bool()) == Some(true);
+        let skips =
+            |name| self.config.attribute(name).and_then(|setting| setting.as_bool()) == Some(true);
         match &*self.address.provider.ty {
             // With both settings, the provider never asks STS, which the endpoint may not offer.
             "aws"
@@ -58,7 +59,9 @@ impl AccountLookup<'_> {
         attributes: &[&str],
     ) -> Result<Option<Coordinate>, LookupFailure> {
         let schemas = self.context.pool.schema(&self.address.provider);
-        let Some(schema) = schemas.as_ref().and_then(|it| it.data_sources.get(data_source)) else {
+        let Some(schema) =
+            schemas.as_ref().and_then(|schemas| schemas.data_sources.get(data_source))
+        else {
             return Ok(None);
         };
         let request = ReadDataSourceRequest {
@@ -80,7 +83,8 @@ impl AccountLookup<'_> {
     }
 
     fn coordinate(&self, object: &Value, attribute: &str) -> Option<Coordinate> {
-        let name = object.attribute(attribute)?.as_str().filter(|it| !it.is_empty())?.to_owned();
+        let name =
+            object.attribute(attribute)?.as_str().filter(|name| !name.is_empty())?.to_owned();
         Some(Coordinate {
             digest: digest([&name]),
             name: (!is_in_secret(&name, self.config, false)).then_some(name),

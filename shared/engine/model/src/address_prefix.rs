@@ -58,7 +58,9 @@ impl AddressPrefix {
     /// The block, if this is an instance.
     #[must_use]
     pub fn widened(&self) -> AddressPrefix {
-        self.0.parse::<ResourceInstance>().map_or_else(|_| self.clone(), |it| Self::block(&it))
+        self.0
+            .parse::<ResourceInstance>()
+            .map_or_else(|_| self.clone(), |instance| Self::block(&instance))
     }
 
     /// Every prefix that contains an address, so that sets of prefixes need no scan.

@@ -87,7 +87,10 @@ impl PlannedUpstream {
 
     /// The changes of all states that were read, by estate.
     pub fn changes(&self) -> BTreeMap<EstateName, Arc<UpstreamChange>> {
-        read(&self.reads).iter().map(|(_, it)| (it.estate.clone(), it.clone())).collect()
+        read(&self.reads)
+            .iter()
+            .map(|(_, change)| (change.estate.clone(), change.clone()))
+            .collect()
     }
 
     pub fn note_following(&self, estate: &EstateName, resource: ConfigResource) {

@@ -18,7 +18,8 @@ pub fn complete(
 ) {
     let plan = &saved.plan;
     let recorded = reading.header.as_ref().map(EstateHeader::output_definitions);
-    let under_way = reading.header.as_ref().map(|it| it.under_way.as_slice()).unwrap_or_default();
+    let under_way =
+        reading.header.as_ref().map(|header| header.under_way.as_slice()).unwrap_or_default();
     for (name, definition) in recorded.unwrap_or_default() {
         // A null output has a definition but no record, so its removal is not among the changes.
         let is_removed =
@@ -32,7 +33,9 @@ pub fn complete(
     }
     let outputs = &assumptions.outputs;
     assumptions.output_uses.retain(|name, _| {
-        outputs.get(name).is_some_and(|it| it.is_changed() || it.is_incomparable())
+        outputs
+            .get(name)
+            .is_some_and(|definition| definition.is_changed() || definition.is_incomparable())
     });
     let new = Vec::from_iter(saved.new_instances());
     if new.is_empty() && assumptions.keys.is_empty() && assumptions.module_sets.is_empty() {

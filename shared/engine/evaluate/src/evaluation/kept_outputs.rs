@@ -36,9 +36,9 @@ impl KeptOutputs {
         graph: &Graph<Vertex>,
         is_read_again: impl Fn(&ConfigResource) -> bool,
     ) -> KeptOutputs {
-        let read = graph
-            .ids()
-            .filter(|id| matches!(graph.vertex(*id), Vertex::Resource(it) if is_read_again(it)));
+        let read = graph.ids().filter(
+            |id| matches!(graph.vertex(*id), Vertex::Resource(resource) if is_read_again(resource)),
+        );
         let affected = graph.depending(read.collect());
         let others = graph.ids().filter(|id| !affected[id.index()]).map(|id| graph.vertex(id));
         let kept = others.filter_map(|vertex| self.0.get_key_value(vertex));

@@ -64,7 +64,7 @@ pub(super) fn cannot_start(
     name: &ProviderFunctionName<'_>,
 ) -> bool {
     provider(node, name)
-        .is_some_and(|it| !matches!(wait(context.pool.unconfigured(it)), Some(Ok(_))))
+        .is_some_and(|address| !matches!(wait(context.pool.unconfigured(address)), Some(Ok(_))))
 }
 
 /// Resolves the function's provider, which must be in the module's `required_providers`.

@@ -153,7 +153,8 @@ impl Working {
             let value = |key: &InstanceKey| instances.get(&resource.instance(key.clone()));
             let keys = expansion.keys().into_iter().chain(kept).filter(|key| value(key).is_some());
             expansion.with_keys(keys).collect(|key| {
-                value(key).map_or_else(Value::dynamic, |it| for_expressions(resource, it))
+                value(key)
+                    .map_or_else(Value::dynamic, |instance| for_expressions(resource, instance))
             })
         };
         self.set_resource(resource.clone(), value);

@@ -155,7 +155,9 @@ impl<V: Clone + Eq + Hash> Graph<V> {
                 if !in_cycle.contains(&id) {
                     edges.push((from, id));
                 } else if is_join(self.vertex(id)) {
-                    pending.extend(self.dependencies(id).filter(|it| seen.insert(*it)));
+                    pending.extend(
+                        self.dependencies(id).filter(|dependency| seen.insert(*dependency)),
+                    );
                 }
             }
         }

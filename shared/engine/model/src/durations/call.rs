@@ -117,8 +117,10 @@ impl PlannedCall {
                 });
                 let attributes = match kind {
                     CallKind::Update if tag_update.is_some() => {
-                        let own =
-                            listing.quick_attributes.iter().filter(|it| attributes.contains(**it));
+                        let own = listing
+                            .quick_attributes
+                            .iter()
+                            .filter(|name| attributes.contains(**name));
                         own.map(|name| Arc::<str>::from(format!("*{name}")))
                             .chain([TAGS_ONLY.into()])
                             .collect()

@@ -30,7 +30,7 @@ pub(super) fn longest(
     });
     let limits = applying.map(|(wait, default)| {
         let argument = wait.limit.as_deref();
-        let configured = argument.and_then(value_of).filter(|it| !it.is_null());
+        let configured = argument.and_then(value_of).filter(|limit| !limit.is_null());
         let once = configured.as_ref().map_or(default, seconds);
         WaitLimit { duration: once.saturating_mul(wait.times.unwrap_or(1)), argument }
     });
@@ -43,8 +43,9 @@ pub(super) fn longest_default(ty: &str, kind: CallKind) -> Option<Duration> {
 }
 
 fn listed(ty: &str, kind: CallKind) -> impl Iterator<Item = (&'static Wait, Duration)> {
-    let waits = ProviderFacts::of_type(ty).waits.iter().filter(move |it| it.types.contains(ty));
-    waits.filter_map(move |it| Some((it, kind.select(it.create, it.update, it.delete)?.0)))
+    let waits = ProviderFacts::of_type(ty).waits.iter().filter(move |wait| wait.types.contains(ty));
+    waits
+        .filter_map(move |wait| Some((wait, kind.select(wait.create, wait.update, wait.delete)?.0)))
 }
 
 fn may_be(value: Option<&Value>, expected: &Expected) -> bool {
@@ -52,15 +53,18 @@ fn may_be(value: Option<&Value>, expected: &Expected) -> bool {
     match expected {
         _ if value.is_some_and(|value| !value.is_known()) => true,
         Expected::IsSet(wanted) => value.is_some_and(is_set) == *wanted,
-        Expected::OneOf(listed) => text.is_some_and(|text| listed.iter().any(|it| it == text)),
+        Expected::OneOf(listed) => {
+            text.is_some_and(|text| listed.iter().any(|allowed| allowed == text))
+        }
         Expected::AnyString { except } => {
-            text.is_some_and(|text| except.iter().all(|it| it != text))
+            text.is_some_and(|text| except.iter().all(|excluded| excluded != text))
         }
     }
 }
 
 /// A limit counts as slow if it is unknown, or if it is zero, which means no limit.
 fn seconds(limit: &Value) -> Duration {
-    let seconds = limit.as_number().and_then(|it| it.to_u64()).filter(|it| *it > 0);
+    let seconds =
+        limit.as_number().and_then(|number| number.to_u64()).filter(|seconds| *seconds > 0);
     seconds.map_or(SLOW, Duration::from_secs)
 }

@@ -92,7 +92,9 @@ pub fn mark_copies(config: &Value, object: Value) -> Value {
     let mut texts = SecretTexts::default();
     concealed_paths(config).iter().for_each(|path| texts.add(path.get(config)));
     // Skip booleans and unknown values, which are often equal by chance.
-    let is_source = |it: &&Value| has_concealed(it) && it.is_known() && it.as_bool().is_none();
+    let is_source = |argument: &&Value| {
+        has_concealed(argument) && argument.is_known() && argument.as_bool().is_none()
+    };
     let sources = arguments.values().filter(is_source);
     let sources: Vec<_> = sources.map(|source| (source.unmark_deep(), source)).collect();
     object.map_children(&mut |step, attribute| {

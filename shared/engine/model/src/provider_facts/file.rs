@@ -116,7 +116,9 @@ impl ProviderFacts {
     }
 
     fn named(name: &str) -> &'static ProviderFacts {
-        let Some(index) = FILES.iter().position(|(it, _)| *it == name) else { return &UNKNOWN };
+        let Some(index) = FILES.iter().position(|(provider, _)| *provider == name) else {
+            return &UNKNOWN;
+        };
         // The files are compiled in, and a test parses all of them.
         PARSED[index].get_or_init(|| {
             toml::from_str(FILES[index].1).unwrap_or_else(|error| panic!("{name}.toml: {error}"))
@@ -124,7 +126,7 @@ impl ProviderFacts {
     }
 
     pub fn lookup(&self, ty: &str) -> Option<&LookupRule> {
-        self.lookups.iter().find(|rule| rule.types.iter().any(|it| it == ty))
+        self.lookups.iter().find(|rule| rule.types.iter().any(|listed| listed == ty))
     }
 
     /// Whether a type's read or plan depends on the current time.
@@ -138,13 +140,17 @@ impl ProviderFacts {
 
     /// The first listed service whose rate limit applies to a type.
     pub fn service_of(&self, ty: &str) -> Option<&str> {
-        self.rate_limits.iter().find(|it| it.types.contains(ty)).map(|it| it.service.as_str())
+        self.rate_limits
+            .iter()
+            .find(|limit| limit.types.contains(ty))
+            .map(|limit| limit.service.as_str())
     }
 
     /// The kind of data under the longest pattern that matches a type, and the rest of its name.
     pub fn data_held_by<'t>(&self, ty: &'t str) -> Option<(&str, &'t str)> {
         let rows = self.holds_data.iter();
-        let matching = rows.filter_map(|(it, kind)| Some((kind.as_str(), it.rest_of(ty)?)));
+        let matching =
+            rows.filter_map(|(pattern, kind)| Some((kind.as_str(), pattern.rest_of(ty)?)));
         matching.min_by_key(|(_, rest)| rest.len())
     }
 }

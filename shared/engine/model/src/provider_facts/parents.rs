@@ -33,8 +33,8 @@ impl From<BTreeMap<String, Parent>> for Parents {
     fn from(parents: BTreeMap<String, Parent>) -> Parents {
         let mut references = BTreeMap::<_, Vec<_>>::new();
         for (name, Parent { after, is, edits }) in parents {
-            let own = is.into_iter().map(|it| (it, true));
-            let editors = edits.into_iter().map(|it| (it, false));
+            let own = is.into_iter().map(|entry| (entry, true));
+            let editors = edits.into_iter().map(|entry| (entry, false));
             for ((attribute, types), is_parent) in own.chain(editors) {
                 for ty in types {
                     references.entry(ty).or_default().push(Reference {

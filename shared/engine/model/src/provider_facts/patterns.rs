@@ -43,14 +43,15 @@ impl TryFrom<String> for PathPattern {
     type Error = String;
 
     fn try_from(text: String) -> Result<PathPattern, String> {
-        let with_key = text.strip_suffix("\"]").and_then(|it| it.split_once("[\""));
-        let (names, key) = with_key.map_or((text.as_str(), None), |(it, key)| (it, Some(key)));
+        let with_key = text.strip_suffix("\"]").and_then(|rest| rest.split_once("[\""));
+        let (names, key) =
+            with_key.map_or((text.as_str(), None), |(names, key)| (names, Some(key)));
         if names.split('.').any(|name| name.is_empty() || name.contains(['[', ']', '"'])) {
             return Err(format!(
                 "{text} is not a path: write a.b or a.b[\"key\"], without indexes"
             ));
         }
-        Ok(PathPattern(names.split('.').chain(key).map(|it| Pattern(it.to_owned())).collect()))
+        Ok(PathPattern(names.split('.').chain(key).map(|name| Pattern(name.to_owned())).collect()))
     }
 }
 

@@ -25,14 +25,15 @@ pub fn lists_service_values(ty: &str) -> bool {
 /// Whether a value that the configuration does not set is the service's to change.
 pub fn is_set_by_service(ty: &str, path: &[PathStep]) -> bool {
     let mut alternatives = ProviderFacts::of_type(ty).alternatives.get(ty).into_iter().flatten();
-    is_always_set_by_service(ty, path) || alternatives.any(|it| it.covers(path))
+    is_always_set_by_service(ty, path) || alternatives.any(|pattern| pattern.covers(path))
 }
 
 /// Like [`is_set_by_service`], for an object whose configuration is gone, so that any of several
 /// alternatives may have been the one that it set.
 pub fn is_always_set_by_service(ty: &str, path: &[PathStep]) -> bool {
     let entries = ProviderFacts::of_type(ty).set_by_service.iter().flatten();
-    let mut listed = entries.filter(|it| it.types.contains(ty)).flat_map(|it| &it.paths);
+    let mut listed =
+        entries.filter(|entry| entry.types.contains(ty)).flat_map(|entry| &entry.paths);
     matches!(path.first(), Some(PathStep::Attribute(name)) if IN_ALL_TYPES.contains(&&**name))
-        || listed.any(|it| it.covers(path))
+        || listed.any(|pattern| pattern.covers(path))
 }

@@ -89,7 +89,7 @@ impl<'a> Losses<'a> {
         let mut dependents = HashMap::<&ConfigResource, Vec<&ConfigResource>>::default();
         let mut pending = Vec::new();
         let mut affected = HashSet::default();
-        for (name, resource) in resources.iter().filter(|(_, it)| it.may_lose) {
+        for (name, resource) in resources.iter().filter(|(_, resource)| resource.may_lose) {
             for &dependency in &resource.before {
                 dependents.entry(dependency).or_default().push(name);
             }
@@ -120,7 +120,7 @@ impl<'a> Losses<'a> {
                     pending.extend(resource.before.iter().copied());
                 }
             }
-            lost.retain(|name| resources.get(*name).is_some_and(|it| it.remains));
+            lost.retain(|name| resources.get(*name).is_some_and(|resource| resource.remains));
             lost
         });
         let mut all: BTreeSet<&ConfigResource> = object.dependencies.iter().collect();

@@ -32,7 +32,7 @@ impl ObjectId {
         let json = crate::stored_json::parse(&object.attributes).unwrap_or_default();
         let id = ObjectId::new(&object.provider, |name| json[name].as_str().map(str::to_owned));
         let identity = object.identity.as_ref().filter(|_| id.arn.is_none());
-        ObjectId { identity: identity.map(|it| it.attributes.to_string()), ..id }
+        ObjectId { identity: identity.map(|identity| identity.attributes.to_string()), ..id }
     }
 
     fn name(&self) -> Option<&String> {

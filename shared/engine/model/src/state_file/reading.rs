@@ -75,8 +75,9 @@ pub fn read(text: &[u8]) -> Result<State, StateFileError> {
         return Err(StateFileError::Format { found: head.version });
     }
     let mut form: StateForm = serde_json::from_str(&text).map_err(StateFileError::NotState)?;
-    form.resources.retain(|it| {
-        (&*it.module, &*it.mode, &*it.ty, &*it.name) != ("", "data", POINTER_TYPE, POINTER_NAME)
+    form.resources.retain(|resource| {
+        (&*resource.module, &*resource.mode, &*resource.ty, &*resource.name)
+            != ("", "data", POINTER_TYPE, POINTER_NAME)
     });
     let names = legacy_providers::upgrade(&mut form.resources);
     if !names.is_empty() {

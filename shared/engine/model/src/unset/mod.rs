@@ -111,7 +111,7 @@ impl Arguments {
     pub fn is_changed_by_service(&self, ty: &str, path: &Path, old: &Value, new: &Value) -> bool {
         let mut open = vec![path.clone()];
         while let Some(path) = open.pop() {
-            let values = [old, new].map(|it| path.get(it).filter(|it| !it.is_null()));
+            let values = [old, new].map(|object| path.get(object).filter(|value| !value.is_null()));
             if values[0] == values[1] || self.at(ty, &path.0) == Setting::ByService {
                 continue;
             }
@@ -155,14 +155,15 @@ impl Arguments {
         self.blocks.insert(&path.0);
         for (name, value) in recorded.as_map().into_iter().flatten() {
             let path = path.child(PathStep::Attribute(name.clone()));
-            let mut dynamic = body.blocks.iter().filter(|it| &*it.type_name == "dynamic");
+            let mut dynamic = body.blocks.iter().filter(|block| &*block.type_name == "dynamic");
             if body.attribute(name).is_some()
-                || dynamic.any(|it| it.labels.iter().any(|label| label.text == *name))
+                || dynamic.any(|block| block.labels.iter().any(|label| label.text == *name))
             {
                 self.set.insert(&path.0);
                 continue;
             }
-            for (index, block) in body.blocks.iter().filter(|it| it.type_name == *name).enumerate()
+            for (index, block) in
+                body.blocks.iter().filter(|block| block.type_name == *name).enumerate()
             {
                 match value.kind() {
                     Kind::Object(_) => self.add_body(&path, &block.body, value),

@@ -41,7 +41,7 @@ fn text(path: &[PathStep]) -> String {
 pub(super) fn field_steps(field: &str) -> Vec<PathStep> {
     let names = field.split('"').enumerate().flat_map(|(index, part)| {
         let is_quoted = index % 2 == 1;
-        part.split(move |it| !is_quoted && matches!(it, '.' | '[' | ']' | ' '))
+        part.split(move |character| !is_quoted && matches!(character, '.' | '[' | ']' | ' '))
     });
     names.filter(|name| !name.is_empty()).map(|name| PathStep::Key(name.into())).collect()
 }

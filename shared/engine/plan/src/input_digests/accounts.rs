@@ -37,7 +37,9 @@ pub(super) fn recorded(
 ) -> BTreeMap<String, Coordinate> {
     let Some(recording) = &context.inputs.recording else { return BTreeMap::new() };
     let accounts = read(&recording.accounts);
-    used.iter().filter_map(|it| Some((it.to_string(), accounts.get(*it)?.clone()))).collect()
+    used.iter()
+        .filter_map(|address| Some((address.to_string(), accounts.get(*address)?.clone())))
+        .collect()
 }
 
 /// Verdicts on the instances of a configured block that do not report their planned account.

@@ -60,7 +60,8 @@ pub(crate) fn of_changes<'c>(
 /// The root outputs that a plan has evaluated, as `context` has them.
 pub(crate) fn of_outputs(context: &EvalContext, plan: &Plan) -> Parts {
     let tracer = Tracer::new(context, Secrets::Included);
-    let evaluated = plan.changes.outputs.iter().filter(|(_, it)| it.action != Action::Delete);
+    let evaluated =
+        plan.changes.outputs.iter().filter(|(_, change)| change.action != Action::Delete);
     let digests = evaluated.map(|(name, _)| {
         let output = tracer.named(&ModuleInstance::root(), Named::Output(name.clone()));
         (name.to_string(), tracer.digester.digest(&output).into())
@@ -85,9 +86,16 @@ pub(super) fn provisioner_arguments(
         let data = &data(context.working.expansion(&address.containing()), &address.key);
         let place = ExpressionSite::new(&address.module, data, for_each(&block.repetition));
         let place = ExpressionSite { this: Some(&change.after), ..place };
-        for one in block.provisioners.iter().filter(|it| it.when == ProvisionerWhen::Create) {
-            let reduced = tracer.reduce(place, |it| it.body(&one.config, &|_| true));
-            found.entry(address.config()).or_default().extend(reduced.map(|it| it.value));
+        for one in block
+            .provisioners
+            .iter()
+            .filter(|provisioner| provisioner.when == ProvisionerWhen::Create)
+        {
+            let reduced = tracer.reduce(place, |reducer| reducer.body(&one.config, &|_| true));
+            found
+                .entry(address.config())
+                .or_default()
+                .extend(reduced.map(|residual| residual.value));
         }
     }
     found
@@ -106,7 +114,10 @@ fn of_block(tracer: &Tracer<'_>, plan: &Plan, change: &ResourceInstanceChange) -
     let place = ExpressionSite::new(&address.module, data, for_each(&block.repetition));
     let mut parts = arguments(tracer, place, &block.config, &schema.block, &change.after)?;
     if change.action.creates() {
-        let created = block.provisioners.iter().filter(|it| it.when == ProvisionerWhen::Create);
+        let created = block
+            .provisioners
+            .iter()
+            .filter(|provisioner| provisioner.when == ProvisionerWhen::Create);
         let place = ExpressionSite { this: Some(&change.after), ..place };
         parts.extend(provisioners(tracer, place, "provisioner", created));
     }
@@ -137,7 +148,8 @@ fn arguments(
 ) -> Option<Parts> {
     let unknown = |name: &str| planned.attribute(name).filter(|value| !value.is_wholly_known());
     let is_wanted = |name: &str| unknown(name).is_some() || is_write_only(schema, name);
-    let all = tracer.reduce(place, |it| it.body(&interpreted(body, schema), &is_wanted))?;
+    let all =
+        tracer.reduce(place, |reducer| reducer.body(&interpreted(body, schema), &is_wanted))?;
     let parts = all.members()?.into_iter().filter_map(|(name, argument)| {
         let digest = match unknown(&name).filter(|_| !is_write_only(schema, &name)) {
             None => tracer.digester.digest(&argument),
@@ -154,10 +166,13 @@ fn arguments(
 fn is_write_only(schema: &Block, name: &str) -> bool {
     fn has_write_only(attribute: &Attribute) -> bool {
         attribute.write_only
-            || matches!(&attribute.ty, AttributeType::Nested(it) if it.attributes.values().any(has_write_only))
+            || matches!(&attribute.ty, AttributeType::Nested(nested) if nested.attributes.values().any(has_write_only))
     }
     schema.attributes.get(name).is_some_and(has_write_only)
-        || schema.blocks.get(name).is_some_and(|it| it.block.any_attribute(&|it| it.write_only))
+        || schema
+            .blocks
+            .get(name)
+            .is_some_and(|nested| nested.block.any_attribute(&|attribute| attribute.write_only))
 }
 
 fn provisioners<'p>(
@@ -167,7 +182,8 @@ fn provisioners<'p>(
     all: impl IntoIterator<Item = &'p Provisioner>,
 ) -> Parts {
     let parts = all.into_iter().enumerate().filter_map(|(at, provisioner)| {
-        let arguments = tracer.reduce(place, |it| it.body(&provisioner.config, &|_| true))?;
+        let arguments =
+            tracer.reduce(place, |reducer| reducer.body(&provisioner.config, &|_| true))?;
         let header = format!("{} {}", provisioner.kind, provisioner.on_failure as u8);
         let digest = Digest::new(&header, [tracer.digester.digest(&arguments)]);
         Some((format!("{name}[{at}]"), InputDigest::from(digest)))

@@ -55,7 +55,8 @@ pub(super) fn of_outputs(context: &EvalContext, plan: &Plan) -> BTreeMap<String,
             })
         };
         let planned = digest(&without_data);
-        let planned_with_data = digest(&with_data).filter(|it| Some(it) != planned.as_ref());
+        let planned_with_data =
+            digest(&with_data).filter(|digest| Some(digest) != planned.as_ref());
         (
             name.to_string(),
             OutputDefinition { planned, planned_with_data, ..OutputDefinition::default() },
@@ -100,8 +101,10 @@ fn unknown(name: &str, operands: impl IntoIterator<Item = Digest>) -> Residual {
 }
 
 fn object(members: Vec<(Arc<str>, Residual)>) -> Residual {
-    let value = Value::object(members.iter().map(|(name, it)| (name.clone(), it.value.clone())));
-    let pending = Pending::of_members(members.into_iter().map(|(name, it)| (name, it.pending)));
+    let value =
+        Value::object(members.iter().map(|(name, member)| (name.clone(), member.value.clone())));
+    let pending =
+        Pending::of_members(members.into_iter().map(|(name, member)| (name, member.pending)));
     Residual { value, pending }
 }
 
@@ -119,9 +122,10 @@ fn instances(
         }
         Expansion::Count(count) => {
             let all = Vec::from_iter((0..*count).map(|index| instance(InstanceKey::Int(index))));
-            let value = Value::tuple(Vec::from_iter(all.iter().map(|it| it.value.clone())));
+            let value =
+                Value::tuple(Vec::from_iter(all.iter().map(|element| element.value.clone())));
             let all = all.into_iter().enumerate();
-            let pending = all.map(|(index, it)| (index.to_string().into(), it.pending));
+            let pending = all.map(|(index, element)| (index.to_string().into(), element.pending));
             Residual { value, pending: Pending::of_members(pending) }
         }
         Expansion::Unknown(_) => return None,
@@ -190,10 +194,11 @@ impl Definitions<'_> {
         instances(&expansion, |key| {
             let each = Some(Part::DataForEach(resource.clone()));
             let data = expansion.data(&key);
-            let arguments = self.in_scope(module, each, &data, |it| it.body(&body, &|_| true));
+            let arguments =
+                self.in_scope(module, each, &data, |reducer| reducer.body(&body, &|_| true));
             unknown(
                 &format!("{provider} {absolute}"),
-                arguments.map(|it| self.digester.digest(&it)),
+                arguments.map(|arguments| self.digester.digest(&arguments)),
             )
         })
     }

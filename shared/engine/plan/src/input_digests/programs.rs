@@ -15,7 +15,9 @@ pub(crate) fn read_once(context: &EvalContext, plan: &Plan) -> BTreeSet<String> 
     let configuration = &*context.configuration;
     let blocks = || {
         let of = configuration.modules().map(|node| (&node.path, &node.module.resources));
-        of.flat_map(|(path, all)| all.values().map(move |it| (it.address.in_module(path), it)))
+        of.flat_map(|(path, all)| {
+            all.values().map(move |block| (block.address.in_module(path), block))
+        })
     };
     let programs = blocks().filter(|(_, block)| runs_program(block)).map(|(address, _)| address);
     let programs: Vec<ConfigResource> = programs.collect();

@@ -20,7 +20,8 @@ use values::schema::{Attribute, AttributeType, Block, NestedBlock};
 /// The listed credentials of a provider. Without a list, its sensitive arguments count as
 /// credentials.
 pub(crate) fn listed(context: &EvalContext, block: &ProviderConfigAddress) -> Option<Credentials> {
-    let has_lists = context.inputs.planned.as_ref().is_none_or(|it| it.has_credential_lists);
+    let has_lists =
+        context.inputs.planned.as_ref().is_none_or(|planned| planned.has_credential_lists);
     Credentials::for_provider(&block.provider).filter(|_| has_lists)
 }
 
@@ -39,16 +40,17 @@ pub(super) fn with_credential_sources(
     used: &BTreeSet<&ProviderConfigAddress>,
 ) -> Providers {
     let [including, ignoring] =
-        [Secrets::Included, Secrets::Ignored].map(|it| Tracer::new(context, it));
+        [Secrets::Included, Secrets::Ignored].map(|secrets| Tracer::new(context, secrets));
     let blocks: BTreeSet<_> = used.iter().map(|address| address.without_key()).collect();
     let all = blocks.iter().flat_map(|block| {
         let tracer = if listed(context, block).is_some() { &including } else { &ignoring };
         instances(tracer, block).unwrap_or_default()
     });
-    let with_source = all.filter(|(address, _)| used.contains(address)).map(|(address, it)| {
-        let credential_source = credential_source(ignoring.source(), &address, &it);
-        (address.to_string(), ProviderArguments { credential_source, ..it })
-    });
+    let with_source =
+        all.filter(|(address, _)| used.contains(address)).map(|(address, arguments)| {
+            let credential_source = credential_source(ignoring.source(), &address, &arguments);
+            (address.to_string(), ProviderArguments { credential_source, ..arguments })
+        });
     with_source.collect()
 }
 
@@ -63,8 +65,8 @@ fn credential_source(
     let module = &module_of_provider(address);
     let data = &RepetitionData::default();
     let place = ExpressionSite::new(module, data, block.for_each.as_ref());
-    let credentials =
-        source.reduce(place, |it| it.body(&block.config, &|it| names.contains(it)))?;
+    let credentials = source
+        .reduce(place, |reducer| reducer.body(&block.config, &|name| names.contains(name)))?;
     Some(source.digester.digest(&credentials).into())
 }
 
@@ -79,9 +81,11 @@ fn instances(
     let schema = &schemas.provider.block;
     let expansion = match &block.for_each {
         None => Expansion::Single,
-        Some(for_each) => context.evaluate(module, &RepetitionData::default(), None, |it| {
-            evaluate_expansion(it, &Repetition::ForEach(for_each.clone()), true)
-        })??,
+        Some(for_each) => {
+            context.evaluate(module, &RepetitionData::default(), None, |evaluation| {
+                evaluate_expansion(evaluation, &Repetition::ForEach(for_each.clone()), true)
+            })??
+        }
     };
     let body = interpreted(&block.config, schema);
     let shape = listed(context, address).map_or(Shape::from_block(schema), Shape::Listed);
@@ -89,7 +93,9 @@ fn instances(
         let data = &expansion.data(&key);
         let place = ExpressionSite::new(module, data, block.for_each.as_ref());
         let mut arguments = ProviderArguments::default();
-        for (name, argument) in tracer.reduce(place, |it| it.body(&body, &|_| true))?.members()? {
+        for (name, argument) in
+            tracer.reduce(place, |reducer| reducer.body(&body, &|_| true))?.members()?
+        {
             add(&mut arguments, tracer, format!(".{name}"), &argument, shape.member(&name));
         }
         match key {

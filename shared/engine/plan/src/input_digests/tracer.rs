@@ -139,7 +139,9 @@ impl<'a> Tracer<'a> {
             Named::Variable(name) if module.is_root() => {
                 let declared = self.context.configuration.root.module.variables.get(name);
                 let given = self.context.variables.get(name).map(|given| given.value.clone());
-                declared.filter(|it| !it.ephemeral).and_then(|it| given.or(it.default.clone()))
+                declared
+                    .filter(|variable| !variable.ephemeral)
+                    .and_then(|variable| given.or(variable.default.clone()))
             }
             _ => None,
         };
@@ -170,12 +172,16 @@ impl<'a> Tracer<'a> {
         let (residual, conversion) = match name {
             Named::Local(name) => {
                 let expression = &declarations.locals.get(name)?.expression;
-                (self.reduce(here, |it| it.expression(expression))?, Vec::new())
+                (self.reduce(here, |reducer| reducer.expression(expression))?, Vec::new())
             }
             Named::Output(name) => {
                 let output = declarations.outputs.get(name)?;
-                let ty = output.constraint.as_ref().and_then(|it| self.constraint(it));
-                (self.reduce(here, |it| it.expression(&output.expression))?, Vec::from_iter(ty))
+                let ty =
+                    output.constraint.as_ref().and_then(|constraint| self.constraint(constraint));
+                (
+                    self.reduce(here, |reducer| reducer.expression(&output.expression))?,
+                    Vec::from_iter(ty),
+                )
             }
             Named::Variable(name) if module.is_root() => return Some(Pending::new(name, [])),
             Named::Variable(name) => {
@@ -189,11 +195,12 @@ impl<'a> Tracer<'a> {
             }
         };
         let (is_ephemeral, is_sensitive) = match name {
-            Named::Variable(name) => {
-                declarations.variables.get(name).map(|it| (it.ephemeral, it.sensitive))?
-            }
+            Named::Variable(name) => declarations
+                .variables
+                .get(name)
+                .map(|variable| (variable.ephemeral, variable.sensitive))?,
             Named::Output(name) => {
-                declarations.outputs.get(name).map(|it| (it.ephemeral, it.sensitive))?
+                declarations.outputs.get(name).map(|output| (output.ephemeral, output.sensitive))?
             }
             Named::Local(_) => (false, false),
         };
@@ -214,28 +221,30 @@ impl<'a> Tracer<'a> {
         let data = &self.context.working.call_data(module);
         let place = ExpressionSite::new(&parent, data, for_each(&call.repetition));
         let expression = &call.config.attribute(name)?.expression;
-        self.reduce(place, |it| it.expression(expression))
+        self.reduce(place, |reducer| reducer.expression(expression))
     }
 
     /// `None` if the constraint changes no value.
     fn constraint(&self, constraint: &TypeConstraint) -> Option<Digest> {
-        let defaults = constraint.defaults.as_deref().map(|it| self.digest_defaults(it));
+        let defaults =
+            constraint.defaults.as_deref().map(|defaults| self.digest_defaults(defaults));
         (constraint.ty != Type::Dynamic)
             .then(|| Digest::new(&type_to_json(&constraint.ty), defaults))
     }
 
     fn digest_defaults(&self, defaults: &Defaults) -> Digest {
-        let below = |name: &str, it| Digest::new(name, [with_stack(|| self.digest_defaults(it))]);
+        let below =
+            |name: &str, child| Digest::new(name, [with_stack(|| self.digest_defaults(child))]);
         match defaults {
             Defaults::Elements(inner) => below("", inner),
             Defaults::Tuple(all) => {
-                Digest::new("tuple", all.iter().map(|(at, it)| below(&at.to_string(), it)))
+                Digest::new("tuple", all.iter().map(|(at, child)| below(&at.to_string(), child)))
             }
             Defaults::Object { values, children } => {
                 let own = self.digester.value(&Value::object(values.clone()));
                 Digest::new(
                     "object",
-                    children.iter().map(|(name, it)| below(name, it)).chain([own]),
+                    children.iter().map(|(name, child)| below(name, child)).chain([own]),
                 )
             }
         }
@@ -245,7 +254,7 @@ impl<'a> Tracer<'a> {
         let block = self.context.node(&module.path())?.module.resources.get(resource)?;
         let data = &RepetitionData::default();
         let place = ExpressionSite::new(module, data, for_each(&block.repetition));
-        let arguments = self.reduce(place, |it| it.body(&block.config, &|_| true))?;
+        let arguments = self.reduce(place, |reducer| reducer.body(&block.config, &|_| true))?;
         Some(Pending::new(&resource.to_string(), [self.digester.digest(&arguments)]))
     }
 
@@ -263,7 +272,8 @@ impl<'a> Tracer<'a> {
         let step = |at: usize| steps.get(at).and_then(step_name);
         let selected = step(usize::from(is_keyed));
         let names = node.children.get(name)?.module.outputs.keys();
-        let names: Vec<_> = names.filter(|it| selected.as_ref().is_none_or(|s| s == *it)).collect();
+        let names: Vec<_> =
+            names.filter(|output| selected.as_ref().is_none_or(|s| s == *output)).collect();
         let outputs = |key: InstanceKey| {
             let module = parent.child(name.clone(), key);
             let pending =
@@ -321,7 +331,7 @@ impl TracingScope<'_, '_> {
         let place = self.place;
         let for_each = self.place.for_each?;
         let outside = ExpressionSite { for_each: None, ..place };
-        let all = tracer.reduce(outside, |it| it.expression(for_each))?;
+        let all = tracer.reduce(outside, |reducer| reducer.expression(for_each))?;
         match place.data.each_key.as_ref().and_then(Value::as_str).filter(|_| !tracer.is_source()) {
             Some(key) => Some(all.member(key).pending),
             None => Some(Pending::new("each", [tracer.digester.digest(&all)])),

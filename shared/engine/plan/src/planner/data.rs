@@ -147,8 +147,9 @@ async fn read_now(
     let mut answer =
         read_unchecked(&*provider, schema, address, config, deferrals.permission).await;
     if !may_be_planned {
-        answer = answer
-            .and_then(|it| check_storable(&*provider, schema, address, &it.0.value).map(|()| it));
+        answer = answer.and_then(|response| {
+            check_storable(&*provider, schema, address, &response.0.value).map(|()| response)
+        });
     }
     let mut object = match answer {
         Ok((object, warnings)) => {

@@ -30,8 +30,8 @@ pub(super) fn of_changes(
             arriving.push(address);
         }
         let mut used = mentions.in_values(mentions.arguments(address, &change.after));
-        used.retain(|it| {
-            *it != address && change.dependencies.binary_search(&it.config()).is_err()
+        used.retain(|other| {
+            *other != address && change.dependencies.binary_search(&other.config()).is_err()
         });
         all.entry(address).or_default().uses =
             used.into_iter().map(AddressPrefix::instance).collect();
@@ -59,7 +59,11 @@ fn undeclared(context: &EvalContext, address: &ResourceInstance) -> Option<Addre
         if !call.is_some_and(|call| can_have(&call.repetition, &step.key)) {
             return Some(AddressPrefix::module_block(&module));
         }
-        if context.working.call(&parent, &step.name).is_some_and(|it| !it.contains(&step.key)) {
+        if context
+            .working
+            .call(&parent, &step.name)
+            .is_some_and(|expansion| !expansion.contains(&step.key))
+        {
             return Some(AddressPrefix::module(&module));
         }
         parent = module;

@@ -173,7 +173,8 @@ pub fn build(
     } else if destroying && context.operation == Operation::Plan {
         graph = for_deletions(graph, resources);
     }
-    let evaluated = Vec::from_iter(declared.into_iter().filter(|it| targeting.evaluates(it)));
+    let evaluated =
+        Vec::from_iter(declared.into_iter().filter(|resource| targeting.evaluates(resource)));
     let plan_graph = PlanGraph {
         imports,
         recorded,

@@ -29,12 +29,13 @@ impl<'a> Mentions<'a> {
     /// The attributes of an object that its block sets.
     pub(super) fn arguments(&self, address: &ResourceInstance, object: &Value) -> Vec<Value> {
         let Some(block) = self.configuration.resource(&address.config()) else { return Vec::new() };
-        let nested = block.config.blocks.iter().map(|it| match it.labels.first() {
-            Some(label) if &*it.type_name == "dynamic" => &label.text,
-            _ => &it.type_name,
+        let nested = block.config.blocks.iter().map(|nested| match nested.labels.first() {
+            Some(label) if &*nested.type_name == "dynamic" => &label.text,
+            _ => &nested.type_name,
         });
-        let names =
-            BTreeSet::from_iter(block.config.attributes.iter().map(|it| &it.name).chain(nested));
+        let names = BTreeSet::from_iter(
+            block.config.attributes.iter().map(|attribute| &attribute.name).chain(nested),
+        );
         names.into_iter().filter_map(|name| object.attribute(name)).collect()
     }
 
@@ -50,7 +51,10 @@ impl<'a> Mentions<'a> {
                 if let Some(id) = id.as_str().filter(|id| id.len() >= SHORTEST_ID)
                     && arguments.iter().all(|argument| argument.as_str() != Some(id))
                 {
-                    holders.entry(id.into()).or_insert(Some(address)).take_if(|it| *it != address);
+                    holders
+                        .entry(id.into())
+                        .or_insert(Some(address))
+                        .take_if(|holder| *holder != address);
                 }
             }
         }

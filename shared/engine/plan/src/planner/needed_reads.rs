@@ -19,8 +19,10 @@ pub(super) fn certain(walk: &PlanWalk) -> Vec<Refresh> {
         return Vec::new();
     }
     let refreshes = walk.prior.instances.iter().filter_map(|(address, instance)| {
-        let object =
-            instance.current.as_ref().filter(|it| is_cloud_provider(&it.provider.provider))?;
+        let object = instance
+            .current
+            .as_ref()
+            .filter(|object| is_cloud_provider(&object.provider.provider))?;
         let may_be_skipped = walk.clean.as_ref().is_some_and(|clean| clean.may_skip(address));
         if may_be_skipped || !walk.plan_graph.targeting.includes(address) {
             return None;
@@ -45,8 +47,8 @@ pub(super) async fn turn(
     let objects = |instance: &Arc<InstanceState>| {
         instance.deposed.len() + usize::from(instance.current.is_some())
     };
-    let is_imported =
-        has_import && walk.prior.instances.get(address).is_none_or(|it| it.current.is_none());
+    let is_imported = has_import
+        && walk.prior.instances.get(address).is_none_or(|instance| instance.current.is_none());
     let reads = read_record(walk, address).map_or(0, objects) + usize::from(is_imported);
     walk.early.turn(address, provider, refresh_of(walk, address, provider), reads).await
 }
@@ -71,7 +73,8 @@ fn refresh_of(
 ) -> Option<Refresh> {
     let instance = read_record(walk, address)?;
     let origin = walk.moves.origin(address);
-    let is_converted = origin.is_some_and(|it| changes_type(it, instance, address, provider));
+    let is_converted =
+        origin.is_some_and(|origin| changes_type(origin, instance, address, provider));
     if is_converted || instance.current.as_ref()?.status == ObjectStatus::Incomplete {
         return None;
     }

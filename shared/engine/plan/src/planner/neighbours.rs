@@ -78,7 +78,8 @@ impl Writes {
         // A claim stays in its record until the next claim replaces it, so the claim and the
         // revision together show every provider call, even a failed one. The record's version would
         // not do: it also changes when an apply only records what it has read.
-        let write = match record.claim.as_ref().and_then(|it| serde_json::to_string(it).ok()) {
+        let write = match record.claim.as_ref().and_then(|claim| serde_json::to_string(claim).ok())
+        {
             Some(claim) => format!("{address} {} {claim}", record.revision.0),
             None => format!("{address} {}", record.version.as_str()),
         };
@@ -175,8 +176,8 @@ fn records_by_group(reading: &EstateReading) -> HashMap<Group, Records<'_>> {
     for (address, record) in reading.records.iter().filter(|(address, _)| is_managed(address)) {
         let group = groups.entry(Group::for_instance(address)).or_default();
         group.writes += Writes::of_record(address, record);
-        group.named_dependencies.extend(record.claim.iter().flat_map(|it| &it.dependencies));
-        group.named_dependencies.extend(record.doubt.iter().flat_map(|it| &it.dependencies));
+        group.named_dependencies.extend(record.claim.iter().flat_map(|claim| &claim.dependencies));
+        group.named_dependencies.extend(record.doubt.iter().flat_map(|doubt| &doubt.dependencies));
     }
     for stray in &reading.strays {
         let group = groups.entry(Group::for_instance(&stray.address)).or_default();

@@ -45,7 +45,12 @@ impl Rehearsed {
         recorded: &'a [ConfigResource],
     ) -> BTreeSet<&'a ConfigResource> {
         let recorded = if self.unchanged.contains(address) { &[] } else { recorded };
-        self.configured.get(address).into_iter().flat_map(|it| it.iter()).chain(recorded).collect()
+        self.configured
+            .get(address)
+            .into_iter()
+            .flat_map(|dependencies| dependencies.iter())
+            .chain(recorded)
+            .collect()
     }
 
     /// The resources that must be deleted after a current object. Records have only direct
@@ -119,11 +124,15 @@ pub async fn rehearse(
         schemas: plan.schemas,
         ..Rehearsed::default()
     };
-    let gone =
-        found.refreshed.iter().filter(|(_, it)| it.current.is_none() && it.deposed.is_empty());
+    let gone = found
+        .refreshed
+        .iter()
+        .filter(|(_, instance)| instance.current.is_none() && instance.deposed.is_empty());
     found.absent = gone.map(|(address, _)| address.clone()).collect();
     // The destroy plan reads the untargeted siblings of a target itself, if it deletes them.
-    found.refreshed.retain(|at, it| it.seen == Seen::InTheWorld || found.absent.contains(at));
+    found
+        .refreshed
+        .retain(|at, instance| instance.seen == Seen::InTheWorld || found.absent.contains(at));
     for change in plan.changes.resources.into_iter().filter(|change| !change.after.is_null()) {
         if change.action == Action::NoOp {
             found.unchanged.insert(change.address.clone());
@@ -152,12 +161,17 @@ struct Gaps {
 impl Gaps {
     fn from_plan(plan: &Plan) -> Gaps {
         let read = plan.refreshed.iter().filter(|(at, _)| at.resource.mode == ResourceMode::Data);
-        let read = read.filter_map(|(at, it)| Some((at, &it.current.as_ref()?.dependencies)));
+        let read =
+            read.filter_map(|(at, instance)| Some((at, &instance.current.as_ref()?.dependencies)));
         let changes = plan.changes.resources.iter();
-        let absent = changes.filter(|it| matches!(it.action, Action::Create | Action::Read));
+        let absent =
+            changes.filter(|change| matches!(change.action, Action::Create | Action::Read));
         let mut configured = BTreeMap::new();
-        for (address, list) in read.chain(absent.map(|it| (&it.address, &it.dependencies))) {
-            let recorded = plan.prior.instances.get(address).and_then(|it| it.current.as_ref());
+        for (address, list) in
+            read.chain(absent.map(|change| (&change.address, &change.dependencies)))
+        {
+            let recorded =
+                plan.prior.instances.get(address).and_then(|instance| instance.current.as_ref());
             if recorded.is_none_or(|object| object.dependencies != *list) {
                 configured.insert(address.config(), list.clone());
             }

@@ -137,7 +137,7 @@ pub async fn with_providers(
         let is_once = instance
             .configuration
             .as_ref()
-            .is_some_and(|it| inputs.is_read_once(address, it, ReadFor::Credentials));
+            .is_some_and(|config| inputs.is_read_once(address, config, ReadFor::Credentials));
         if address.resource.mode == ResourceMode::Data && !is_once {
             configuring
                 .entry(address.config())

@@ -157,16 +157,16 @@ pub fn conceal_unless_recorded<'r>(
 /// copy secrets into blocks and computed attributes, also from other resources. If the record has a
 /// sensitive path, nothing is shown.
 fn concealed(value: &Value, record: Option<(&StoredObject, &Block)>) -> Value {
-    let (plain, schema) = record.filter(|(it, _)| it.sensitive_paths.is_empty()).unzip();
-    let recorded = plain.and_then(|it| json::decode(it.attributes.as_bytes()).ok());
+    let (plain, schema) = record.filter(|(object, _)| object.sensitive_paths.is_empty()).unzip();
+    let recorded = plain.and_then(|object| json::decode(object.attributes.as_bytes()).ok());
     let Some((recorded, schema)) = recorded.zip(schema) else {
         return value.clone().sensitive();
     };
     let text = |value: &Value| json::encode(&value.unmark_deep()).ok();
     value.map_children(&mut |step, attribute| {
-        let recorded = Path(vec![step.clone()]).get(&recorded).and_then(|it| text(&it));
+        let recorded = Path(vec![step.clone()]).get(&recorded).and_then(|value| text(&value));
         let is_argument = matches!(&step, PathStep::Attribute(name)
-            if schema.attributes.get(&**name).is_some_and(|it| !it.computed));
+            if schema.attributes.get(&**name).is_some_and(|attribute| !attribute.computed));
         if is_argument && recorded.is_some() && recorded == text(attribute) {
             attribute.clone()
         } else {

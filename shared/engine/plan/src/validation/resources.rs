@@ -47,7 +47,8 @@ pub fn check_resources(
         let planned = plan.plan.refreshed.get(address);
         let actual = actual.get(address);
         let is_unseen = planned.is_some_and(|planned| planned.seen == Seen::Recorded);
-        let is_gone = actual.is_some_and(|it| it.current.is_none() && it.deposed.is_empty());
+        let is_gone = actual
+            .is_some_and(|instance| instance.current.is_none() && instance.deposed.is_empty());
         // A targeted destroy deletes vanished dependents too, so a new plan would be the same.
         let is_deleted_anyway =
             destroys_targets && is_unseen && is_gone && deleted.contains(address);
@@ -97,7 +98,8 @@ pub fn check_resources(
 fn advise_reading_once(plan: &SavedPlan, verdicts: &mut [Verdict]) {
     let mut advised = BTreeSet::new();
     for verdict in verdicts.iter_mut().filter(|verdict| verdict.is_reject()) {
-        let address = verdict.address.as_ref().and_then(|it| it.parse::<ResourceInstance>().ok());
+        let address =
+            verdict.address.as_ref().and_then(|address| address.parse::<ResourceInstance>().ok());
         if let Some(address) = address
             && address.resource.mode == ResourceMode::Data
             && !is_upstream(&address)

@@ -375,7 +375,7 @@ impl Estate {
         }
         let Some(run) = run else { return Ok(strays) };
         let is_whole =
-            run.as_str().is_empty() || strays.iter().any(|it| it.body.written_by.run == *run);
+            run.as_str().is_empty() || strays.iter().any(|stray| stray.body.written_by.run == *run);
         strays.retain(|stray| {
             if is_whole {
                 stray.body.written_by.run == *run

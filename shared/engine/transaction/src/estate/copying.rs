@@ -156,7 +156,9 @@ impl Estate {
     ) -> Result<(), CopyError> {
         let key = self.keys.plan_key()?;
         let found = self.store.get(&key).await?;
-        let Some(other) = found.filter(|it| of_source.is_none_or(|own| own.body != it.body)) else {
+        let Some(other) =
+            found.filter(|record| of_source.is_none_or(|own| own.body != record.body))
+        else {
             return Ok(());
         };
         self.require_header(sealed).await?;
@@ -300,7 +302,7 @@ impl Estate {
                 let is_of_init =
                     |key: &Key| of_init.contains(key) || key.as_str().starts_with(&listed);
                 if entries.iter().all(|entry| is_of_init(&entry.key)) {
-                    Ok(Target::Empty(header.map_or_else(Version::absent, |it| it.version)))
+                    Ok(Target::Empty(header.map_or_else(Version::absent, |header| header.version)))
                 } else {
                     Err(occupied())
                 }

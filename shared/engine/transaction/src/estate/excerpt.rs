@@ -67,8 +67,8 @@ impl Excerpt {
     pub async fn has_header_of(&self, estate: &Estate) -> Result<bool, StoreError> {
         let key = estate.keys.estate()?;
         let entries = estate.store.list(key.as_str()).await?;
-        let header = entries.iter().find(|it| it.key == key);
-        Ok(self.header_version.as_deref() == header.map(|it| it.version.as_str()))
+        let header = entries.iter().find(|entry| entry.key == key);
+        Ok(self.header_version.as_deref() == header.map(|entry| entry.version.as_str()))
     }
 
     fn add(&mut self, key: &Key, body: &[u8]) {
@@ -87,7 +87,10 @@ impl Excerpt {
 
 async fn output_versions(estate: &Estate) -> Result<BTreeMap<String, String>, StoreError> {
     let entries = estate.store.list(&estate.keys.outputs()).await?;
-    Ok(entries.iter().map(|it| (it.key.to_string(), it.version.as_str().to_owned())).collect())
+    Ok(entries
+        .iter()
+        .map(|entry| (entry.key.to_string(), entry.version.as_str().to_owned()))
+        .collect())
 }
 
 /// Keeps only the fields that are known to say nothing about the estate's objects.

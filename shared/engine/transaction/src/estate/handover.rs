@@ -111,7 +111,7 @@ impl Estate {
     /// stay listed.
     pub async fn finish_retiring(&self) -> Result<bool, EstateError> {
         let header = self.read_header_of_sealed().await?;
-        let Some(header) = header.filter(|it| it.sealed == Some(Seal::Removing)) else {
+        let Some(header) = header.filter(|header| header.sealed == Some(Seal::Removing)) else {
             return Ok(false);
         };
         let own = self.keys.estate()?;

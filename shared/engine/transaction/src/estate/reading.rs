@@ -115,7 +115,7 @@ impl EstateReading {
     /// Whether an instance exists, and has appeared or changed since an earlier state.
     pub(crate) fn is_newer(&self, address: &ResourceInstance, earlier: &State) -> bool {
         let [then, now] = [earlier, &*self.state]
-            .map(|state| state.instances.get(address).map(|it| &it.revision));
+            .map(|state| state.instances.get(address).map(|instance| &instance.revision));
         now.is_some() && now != then
     }
 

@@ -25,12 +25,16 @@ impl EstateHeader {
 
     fn set_unaccepted_drift(&mut self, mut drift: UnacceptedDrift) {
         drift.objects.retain(|_, object| {
-            object.values.retain(|it| !it.unaccepted.is_empty() || !it.accepted.is_empty());
+            object
+                .values
+                .retain(|value| !value.unaccepted.is_empty() || !value.accepted.is_empty());
             !object.values.is_empty()
         });
         let fields = &mut self.unknown;
-        UNACCEPTED_CHANGES.write(fields, Some(&drift.objects).filter(|it| !it.is_empty()));
-        UNACCEPTED_DRIFT.write(fields, Some(&drift.released).filter(|it| !it.is_empty()));
+        UNACCEPTED_CHANGES
+            .write(fields, Some(&drift.objects).filter(|objects| !objects.is_empty()));
+        UNACCEPTED_DRIFT
+            .write(fields, Some(&drift.released).filter(|released| !released.is_empty()));
     }
 }
 

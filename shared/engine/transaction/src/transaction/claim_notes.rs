@@ -46,7 +46,8 @@ impl ClaimNotes {
         if aliases.is_some() || body.kind == RecordKind::Shell {
             ALIASES.write(&mut body.unknown, aliases);
         }
-        let footprint = Some(self.footprint(member, body)).filter(|it| *it != Footprint::default());
+        let footprint = Some(self.footprint(member, body))
+            .filter(|footprint| *footprint != Footprint::default());
         FOOTPRINT.write(&mut body.unknown, footprint.as_ref());
     }
 

@@ -85,8 +85,8 @@ pub fn check_records(plan: &SavedPlan, reading: &EstateReading, others: &Others)
         written_since(reading, address, &and)
     }));
     verdicts.extend(recorded_meanwhile(plan, assumptions.as_ref(), reading));
-    let rejects = verdicts.iter().filter(|it| it.code == Some(RejectCode::Stale));
-    let mut reported = BTreeSet::from_iter(rejects.filter_map(|it| it.address.clone()));
+    let rejects = verdicts.iter().filter(|verdict| verdict.code == Some(RejectCode::Stale));
+    let mut reported = BTreeSet::from_iter(rejects.filter_map(|verdict| verdict.address.clone()));
     for overlap in overlaps(plan, assumptions.as_ref(), reading) {
         if overlap.is_recorded && reported.insert(overlap.address.to_string()) {
             verdicts.push(written_since(reading, overlap.address, &overlap.reason));
@@ -315,7 +315,7 @@ fn new_dependents(
         // The claim of a finished change also has the resources behind its data sources.
         let claim = reading.records.get(address).and_then(|facts| facts.claim.as_ref());
         let claim = claim.filter(|claim| known.is_none() && claim.state == ClaimState::Done);
-        let claimed = claim.and_then(|it| deleted.first_referring(address, &it.dependencies));
+        let claimed = claim.and_then(|claim| deleted.first_referring(address, &claim.dependencies));
         let mut going = dependencies(instance)
             .chain(&claimed)
             .filter(|on| deleted.may_refer_to(address, on) || renamed.may_refer_to(address, on))
@@ -387,7 +387,8 @@ fn recorded_meanwhile(
     assumptions: Option<&Assumptions>,
     reading: &EstateReading,
 ) -> Vec<Verdict> {
-    let is_known = |last: &String| assumptions.is_some_and(|it| it.removed.contains(last));
+    let is_known =
+        |last: &String| assumptions.is_some_and(|assumptions| assumptions.removed.contains(last));
     let verdict = |Namesake { of, address, facts }: Namesake<'_, '_>| {
         let is_member = plan.write_set.contains_key(address) || plan.read_set.contains_key(address);
         let is_newer = reading.is_newer(address, &plan.plan.previous);
@@ -413,7 +414,8 @@ fn recorded_meanwhile(
 fn survivors(plan: &SavedPlan, reading: &EstateReading, earlier: &[Verdict]) -> Vec<Verdict> {
     let Some(scope) = DestroyScope::from_plan(plan) else { return Vec::new() };
     let rejects = earlier.iter().filter(|verdict| verdict.is_reject());
-    let rejected: BTreeSet<&str> = rejects.filter_map(|it| it.address.as_deref()).collect();
+    let rejected: BTreeSet<&str> =
+        rejects.filter_map(|verdict| verdict.address.as_deref()).collect();
     let is_open = |address: &ResourceInstance| {
         scope.contains(address) && !rejected.contains(&*address.to_string())
     };

@@ -45,7 +45,7 @@ impl Transaction {
                 let replaced = replaced.into_inner().unwrap_or_else(PoisonError::into_inner);
                 header = self
                     .estate
-                    .change_header(Some(header), |it| self.restore(it, &replaced))
+                    .change_header(Some(header), |header| self.restore(header, &replaced))
                     .await?;
             }
         }
@@ -70,15 +70,15 @@ impl Transaction {
         let of_outputs = Assumptions { footprints: BTreeMap::new(), ..assumptions };
         let (reading, others) = Others::with_reading(&self.estate, plan, &self.config).await?;
         let verdicts =
-            deleted_by_others(plan, &of_outputs, &reading).into_iter().filter_map(|it| {
-                if it.is_recorded {
-                    return Some(written_since(&reading, it.address, &it.reason));
+            deleted_by_others(plan, &of_outputs, &reading).into_iter().filter_map(|overlap| {
+                if overlap.is_recorded {
+                    return Some(written_since(&reading, overlap.address, &overlap.reason));
                 }
-                let claim = reading.records.get(it.address)?.claim.as_ref()?;
+                let claim = reading.records.get(overlap.address)?.claim.as_ref()?;
                 match others.fate_of(claim) {
                     TransactionStatus::Ended => None,
                     TransactionStatus::Alive(by) | TransactionStatus::Dead(by) => {
-                        Some(busy(it.address, claim, &by))
+                        Some(busy(overlap.address, claim, &by))
                     }
                 }
             });

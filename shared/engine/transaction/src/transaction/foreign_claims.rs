@@ -23,7 +23,9 @@ pub(crate) fn foreign_claims<'r>(
     let assumptions = plan.assumptions();
     let namesakes = namesakes(plan, assumptions.as_ref(), reading).into_iter();
     let mut contested: HashSet<_> = namesakes.map(|namesake| namesake.address).collect();
-    contested.extend(overlaps(plan, assumptions.as_ref(), reading).iter().map(|it| it.address));
+    contested.extend(
+        overlaps(plan, assumptions.as_ref(), reading).iter().map(|overlap| overlap.address),
+    );
     contested.extend(with_new_result(plan));
     let existence = LookedAt::Paths(Vec::new());
     let destroyed = DestroyScope::from_plan(plan);

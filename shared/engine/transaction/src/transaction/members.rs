@@ -85,8 +85,9 @@ impl<'p> Dependencies<'p> {
         let read = plan
             .refreshed
             .iter()
-            .filter_map(|(at, it)| Some((at, &*it.current.as_ref()?.dependencies)));
-        let deferred = plan.changes.resources.iter().map(|it| (&it.address, &*it.dependencies));
+            .filter_map(|(at, instance)| Some((at, &*instance.current.as_ref()?.dependencies)));
+        let deferred =
+            plan.changes.resources.iter().map(|change| (&change.address, &*change.dependencies));
         let data = read.chain(deferred).filter(|(at, _)| at.resource.mode == ResourceMode::Data);
         Dependencies {
             of_data: data.map(|(at, on)| (at.config(), on)).collect(),

@@ -27,7 +27,7 @@ pub(super) fn namesakes<'p, 'r>(
     reading: &'r EstateReading,
 ) -> Vec<Namesake<'p, 'r>> {
     let mut all = by_name(plan, assumptions, reading);
-    all.extend(assumptions.into_iter().flat_map(|it| by_key(plan, it, reading)));
+    all.extend(assumptions.into_iter().flat_map(|assumptions| by_key(plan, assumptions, reading)));
     all.sort_by_key(|namesake| namesake.address);
     all.dedup_by_key(|namesake| namesake.address);
     all
@@ -41,8 +41,9 @@ fn by_key<'p, 'r>(
     reading: &'r EstateReading,
 ) -> Vec<Namesake<'p, 'r>> {
     let footprints = assumptions.footprints.iter();
-    let planned: HashMap<_, _> =
-        footprints.filter_map(|(address, it)| Some((it.key.as_ref()?, address))).collect();
+    let planned: HashMap<_, _> = footprints
+        .filter_map(|(address, footprint)| Some((footprint.key.as_ref()?, address)))
+        .collect();
     let previous = &*plan.plan.previous;
     let others = reading.records.iter().filter(|(address, _)| {
         address.resource.mode == ResourceMode::Managed && !plan.write_set.contains_key(*address)
@@ -71,7 +72,8 @@ fn by_name<'p, 'r>(
 ) -> Vec<Namesake<'p, 'r>> {
     let mut new = HashMap::<String, &ResourceInstance>::default();
     for address in plan.new_instances() {
-        let aliases = assumptions.and_then(|it| it.aliases.get(&address.to_string()));
+        let aliases =
+            assumptions.and_then(|assumptions| assumptions.aliases.get(&address.to_string()));
         let names = aliases.into_iter().flatten().cloned().chain([object_name(address)]);
         new.extend(names.map(|name| (name, address)));
     }

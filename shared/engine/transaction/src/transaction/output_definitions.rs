@@ -48,8 +48,10 @@ impl<'a> Redefinitions<'a> {
             let changes = changes.filter(|(_, change)| change.action != Action::NoOp);
             changes.map(|(name, _)| (name.to_string(), OutputDefinition::default())).collect()
         };
-        let planned = assumptions.map_or_else(without_digests, |it| it.outputs.clone());
-        let uses = assumptions.map(|it| it.output_uses.clone()).unwrap_or_default();
+        let planned =
+            assumptions.map_or_else(without_digests, |assumptions| assumptions.outputs.clone());
+        let uses =
+            assumptions.map(|assumptions| assumptions.output_uses.clone()).unwrap_or_default();
         Redefinitions { plan, planned, uses, now }
     }
 
@@ -62,7 +64,8 @@ impl<'a> Redefinitions<'a> {
         let plan = &self.plan.plan;
         let [shown, found] = [&*plan.previous, self.now]
             .map(|state| state.outputs.get(name).map(|output| output.value.unmark_deep()));
-        let changes = plan.changes.outputs.get(name).is_some_and(|it| it.action != Action::NoOp);
+        let changes =
+            plan.changes.outputs.get(name).is_some_and(|change| change.action != Action::NoOp);
         // An output without any definition may have been written by anything.
         let is_unexplained = now.is_none() && definition.recorded.is_none() && found.is_some();
         if definition.is_planned(now) && !is_unexplained {

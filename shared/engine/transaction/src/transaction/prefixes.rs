@@ -20,8 +20,9 @@ pub(super) fn appearing<'r>(
     reading: &'r EstateReading,
 ) -> Vec<Overlap<'r>> {
     let footprints = assumptions.footprints.values();
-    let vacated: HashSet<_> =
-        footprints.flat_map(|it| it.renamed_from.iter().chain(&it.vacates)).collect();
+    let vacated: HashSet<_> = footprints
+        .flat_map(|footprint| footprint.renamed_from.iter().chain(&footprint.vacates))
+        .collect();
     let resources: HashSet<_> = plan.key_sets.iter().map(AddressPrefix::resource).collect();
     let reason = |address: &ResourceInstance| {
         let prefixes = AddressPrefix::all_of(address);
@@ -29,7 +30,7 @@ pub(super) fn appearing<'r>(
             return Some(format!("belongs to {prefix}, which the plan renames or removes"));
         }
         let read = prefixes.iter().find(|prefix| match assumptions.module_sets.get(*prefix) {
-            Some(known) => !prefixes.iter().any(|it| known.contains(it)),
+            Some(known) => !prefixes.iter().any(|prefix| known.contains(prefix)),
             None => resources.contains(*prefix),
         });
         Some(format!("the plan depends on which instances of {} exist", read?))
@@ -57,27 +58,35 @@ pub(super) fn vacating<'r>(
 ) -> Vec<Overlap<'r>> {
     let needed = LazyCell::new(|| {
         let mut needed = HashMap::<AddressPrefix, Option<&ResourceInstance>>::default();
-        needed.extend(assumptions.module_sets.values().flatten().map(|it| (it.clone(), None)));
+        needed.extend(
+            assumptions.module_sets.values().flatten().map(|prefix| (prefix.clone(), None)),
+        );
         for address in plan.new_instances() {
-            needed.extend(AddressPrefix::all_of(address).into_iter().map(|it| (it, Some(address))));
+            needed.extend(
+                AddressPrefix::all_of(address).into_iter().map(|prefix| (prefix, Some(address))),
+            );
         }
         needed
     });
     let mut overlaps = Vec::new();
     let mut reported = HashSet::default();
-    for (address, facts) in reading.records.iter().filter(|it| !plan.write_set.contains_key(it.0)) {
+    for (address, facts) in
+        reading.records.iter().filter(|record| !plan.write_set.contains_key(record.0))
+    {
         let was_known = plan.plan.previous.instances.contains_key(address);
         let is_live = reading.state.instances.contains_key(address);
-        let has_left = facts.last_revision().is_some_and(|it| !assumptions.removed.contains(&it));
+        let has_left =
+            facts.last_revision().is_some_and(|revision| !assumptions.removed.contains(&revision));
         let is_leaving = is_live
             && facts.claim.as_ref().is_some_and(|claim| {
                 claim.moves_to.is_some()
                     || matches!(claim.action, ClaimedAction::Delete | ClaimedAction::Forget)
             });
         let footprint = facts.footprint();
-        let left = footprint.vacates.filter(|_| has_left || is_leaving).map(|it| (it, has_left));
+        let left =
+            footprint.vacates.filter(|_| has_left || is_leaving).map(|prefix| (prefix, has_left));
         let renamed = footprint.renamed_from.into_iter().filter(|_| !was_known);
-        for (prefix, is_recorded) in renamed.map(|it| (it, is_live)).chain(left) {
+        for (prefix, is_recorded) in renamed.map(|prefix| (prefix, is_live)).chain(left) {
             let Some(added) = needed.get(&prefix) else { continue };
             let need = match added {
                 Some(added) => format!("would add {added}"),

@@ -52,7 +52,8 @@ pub(super) fn difference(
 
 /// Whether a claim is for an update in place that leaves all that was read as it is.
 pub(super) fn is_spared(looked_at: &LookedAt, facts: &RecordFacts, claim: &Claim) -> bool {
-    let updating = UPDATING.read(&facts.unknown).filter(|it| it.transaction == claim.transaction);
+    let updating =
+        UPDATING.read(&facts.unknown).filter(|updating| updating.transaction == claim.transaction);
     let both = updating.zip(paths(looked_at));
     both.is_some_and(|(updating, paths)| !paths.into_iter().any(|path| updating.may_change(path)))
 }

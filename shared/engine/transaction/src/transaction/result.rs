@@ -74,7 +74,9 @@ impl Committed {
         let outputs = reading.state.outputs.iter();
         let applied = Applied {
             summary: result.as_ref().map(|result| result.summary).unwrap_or_default(),
-            outputs: Some(outputs.map(|(name, it)| (name.clone(), it.value.clone())).collect()),
+            outputs: Some(
+                outputs.map(|(name, output)| (name.clone(), output.value.clone())).collect(),
+            ),
             ending: Ending::Done,
             ..Applied::default()
         };

@@ -18,7 +18,9 @@ use values::address::{ConfigResource, ResourceInstance, ResourceMode};
 /// The instances that a plan deletes or replaces, by each prefix that contains one.
 pub(super) fn deleted_by_prefix(plan: &Plan) -> HashMap<AddressPrefix, &ResourceInstance> {
     let deleted = deleted_instances(&plan.changes.resources);
-    deleted.flat_map(|at| AddressPrefix::all_of(at).into_iter().map(move |it| (it, at))).collect()
+    deleted
+        .flat_map(|at| AddressPrefix::all_of(at).into_iter().map(move |prefix| (prefix, at)))
+        .collect()
 }
 
 /// The instances that a plan deletes or replaces, and the recorded data sources that read them.
@@ -29,7 +31,7 @@ pub(super) fn deleted_with_readers<'a>(
 ) -> Leaving<'a> {
     let mut readers = HashMap::<&ConfigResource, Vec<&ResourceInstance>>::default();
     for (address, instance) in
-        state.instances.iter().filter(|it| it.0.resource.mode == ResourceMode::Data)
+        state.instances.iter().filter(|entry| entry.0.resource.mode == ResourceMode::Data)
     {
         for on in instance.current.iter().flat_map(|object| object.dependencies.iter()) {
             readers.entry(on).or_default().push(address);
@@ -41,7 +43,9 @@ pub(super) fn deleted_with_readers<'a>(
         let leaving = Leaving::new(newest.iter().copied(), modules);
         for on in BTreeSet::from_iter(newest.drain(..).map(ResourceInstance::config)) {
             let candidates = readers.get(&on).into_iter().flatten().copied();
-            newest.extend(candidates.filter(|it| leaving.may_refer_to(it, &on) && all.insert(*it)));
+            newest.extend(candidates.filter(|candidate| {
+                leaving.may_refer_to(candidate, &on) && all.insert(*candidate)
+            }));
         }
     }
     Leaving::new(all.into_iter(), modules)
@@ -56,7 +60,7 @@ pub(super) fn users_of_deleted<'r>(
     let others = reading
         .records
         .iter()
-        .filter(|it| !deleted.is_empty() && !plan.write_set.contains_key(it.0));
+        .filter(|record| !deleted.is_empty() && !plan.write_set.contains_key(record.0));
     let overlaps = others.filter_map(|(address, facts)| {
         let footprint = facts.footprint();
         let [recorded, claimed] = [footprint.recorded_uses(&facts.revision.0), footprint.uses]
@@ -99,7 +103,7 @@ pub(super) fn deleted_by_others<'r>(
     });
     let overlaps = others.filter_map(|address| {
         let prefixes = [AddressPrefix::default(), AddressPrefix::instance(address)];
-        let (reliance, user) = prefixes.iter().filter_map(|it| users.get(it)).max()?;
+        let (reliance, user) = prefixes.iter().filter_map(|prefix| users.get(prefix)).max()?;
         let then = plan.plan.previous.instances.get(address)?;
         let now = recorded.get(renames.get(address).unwrap_or(address));
         let holds = match reliance {
@@ -110,7 +114,8 @@ pub(super) fn deleted_by_others<'r>(
             }
         };
         let claim = reading.records.get(address)?.claim.as_ref();
-        let target = claim.and_then(|it| it.moves_to.as_ref()?.parse::<ResourceInstance>().ok());
+        let target =
+            claim.and_then(|claim| claim.moves_to.as_ref()?.parse::<ResourceInstance>().ok());
         let may_go = target.iter().chain([address]).any(|at| may_lose_object(reading, at));
         let reason = format!("no longer has the object that the plan uses in {user}");
         (!holds || may_go).then_some(Overlap { address, reason, is_recorded: !holds })
@@ -119,7 +124,8 @@ pub(super) fn deleted_by_others<'r>(
 }
 
 fn has_same_id(then: &InstanceState, now: &InstanceState) -> bool {
-    let [then, now] = [then, now].map(|it| it.current.as_ref().map(ObjectId::of_stored));
+    let [then, now] =
+        [then, now].map(|instance| instance.current.as_ref().map(ObjectId::of_stored));
     then.zip(now).is_some_and(|(then, now)| then.may_be(&now))
 }
 

@@ -36,7 +36,9 @@ impl Claim {
             create: CREATE.read(fields),
         });
         let is_empty = stored.as_object().is_some_and(UnknownFields::is_empty);
-        if let Some(details) = declared.filter(|it| is_empty || *it != CallDetails::default()) {
+        if let Some(details) =
+            declared.filter(|details| is_empty || *details != CallDetails::default())
+        {
             return details;
         }
         let create = CreateIntent { key: Some(stored.clone()), ..CreateIntent::default() };
@@ -56,7 +58,7 @@ impl Claim {
     /// Drops the create's values to make the claim smaller. Returns whether it had any.
     pub fn drop_intended_values(&mut self) -> bool {
         let mut details = self.details();
-        let had_values = details.create.as_mut().and_then(|it| it.values.take()).is_some();
+        let had_values = details.create.as_mut().and_then(|create| create.values.take()).is_some();
         if had_values {
             self.import_identity = details.to_stored();
         }

@@ -23,7 +23,7 @@ impl DoubtDetails {
     }
 
     pub fn write(&self, fields: &mut UnknownFields) {
-        DOUBT_DETAILS.write(fields, Some(self).filter(|it| !it.candidates.is_empty()));
+        DOUBT_DETAILS.write(fields, Some(self).filter(|details| !details.candidates.is_empty()));
     }
 
     pub fn remove(fields: &mut UnknownFields) {

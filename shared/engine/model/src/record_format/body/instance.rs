@@ -271,7 +271,8 @@ impl Body for InstanceBody {
     }
 
     fn unreadable_fields(&self) -> Vec<Declaration> {
-        let call = self.claim.as_ref().and_then(|it| it.import_identity.as_ref()?.as_object());
+        let call =
+            self.claim.as_ref().and_then(|claim| claim.import_identity.as_ref()?.as_object());
         let mut unreadable = unreadable_in_instance(&self.unknown);
         unreadable.extend(call.into_iter().flat_map(unreadable_in_call));
         unreadable

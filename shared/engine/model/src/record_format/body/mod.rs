@@ -137,7 +137,7 @@ pub trait Body: Serialize + DeserializeOwned {
 pub fn decode<B: Body>(key: &Key, bytes: &[u8]) -> Result<B, BodyError> {
     match serde_json::from_slice::<B>(bytes) {
         Ok(body) if body.format() == FORMAT => {
-            match body.unreadable_fields().into_iter().find(|it| it.need == Need::Essential) {
+            match body.unreadable_fields().into_iter().find(|field| field.need == Need::Essential) {
                 Some(Declaration { name, if_lost, .. }) => {
                     Err(BodyError::UnreadableField { key: key.clone(), field: name, if_lost })
                 }

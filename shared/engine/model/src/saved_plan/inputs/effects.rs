@@ -25,8 +25,8 @@ pub(super) fn path_argument(resource: &Resource) -> Option<&'static str> {
 
 /// Whether a block is a data source that runs a program.
 pub fn runs_program(block: &ResourceBlock) -> bool {
-    let attributes = block.config.attributes.iter().map(|it| &*it.name);
-    let mut names = attributes.chain(block.config.blocks.iter().map(|it| &*it.type_name));
+    let attributes = block.config.attributes.iter().map(|attribute| &*attribute.name);
+    let mut names = attributes.chain(block.config.blocks.iter().map(|nested| &*nested.type_name));
     block.address.mode == ResourceMode::Data && names.any(|name| PROGRAM_ARGUMENTS.contains(&name))
 }
 
@@ -40,7 +40,7 @@ pub fn may_write_files(block: &ResourceBlock) -> bool {
 pub fn leased(plan: &Plan) -> BTreeSet<String> {
     let data = plan.refreshed.iter().filter(|(at, _)| at.resource.mode == ResourceMode::Data);
     let leased = data.filter(|(address, read)| {
-        let id = read.current.as_ref().and_then(|it| it.value.attribute("lease_id"));
+        let id = read.current.as_ref().and_then(|object| object.value.attribute("lease_id"));
         id.as_ref().and_then(Value::as_str).is_some_and(|id| !id.is_empty())
             || matches!(effect(&address.resource), Some(Effect::Leases))
     });
@@ -68,7 +68,9 @@ impl PlanInputs {
             Some(Effect::Unless { argument, values: harmless }) => {
                 let value = arguments.attribute(argument);
                 let value = value.as_ref().and_then(Value::as_str);
-                value.is_some_and(|value| !harmless.iter().any(|it| it.eq_ignore_ascii_case(value)))
+                value.is_some_and(|value| {
+                    !harmless.iter().any(|word| word.eq_ignore_ascii_case(value))
+                })
             }
             Some(Effect::Leases) | None => {
                 self.programs.contains(&address.config().to_string())

@@ -36,17 +36,22 @@ impl User {
         let longer = self.words.range(path.clone()..).next();
         // A word without an extension, such as "app", is too common to stand for `build/app`.
         let has_extension =
-            path.iter().next().is_some_and(|it| Path::new(it).extension().is_some());
+            path.iter().next().is_some_and(|first| Path::new(first).extension().is_some());
         longer.is_some_and(|word| word.starts_with(&path))
             || has_extension && path.ancestors().any(|shorter| self.words.contains(shorter))
     }
 
     fn add_value(&mut self, value: &Value) {
-        strings(value).iter().filter_map(|(_, it)| it.as_str()).for_each(|it| self.add_text(it));
+        strings(value)
+            .iter()
+            .filter_map(|(_, string)| string.as_str())
+            .for_each(|text| self.add_text(text));
     }
 
     fn add_text(&mut self, text: &str) {
-        let words = text.split(|it: char| it.is_whitespace() || "\"'`\\,;:=@<>|&(){}".contains(it));
+        let words = text.split(|character: char| {
+            character.is_whitespace() || "\"'`\\,;:=@<>|&(){}".contains(character)
+        });
         let paths = words.chain([text]).map(reversed);
         self.words.extend(paths.filter(|path| path.file_name().is_some()));
     }
@@ -54,7 +59,11 @@ impl User {
 
 /// The names of a path from last to first, so that paths with the same ending sort together.
 fn reversed(path: &str) -> PathBuf {
-    Path::new(path).components().rev().filter(|it| matches!(it, Component::Normal(_))).collect()
+    Path::new(path)
+        .components()
+        .rev()
+        .filter(|component| matches!(component, Component::Normal(_)))
+        .collect()
 }
 
 #[derive(Default)]
@@ -77,11 +86,12 @@ impl FileUsers {
             user.add_value(&change.after);
             user.has_hidden_inputs |=
                 inputs.changes.contains_key(&ChangeKey::from_change(change).to_string());
-            let waits =
-                |on: &&ConfigResource| waiters.get(*on).is_some_and(|it| it.contains(&block));
+            let waits = |on: &&ConfigResource| {
+                waiters.get(*on).is_some_and(|waiting| waiting.contains(&block))
+            };
             user.awaited.extend(change.dependencies.iter().filter(waits).cloned());
             let created = configuration.resource(&block).filter(|_| change.action.creates());
-            for provisioner in created.iter().flat_map(|it| it.provisioners.iter()) {
+            for provisioner in created.iter().flat_map(|resource| resource.provisioners.iter()) {
                 user.add_text(&configuration.sources.snippet(provisioner.config.span));
             }
         }

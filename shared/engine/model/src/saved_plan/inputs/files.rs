@@ -75,7 +75,8 @@ fn of_content(content: &io::Result<Vec<u8>>) -> InputDigest {
 }
 
 fn of_listing(entries: &io::Result<Vec<DirectoryEntry>>) -> InputDigest {
-    let line = |it: &DirectoryEntry| [it.name.as_encoded_bytes(), &[0, it.kind as u8]].concat();
+    let line =
+        |entry: &DirectoryEntry| [entry.name.as_encoded_bytes(), &[0, entry.kind as u8]].concat();
     let lines = |all: &Vec<DirectoryEntry>| of_bytes(&Vec::from_iter(all.iter().flat_map(line)));
     entries.as_ref().map_or_else(|_| failure(), lines)
 }

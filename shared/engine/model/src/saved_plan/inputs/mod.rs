@@ -138,7 +138,7 @@ impl SavedPlan {
         let mut providers = BTreeMap::new();
         let mut digest = |key: ChangeKey, provider: &ProviderConfigAddress, files: Vec<Digest>| {
             let provider = *providers.entry(provider.clone()).or_insert_with(|| {
-                let version = self.providers.get(&provider.provider).map(|it| &it.version);
+                let version = self.providers.get(&provider.provider).map(|locked| &locked.version);
                 digest_of(&(version, inputs.providers.get(&provider.to_string())))
             });
             let key = key.to_string();
@@ -164,7 +164,8 @@ impl SavedPlan {
             let key = ChangeKey::Invocation(invocation.id());
             changes.extend([digest(key, &invocation.provider, Vec::new())]);
         }
-        let outputs = inputs.outputs.iter().map(|(name, it)| (name.clone(), digest_of(it).0));
+        let outputs =
+            inputs.outputs.iter().map(|(name, output)| (name.clone(), digest_of(output).0));
         Some(InputsByChange { changes, outputs: outputs.collect() })
     }
 }

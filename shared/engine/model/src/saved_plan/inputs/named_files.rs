@@ -41,7 +41,8 @@ impl<'a> NamedFiles<'a> {
         let planned = plan.effective_changes().flat_map(|change| strings(&change.after));
         let planned = planned.filter(|(_, value)| !value.marks().is_secret());
         let planned = planned.filter_map(|(_, value)| value.as_str().map(str::to_owned));
-        let used = planned.chain(digests.content_paths().cloned()).filter(|it| could_be_path(it));
+        let used =
+            planned.chain(digests.content_paths().cloned()).filter(|text| could_be_path(text));
         let used = used.map(|text| (normal(Path::new(&text)), text)).collect();
         NamedFiles { used, ..self }
     }
@@ -88,7 +89,8 @@ impl<'a> NamedFiles<'a> {
     pub(super) fn is_in_used_directory(&self, path: &str) -> bool {
         let path = normal(Path::new(path));
         let mut directories = path.ancestors().skip(1);
-        directories.any(|it| it != Path::new("/") && self.used.contains_key(it))
+        directories
+            .any(|directory| directory != Path::new("/") && self.used.contains_key(directory))
     }
 
     /// The path as it is in every checkout. `None` if it is absolute, and neither in the root
@@ -122,7 +124,7 @@ impl<'a> NamedFiles<'a> {
 
     fn add_used_in(&self, directory: &Path, to: &mut BTreeSet<String>) {
         let used = self.used.range(directory.to_owned()..);
-        let inside = used.take_while(|(it, _)| it.starts_with(directory)).map(|(_, text)| text);
+        let inside = used.take_while(|(path, _)| path.starts_with(directory)).map(|(_, text)| text);
         to.extend(inside.filter(|path| self.is_file(path)).cloned());
     }
 
@@ -162,7 +164,7 @@ fn could_be_path(text: &str) -> bool {
 }
 
 fn normal(path: &Path) -> PathBuf {
-    path.components().filter(|it| *it != Component::CurDir).collect()
+    path.components().filter(|component| *component != Component::CurDir).collect()
 }
 
 /// The strings in a value, each with its path and the marks of all that contains it.

@@ -199,8 +199,8 @@ impl WrittenFiles<'_> {
             }
             None => usage.named.is_used(path) && !self.inputs.files.has_content(path),
         };
-        let is_used =
-            is_used || users.iter().any(|it| it.awaited.contains(&block) || it.mentions(path));
+        let is_used = is_used
+            || users.iter().any(|user| user.awaited.contains(&block) || user.mentions(path));
         self.file(path, value.marks().is_secret(), is_used)
     }
 
@@ -333,12 +333,13 @@ pub fn private_data(
     let mut written = Vec::new();
     if let Some(path) = archive_path(&block.address, arguments) {
         written.extend(
-            path.as_str().and_then(|it| WrittenFile::read(files, it, path.marks().is_secret())),
+            path.as_str().and_then(|text| WrittenFile::read(files, text, path.marks().is_secret())),
         );
     } else if runs_program(block) {
         let named = NamedFiles::new(files, working_directory).in_result(arguments, result);
-        written
-            .extend(named.iter().filter_map(|it| WrittenFile::read(files, &it.path, it.is_secret)));
+        written.extend(
+            named.iter().filter_map(|file| WrittenFile::read(files, &file.path, file.is_secret)),
+        );
     }
     if written.is_empty() {
         Arc::default()

@@ -173,7 +173,8 @@ impl FreshInputs {
         let own = recorded.range(block.clone()..).take_while(|(name, _)| name.starts_with(&block));
         // An instance adds only its key to the block's address.
         let own = own.filter(|(name, _)| **name == block || name[block.len()..].starts_with('['));
-        let own: Providers = own.map(|(name, it)| (name.clone(), it.clone())).collect();
+        let own: Providers =
+            own.map(|(name, arguments)| (name.clone(), arguments.clone())).collect();
         if own.is_empty() || Arc::ptr_eq(&fresh.context, caller) {
             return None;
         }

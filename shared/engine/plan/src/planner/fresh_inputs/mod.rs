@@ -250,7 +250,7 @@ impl FreshInputs {
         }
         let mut context = sibling(caller);
         context.kept_outputs =
-            caller.kept_outputs.unaffected(&graph, |it| self.readable.contains(it));
+            caller.kept_outputs.unaffected(&graph, |resource| self.readable.contains(resource));
         let context = Arc::new(context);
         let scope = Arc::new(Scope {
             inputs: self.clone(),

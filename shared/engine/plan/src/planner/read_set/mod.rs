@@ -349,7 +349,7 @@ impl<'a> Search<'a> {
         if matches!(*expansion, Expansion::Count(_) | Expansion::ForEach(_)) && !is_keyed {
             let modules = instances.iter().map(|key| parent.child(name.clone(), key.clone()));
             let known = self.module_sets.entry(AddressPrefix::call(parent, name));
-            known.or_insert_with(|| modules.map(|it| AddressPrefix::module(&it)).collect());
+            known.or_insert_with(|| modules.map(|module| AddressPrefix::module(&module)).collect());
         }
         if rest.is_empty() && extent == Extent::Keys {
             return;
@@ -476,7 +476,8 @@ impl InstanceReads {
         }
         let affecting: BTreeSet<Path> = self.planned.iter().map(path).collect();
         let read = |path: Path| {
-            let planned = value.filter(|_| affecting.contains(&path)).and_then(|it| path.get(it));
+            let planned =
+                value.filter(|_| affecting.contains(&path)).and_then(|value| path.get(value));
             let planned = planned.filter(|planned| !planned.deep_marks().is_ephemeral());
             ReadPath { path, planned }
         };

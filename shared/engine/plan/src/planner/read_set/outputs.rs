@@ -49,11 +49,13 @@ impl Search<'_> {
             }
             let Search { found: read, key_sets, visited, .. } = self.separately([reader(name)]);
             budget = budget.saturating_sub(visited.len() + read.len());
-            let data = read.keys().filter(|it| is_data(it)).cloned();
+            let data = read.keys().filter(|address| is_data(address)).cloned();
             let behind_data = self.separately(data.map(Reader::Instance)).found;
             let mentioned = mentions.in_values(vec![value.clone()]);
             let used = read.keys().chain(mentioned);
-            let used = used.filter(|it| !is_data(it) && plan.previous.instances.contains_key(*it));
+            let used = used.filter(|address| {
+                !is_data(address) && plan.previous.instances.contains_key(*address)
+            });
             let used = used.map(|address| {
                 let reliance = if behind_data.contains_key(address) || !read.contains_key(address) {
                     Reliance::Object
@@ -73,8 +75,9 @@ impl Search<'_> {
     /// again. So the arguments of those that have a new result join the read set.
     pub(super) fn data_sources_of_outputs(&mut self, plan: &Plan) {
         let read = self.separately(changed(plan).map(|(name, _)| reader(name))).found;
-        let data_sources =
-            read.into_keys().filter(|it| is_data(it) && !is_as_recorded(self.walk, plan, it));
+        let data_sources = read
+            .into_keys()
+            .filter(|address| is_data(address) && !is_as_recorded(self.walk, plan, address));
         let Search { found, key_sets, module_sets, .. } =
             self.separately(data_sources.map(Reader::Instance));
         for (address, found) in found.into_iter().filter(|(address, _)| !is_data(address)) {

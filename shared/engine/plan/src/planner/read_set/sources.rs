@@ -52,7 +52,7 @@ impl Sources {
             for module in walk.modules(&resource.module).iter() {
                 let absolute = resource.resource.absolute(module);
                 let expansion = walk.context.working.expansion(&absolute);
-                for key in expansion.map(|it| it.keys()).unwrap_or_default() {
+                for key in expansion.map(|expansion| expansion.keys()).unwrap_or_default() {
                     let reader = Reader::Instance(absolute.instance(key));
                     search.visit(reader, Steps::new(), Extent::Value);
                 }

@@ -109,10 +109,11 @@ impl Targeting {
         });
         let removed: Vec<_> = removed.map(|(address, _)| address).collect();
         let named = removed.iter().filter(|address| targeting.names(address));
-        wanted.extend(named.filter_map(|it| graph.id(&Vertex::Module(it.module.path()))));
+        wanted.extend(named.filter_map(|target| graph.id(&Vertex::Module(target.module.path()))));
         let mut keep = needed_for(graph, wanted);
 
-        let declared = resources(graph).filter(|(_, it)| configuration.resource(it).is_some());
+        let declared =
+            resources(graph).filter(|(_, resource)| configuration.resource(resource).is_some());
         let (mut planned, mut left_out): (Vec<_>, Vec<_>) =
             declared.map(|(id, _)| id).partition(|id| keep[id.index()]);
         for address in removed {
@@ -135,10 +136,12 @@ impl Targeting {
         let has_deposed = |address: &ResourceInstance| {
             prior.instances.get(address).is_some_and(|instance| !instance.deposed.is_empty())
         };
-        let named = prior.instances.keys().filter(|it| self.names(it) && has_deposed(it));
+        let named =
+            prior.instances.keys().filter(|address| self.names(address) && has_deposed(address));
         self.deposed = with_dependents(named, prior, &Rehearsed::default());
         self.deposed.retain(has_deposed);
-        let owners = self.deposed.iter().filter_map(|it| graph.id(&Vertex::Resource(it.config())));
+        let owners =
+            self.deposed.iter().filter_map(|address| graph.id(&Vertex::Resource(address.config())));
         let owners: BTreeSet<VertexId> = owners.collect();
         let needs = owners.iter().flat_map(|id| graph.dependencies(*id));
         let providers = needs.filter(|on| matches!(graph.vertex(*on), Vertex::Provider(_)));
@@ -166,8 +169,10 @@ impl Targeting {
         let mut deleted = with_dependents(existing, prior, rehearsed);
         deleted.extend(named.cloned());
         // A data source has no remote object. It is read only if a provider needs it.
-        let managed = deleted.iter().filter(|it| it.resource.mode == ResourceMode::Managed);
-        let wanted = managed.filter_map(|it| graph.id(&Vertex::Resource(it.config()))).collect();
+        let managed =
+            deleted.iter().filter(|address| address.resource.mode == ResourceMode::Managed);
+        let wanted =
+            managed.filter_map(|address| graph.id(&Vertex::Resource(address.config()))).collect();
         (Targeting { deleted: Some(deleted), ..targeting }, needed_for(graph, wanted))
     }
 

@@ -61,7 +61,7 @@ impl Influences {
         let noted = read(&self.0);
         let mut found = Influence::default();
         for (address, path) in sources.0 {
-            let value = walk.context.working.instance(&address).and_then(|it| path.get(&it));
+            let value = walk.context.working.instance(&address).and_then(|state| path.get(&state));
             let is_unknown = value.is_some_and(|value| !value.is_wholly_known());
             if let Some(change) = noted.states.get(&address) {
                 // The first step is `outputs`.
@@ -86,9 +86,10 @@ impl Influences {
     /// Turns the errors of deferred providers and imports into warnings.
     pub(crate) fn soften(&self, diagnostics: Diagnostics) -> Diagnostics {
         let noted = read(&self.0);
-        let soften = |it: Diagnostic| {
-            let is_excused = it.address.as_ref().is_some_and(|it| noted.excused.contains(it));
-            if is_excused { it.as_warning() } else { it }
+        let soften = |diagnostic: Diagnostic| {
+            let is_excused =
+                diagnostic.address.as_ref().is_some_and(|address| noted.excused.contains(address));
+            if is_excused { diagnostic.as_warning() } else { diagnostic }
         };
         diagnostics.into_iter().map(soften).collect()
     }
@@ -96,9 +97,11 @@ impl Influences {
     /// Reports the changes that follow from each upstream estate.
     pub(crate) fn report(&self, plan: &Plan, upstream: &PlannedUpstream) {
         let noted = read(&self.0);
-        for change in plan.changes.resources.iter().filter(|it| it.action != Action::NoOp) {
+        for change in plan.changes.resources.iter().filter(|change| change.action != Action::NoOp) {
             let resource = change.address.config();
-            for estate in noted.resources.get(&resource).into_iter().flat_map(|it| &it.changed) {
+            for estate in
+                noted.resources.get(&resource).into_iter().flat_map(|influence| &influence.changed)
+            {
                 upstream.note_following(estate, resource.clone());
             }
         }
@@ -120,8 +123,9 @@ fn is_computed_on_create(walk: &PlanWalk, change: &ResourceInstanceChange, path:
         && block.zip(name_at(path, 0)).is_some_and(|(block, name)| {
             let mut nested = block.config.blocks.iter();
             block.config.attribute(name).is_none()
-                && !nested.any(|it| {
-                    &*it.type_name == name || it.labels.iter().any(|label| &*label.text == name)
+                && !nested.any(|block| {
+                    &*block.type_name == name
+                        || block.labels.iter().any(|label| &*label.text == name)
                 })
         })
 }

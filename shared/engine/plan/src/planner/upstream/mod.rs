@@ -112,7 +112,9 @@ pub(super) fn warns_of_replacement(walk: &PlanWalk, change: &ResourceInstanceCha
     let address = &change.address;
     let paths = &change.requires_replace;
     let is_certain = paths.is_empty()
-        || paths.iter().any(|path| path.get(&change.after).is_some_and(|it| it.is_wholly_known()));
+        || paths
+            .iter()
+            .any(|path| path.get(&change.after).is_some_and(|value| value.is_wholly_known()));
     if is_certain || influence_on(walk, address).awaited.is_empty() {
         return false;
     }

@@ -115,7 +115,7 @@ impl Needs {
         let Some(schema) = walk.context.pool.schema(&address.provider) else { return };
         let data = any_instance(block.for_each.as_ref());
         self.add(walk, &module_of_provider(address), &data, |e| {
-            block.for_each.iter().all(|it| e.expression(it).is_wholly_known())
+            block.for_each.iter().all(|for_each| e.expression(for_each).is_wholly_known())
                 && e.body(&block.config, &schema.provider.block).is_wholly_known()
         });
     }
@@ -128,7 +128,8 @@ impl Needs {
         data: &RepetitionData,
         is_known: impl FnOnce(&mut Evaluation<'_>) -> bool,
     ) {
-        let found = trial(walk, module, data, is_known).filter(|it| !it.diagnostics.has_errors());
+        let found =
+            trial(walk, module, data, is_known).filter(|trial| !trial.diagnostics.has_errors());
         let Some(Trial { result: is_known, reads, .. }) = found else { return };
         let influence =
             walk.influences.for_sources(walk, Sources::of_reads(walk, module, reads.iter()));

@@ -33,7 +33,7 @@ pub(crate) fn report_undefined_outputs(walk: &PlanWalk, deferred: &[Vertex]) {
         for module in walk.modules(&block.module).iter() {
             let expansion =
                 trial(walk, module, &data, |e| evaluate_expansion(e, &block.repetition, true));
-            let has_instances = match expansion.and_then(|it| it.result) {
+            let has_instances = match expansion.and_then(|trial| trial.result) {
                 None | Some(Expansion::Disabled | Expansion::Count(0)) => false,
                 Some(Expansion::ForEach(elements)) => !elements.is_empty(),
                 Some(_) => true,
@@ -64,8 +64,8 @@ fn check(
         let earlier = found
             .reads
             .iter()
-            .filter(|it| error.subject.is_some_and(|at| it.span.start < at.start));
-        let sources = Sources::of_reads(walk, module, earlier.max_by_key(|it| it.span.start));
+            .filter(|read| error.subject.is_some_and(|at| read.span.start < at.start));
+        let sources = Sources::of_reads(walk, module, earlier.max_by_key(|read| read.span.start));
         sources.0.iter().any(|(address, path)| {
             let state = walk.context.working.instance(address).filter(|_| is_upstream(address));
             state.is_some_and(|state| path.get(&state).is_none())
@@ -120,7 +120,12 @@ fn in_body(body: &Body) -> Vec<&Expression> {
     let mut open = vec![body];
     while let Some(body) = open.pop() {
         found.extend(body.attributes.iter().map(|attribute| &attribute.expression));
-        open.extend(body.blocks.iter().filter(|it| &*it.type_name != "content").map(|it| &it.body));
+        open.extend(
+            body.blocks
+                .iter()
+                .filter(|block| &*block.type_name != "content")
+                .map(|block| &block.body),
+        );
     }
     found
 }

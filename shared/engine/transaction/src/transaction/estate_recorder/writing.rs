@@ -165,7 +165,8 @@ impl EstateRecorder {
     /// Whether another transaction has yet to write the record.
     async fn is_held_by_other(&self, slot: &Slot) -> bool {
         let claim = slot.carried.as_ref().and_then(|facts| facts.claim.as_ref());
-        let open = claim.filter(|it| it.transaction != self.plan && it.state != ClaimState::Done);
+        let open =
+            claim.filter(|claim| claim.transaction != self.plan && claim.state != ClaimState::Done);
         let Some(claim) = open else { return false };
         !self.has_ended(claim).await
     }

@@ -117,7 +117,8 @@ impl Turns {
     pub async fn is_alone_since_planning(&self, plan: &Plan) -> Result<bool, EstateError> {
         let header = self.stored.estate.read_header().await?;
         // This transaction has itself raised the serial once.
-        Ok(header.is_some_and(|it| it.has_only(&self.stored.own.plan, plan.previous.serial + 1)))
+        Ok(header
+            .is_some_and(|header| header.has_only(&self.stored.own.plan, plan.previous.serial + 1)))
     }
 
     /// Whether an earlier attempt of this transaction has the turn.

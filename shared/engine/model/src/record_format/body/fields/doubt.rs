@@ -49,7 +49,9 @@ impl Candidate {
         state: &State,
     ) -> Vec<Candidate> {
         let recorded = std::cell::LazyCell::new(|| RecordedObjects::like(of, state));
-        candidates.retain(|it| it.object.as_ref().is_none_or(|id| recorded.holders(id).is_empty()));
+        candidates.retain(|candidate| {
+            candidate.object.as_ref().is_none_or(|id| recorded.holders(id).is_empty())
+        });
         candidates
     }
 

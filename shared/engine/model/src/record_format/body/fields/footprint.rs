@@ -38,7 +38,7 @@ impl Footprint {
     /// update is known to have ended the earlier ones.
     pub fn recorded_uses(&self, revision: &str) -> BTreeSet<AddressPrefix> {
         let Some(earlier) = &self.earlier else { return self.uses.clone() };
-        let [then, now] = [earlier.revision.as_str(), revision].map(|it| Revision(it.into()));
+        let [then, now] = [earlier.revision.as_str(), revision].map(|text| Revision(text.into()));
         if then == now {
             earlier.uses.clone()
         } else if then.is_of_same_object(&now) {
