@@ -22,6 +22,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/toolchain
+      - uses: ./.github/actions/build-cache
       # GitHub sets CI=true, so a suite that is skipped fails the gate.
       - run: scripts/test
 
@@ -33,6 +34,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/toolchain
+      - uses: ./.github/actions/build-cache
       # /bin/bash is the version 3.2 that every Mac has.
       - run: /bin/bash scripts/demo
       - run: /bin/bash scripts/test quick

@@ -41,6 +41,7 @@ jobs:
           # The upgrade tests build earlier releases.
           fetch-depth: 0
       - uses: ./.github/actions/toolchain
+      - uses: ./.github/actions/build-cache
       - run: scripts/soak "$PART"
         env:
           PART: ${{ matrix.part }}
