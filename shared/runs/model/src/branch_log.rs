@@ -124,7 +124,7 @@ impl Move {
     }
 
     fn adds(&self, commit: &str) -> bool {
-        self.added.iter().any(|it| it.sha == commit)
+        self.added.iter().any(|added| added.sha == commit)
     }
 
     /// Roughly, the number of paths and hashes that it takes to store.
@@ -154,7 +154,7 @@ impl BranchLog {
 
     /// The moves after a position. `None` if the log does not have that position.
     pub fn since(&self, commit: &str) -> Option<&[Move]> {
-        match self.moves.iter().rposition(|it| it.after == commit) {
+        match self.moves.iter().rposition(|step| step.after == commit) {
             Some(index) => Some(&self.moves[index + 1..]),
             None => (self.start == commit).then_some(&self.moves),
         }
@@ -162,8 +162,8 @@ impl BranchLog {
 
     /// The moves from one position to a later one.
     pub fn between(&self, before: &str, after: &str) -> Option<&[Move]> {
-        let moves = &self.moves[..=self.moves.iter().rposition(|it| it.after == after)?];
-        Some(&moves[moves.iter().rposition(|it| it.before == before)?..])
+        let moves = &self.moves[..=self.moves.iter().rposition(|step| step.after == after)?];
+        Some(&moves[moves.iter().rposition(|step| step.before == before)?..])
     }
 
     /// The moves of each push, oldest first.
@@ -173,14 +173,14 @@ impl BranchLog {
 
     /// The end of the move that has added a commit, unless the commit is a position itself.
     pub fn move_with(&self, commit: &str) -> Option<&str> {
-        let found = self.moves.iter().rfind(|it| it.adds(commit));
-        found.filter(|_| self.since(commit).is_none()).map(|it| &*it.after)
+        let found = self.moves.iter().rfind(|step| step.adds(commit));
+        found.filter(|_| self.since(commit).is_none()).map(|step| &*step.after)
     }
 
     /// The place of a commit, if it is a position that no force push can have removed.
     pub fn place(&self, commit: &str) -> Option<CommitPosition> {
         let is_kept =
-            self.since(commit)?.iter().all(|it| it.removed.is_some() && !it.removes(commit));
+            self.since(commit)?.iter().all(|step| step.removed.is_some() && !step.removes(commit));
         is_kept.then(|| CommitPosition { later: self.heads_after(commit).heads, within: None })
     }
 
@@ -188,11 +188,11 @@ impl BranchLog {
     pub fn heads_after(&self, commit: &str) -> LaterHeads {
         let logged = self.since(self.move_with(commit).unwrap_or(commit));
         let moves = logged.unwrap_or(&self.moves);
-        let last = moves.iter().rfind(|it| it.removes(commit) || it.adds(commit));
+        let last = moves.iter().rfind(|step| step.removes(commit) || step.adds(commit));
         LaterHeads {
-            heads: moves.iter().map(|it| it.after.clone()).collect(),
+            heads: moves.iter().map(|step| step.after.clone()).collect(),
             unlogged: logged.is_none().then(|| commit.to_owned()),
-            removed: last.filter(|it| it.removes(commit)).map(|_| commit.to_owned()),
+            removed: last.filter(|step| step.removes(commit)).map(|_| commit.to_owned()),
         }
     }
 
@@ -200,14 +200,14 @@ impl BranchLog {
     pub fn push_boundaries(&self) -> BTreeSet<&str> {
         self.deliveries
             .iter()
-            .flat_map(|it| it.before.iter().chain([&it.after]))
-            .map(|it| &**it)
+            .flat_map(|delivery| delivery.before.iter().chain([&delivery.after]))
+            .map(|sha| &**sha)
             .collect()
     }
 
     /// The head before the push of a commit, if its webhook has arrived.
     pub fn pushed_onto(&self, commit: &str) -> Option<&str> {
-        self.deliveries.iter().find(|it| it.after == commit)?.before.as_deref()
+        self.deliveries.iter().find(|delivery| delivery.after == commit)?.before.as_deref()
     }
 
     /// Whether the last webhook has reported a commit that is not examined yet.
@@ -218,10 +218,12 @@ impl BranchLog {
     /// Whether a host that reports this head may only lag: the branch has gone past it, and no
     /// webhook has reported a reset to it.
     pub fn may_be_ahead_of(&self, head: &str) -> bool {
-        let mut arrivals = self.deliveries.iter().filter(|it| it.after == head);
+        let mut arrivals = self.deliveries.iter().filter(|delivery| delivery.after == head);
         let is_logged = |before: &str| self.between(before, head).is_some();
-        let is_reported = arrivals.any(|it| !it.before.as_deref().is_none_or(is_logged));
-        let is_left = self.deliveries.iter().any(|it| it.before.as_deref() == Some(self.head()));
+        let is_reported =
+            arrivals.any(|delivery| !delivery.before.as_deref().is_none_or(is_logged));
+        let is_left =
+            self.deliveries.iter().any(|delivery| delivery.before.as_deref() == Some(self.head()));
         !self.deliveries.is_empty() && self.place(head).is_some() && !is_reported && !is_left
     }
 
@@ -279,7 +281,7 @@ impl BranchLog {
             && let Some(later) = self.since(&last.after)
         {
             log.start.clone_from(&first.before);
-            earlier.iter_mut().for_each(|it| it.is_earlier = true);
+            earlier.iter_mut().for_each(|step| step.is_earlier = true);
             self.deliveries.iter().for_each(|delivery| name_pusher(&mut earlier, delivery));
             log.moves = [&earlier[..], later].concat();
         }
@@ -296,7 +298,7 @@ impl BranchLog {
 
     /// Drops the moves before the first time that a commit was the head.
     pub fn drop_until(&mut self, commit: &str) {
-        self.drop_first(self.moves.iter().position(|it| it.before == commit).unwrap_or(0));
+        self.drop_first(self.moves.iter().position(|step| step.before == commit).unwrap_or(0));
     }
 
     /// The number of moves to drop if the log exceeds `limit`. The last push always stays.
@@ -325,21 +327,21 @@ impl BranchLog {
 
 /// Adds a webhook's people to the moves of its push.
 fn name_pusher(moves: &mut [Move], Delivery { before, after, pusher, authors }: &Delivery) {
-    let Some(last) = moves.iter().rposition(|it| it.after == *after || it.adds(after)) else {
+    let Some(last) = moves.iter().rposition(|step| step.after == *after || step.adds(after)) else {
         return;
     };
     let push = moves[last].push.clone();
     let before = before.as_deref().unwrap_or_default();
     let mut first = last;
-    let begins = |it: &Move| it.before == before || it.adds(before);
+    let begins = |step: &Move| step.before == before || step.adds(before);
     while first > 0 && !begins(&moves[first]) && moves[first - 1].push == push {
         first -= 1;
     }
     let moves = &mut moves[first..=last];
     let mut people = authors.clone();
-    for named in moves.iter().flat_map(|it| &it.added).flat_map(|it| &it.authors) {
+    for named in moves.iter().flat_map(|step| &step.added).flat_map(|commit| &commit.authors) {
         people.remove(named);
     }
     people.insert(pusher.clone());
-    moves.iter_mut().for_each(|it| it.pushers.extend(people.iter().cloned()));
+    moves.iter_mut().for_each(|step| step.pushers.extend(people.iter().cloned()));
 }

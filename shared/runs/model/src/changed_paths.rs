@@ -35,12 +35,13 @@ impl ChangedPaths {
     pub fn at<'s>(&'s self, path: &Path) -> impl Iterator<Item = &'s str> + use<'s> {
         let mut above = Vec::from_iter(self.0.get(""));
         let mut prefix = String::new();
-        for name in path.components().filter(|it| *it != Component::CurDir) {
+        for name in path.components().filter(|component| *component != Component::CurDir) {
             prefix.push_str(&name.as_os_str().to_string_lossy());
             above.extend(self.0.get(&prefix));
             prefix.push('/');
         }
-        let below = self.0.range(prefix.clone()..).take_while(move |it| it.starts_with(&prefix));
+        let below =
+            self.0.range(prefix.clone()..).take_while(move |file| file.starts_with(&prefix));
         above.into_iter().chain(below).map(String::as_str)
     }
 

@@ -28,8 +28,8 @@ impl EarlierCommits {
             if sha != own {
                 earlier.hashes.push(sha.clone());
             }
-            let has_login = authors.iter().any(|it| !it.contains('@'));
-            let named = authors.iter().filter(|it| !has_login || !it.contains('@'));
+            let has_login = authors.iter().any(|author| !author.contains('@'));
+            let named = authors.iter().filter(|author| !has_login || !author.contains('@'));
             earlier.authors.extend(named.cloned());
         }
         earlier.hashes.truncate(MAX_HASHES);

@@ -161,14 +161,16 @@ impl RunOptions {
 
     fn contradiction(&self) -> Option<&'static str> {
         let texts = self.variables.iter().flat_map(|(name, value)| [name, value]);
-        let mut texts = texts.chain(self.unresolved().and_then(|it| it.id.as_ref()));
-        let runs = self.unresolved().and_then(|it| it.run.as_ref());
+        let mut texts =
+            texts.chain(self.unresolved().and_then(|resolution| resolution.id.as_ref()));
+        let runs = self.unresolved().and_then(|resolution| resolution.run.as_ref());
         let has_control = |text: &str| text.contains(char::is_control);
-        if texts.any(|it| has_control(it)) || runs.is_some_and(|it| has_control(it.as_str())) {
+        if texts.any(|text| has_control(text)) || runs.is_some_and(|run| has_control(run.as_str()))
+        {
             // Control characters could hide part of the options from an approver.
             return Some("options cannot contain line breaks or other control characters");
         }
-        let others = self.actions().iter().filter(|it| **it != Action::Variables).count();
+        let others = self.actions().iter().filter(|action| **action != Action::Variables).count();
         let has_id = |unresolved: &Unresolved| unresolved.id.is_some();
         if self.destroy && self.refresh_only {
             Some("`destroy` and `refresh_only` cannot be combined")
@@ -178,7 +180,11 @@ impl RunOptions {
             Some("`adopt` and `dismiss` cannot be combined with any option but `variables`")
         } else if self.dismiss.as_ref().is_some_and(has_id) {
             Some("`dismiss` takes no `id`")
-        } else if self.adopt.as_ref().is_some_and(|it| has_id(it) && it.run.is_some()) {
+        } else if self
+            .adopt
+            .as_ref()
+            .is_some_and(|adoption| has_id(adoption) && adoption.run.is_some())
+        {
             Some("`adopt` takes either an `id` or a `run`")
         } else {
             None
@@ -243,14 +249,18 @@ impl RunOptions {
             (self.refresh_only, "-refresh-only"),
             (self.new_estate, "-new-estate"),
         ];
-        let mut arguments: Vec<String> =
-            switches.iter().filter(|(is_set, _)| *is_set).map(|(_, it)| (*it).to_owned()).collect();
+        let mut arguments: Vec<String> = switches
+            .iter()
+            .filter(|(is_set, _)| *is_set)
+            .map(|(_, switch)| (*switch).to_owned())
+            .collect();
         arguments.extend(self.targets.iter().map(|address| valued("target", address)));
         arguments.extend(self.replace.iter().map(|address| valued("replace", address)));
         let variables = self.variables.iter();
         arguments.extend(variables.map(|(name, value)| valued("var", &format!("{name}={value}"))));
-        arguments.extend(self.adopt.iter().map(|it| valued("adopt", &it.address)));
-        arguments.extend(self.dismiss.iter().map(|it| valued("dismiss", &it.address)));
+        arguments.extend(self.adopt.iter().map(|adoption| valued("adopt", &adoption.address)));
+        arguments
+            .extend(self.dismiss.iter().map(|dismissal| valued("dismiss", &dismissal.address)));
         if let Some(Unresolved { id, run, .. }) = self.unresolved() {
             arguments.extend(id.iter().map(|id| valued("id", id)));
             arguments.extend(run.iter().map(|run| valued("run", run.as_str())));

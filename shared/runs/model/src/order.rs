@@ -230,7 +230,7 @@ impl Rollout {
 
     /// The previews of a commit in one pull request or merge group. They are ordered like runs.
     pub fn of_previews(commit: &Commit) -> Rollout {
-        let number = commit.pull_request.map(|it| it.to_string()).unwrap_or_default();
+        let number = commit.pull_request.map(|number| number.to_string()).unwrap_or_default();
         Rollout(derived_id(&["previews", &commit.repository, &commit.sha, &commit.branch, &number]))
     }
 

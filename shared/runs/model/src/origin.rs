@@ -255,7 +255,9 @@ impl Origin {
     /// The run that this one merely repeats. A retry that rolls back more than that run is a
     /// request of its own.
     pub fn repeats(&self) -> Option<&Retried> {
-        self.retried.as_ref().filter(|it| self.rollback.is_none() || self.rollback == it.rollback)
+        self.retried
+            .as_ref()
+            .filter(|retried| self.rollback.is_none() || self.rollback == retried.rollback)
     }
 
     /// The principal who chose what the run does, and so counts as an author of its plan.

@@ -20,12 +20,15 @@ impl Person {
             Person { logins: logins.into_iter().map(str::to_ascii_lowercase).collect() };
         let mut others: Vec<_> = principals.into_iter().collect();
         loop {
-            let is_same = |other: &&BTreeSet<String>| other.iter().any(|it| person.has_login(it));
+            let is_same =
+                |other: &&BTreeSet<String>| other.iter().any(|login| person.has_login(login));
             let (same, rest): (Vec<_>, Vec<_>) = others.into_iter().partition(is_same);
             if same.is_empty() {
                 return person;
             }
-            person.logins.extend(same.into_iter().flatten().map(|it| it.to_ascii_lowercase()));
+            person
+                .logins
+                .extend(same.into_iter().flatten().map(|login| login.to_ascii_lowercase()));
             others = rest;
         }
     }

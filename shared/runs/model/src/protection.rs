@@ -73,11 +73,11 @@ impl ProtectedEstates {
     /// Reads the policy of a stack's bucket, which is all that the CLI can see of the stack.
     pub fn from_bucket_policy(policy: &serde_json::Value) -> ProtectedEstates {
         let statements = policy["Statement"].as_array().into_iter().flatten();
-        let own = statements.filter(|it| it["Sid"] == "ProtectedEstatesOnly");
-        let resources = own.filter_map(|it| it["NotResource"].as_array()).flatten();
+        let own = statements.filter(|statement| statement["Sid"] == "ProtectedEstatesOnly");
+        let resources = own.filter_map(|statement| statement["NotResource"].as_array()).flatten();
         let (before, after) = DOCUMENT.split_once("{estate}").unwrap_or_default();
-        let entries =
-            resources.filter_map(|it| it.as_str()?.split_once(before)?.1.strip_suffix(after));
+        let entries = resources
+            .filter_map(|resource| resource.as_str()?.split_once(before)?.1.strip_suffix(after));
         // The template fills the list up with names that no estate has.
         ProtectedEstates::from_encoded(entries.filter(|entry| !entry.starts_with('~')))
     }
@@ -111,7 +111,8 @@ impl ProtectedEstates {
     pub fn check(&self, estate: &EstateName, records: &EstateName) -> Result<(), ProtectionError> {
         let name: String = estate.as_str().bytes().map(escape).collect();
         let is_meant = self.patterns.iter().any(|pattern| matches(&escape_all(pattern), &name));
-        let Some(other) = [estate, records].into_iter().find(|it| self.contains(it) != is_meant)
+        let Some(other) =
+            [estate, records].into_iter().find(|name| self.contains(name) != is_meant)
         else {
             return Ok(());
         };

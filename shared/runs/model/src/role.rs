@@ -39,7 +39,8 @@ impl Role {
     /// Whether `arn` names a session of this role.
     pub fn has_session(&self, arn: &str) -> bool {
         split_arn(arn).is_some_and(|(_, account, resource)| {
-            let session = resource.strip_prefix("assumed-role/").and_then(|it| it.split_once('/'));
+            let session =
+                resource.strip_prefix("assumed-role/").and_then(|rest| rest.split_once('/'));
             session.is_some_and(|(name, _)| self.is_named(account, name))
         })
     }

@@ -31,8 +31,9 @@ impl Settings {
             Some(Value::Table(tables)) => tables.into_iter().collect(),
             _ => BTreeMap::new(),
         };
-        unexpanded
-            .retain(|name, it| !estates.contains_key(name) && it.get("environments").is_none());
+        unexpanded.retain(|name, entry| {
+            !estates.contains_key(name) && entry.get("environments").is_none()
+        });
         for estate in estates.values_mut() {
             estate.pattern = None;
             estate.schedule = None;

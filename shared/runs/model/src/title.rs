@@ -23,7 +23,7 @@ impl Title {
         let subject = lines.next()?;
         // Gitea quotes the title in the subject: `Merge pull request 'TITLE' (#1) from A into B`.
         let quoted =
-            subject.strip_prefix("Merge pull request '").and_then(|it| it.rsplit_once("' (#"));
+            subject.strip_prefix("Merge pull request '").and_then(|rest| rest.rsplit_once("' (#"));
         if let Some((title, _)) = quoted {
             return Some(title.to_owned().into());
         }

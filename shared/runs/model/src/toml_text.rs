@@ -11,6 +11,7 @@ pub fn quoted(text: &str) -> String {
 
 /// A key, which is quoted only if it has to be.
 pub fn key(name: &str) -> String {
-    let is_bare = name.chars().all(|it| it.is_ascii_alphanumeric() || "-_".contains(it));
+    let is_bare =
+        name.chars().all(|character| character.is_ascii_alphanumeric() || "-_".contains(character));
     if is_bare && !name.is_empty() { name.to_owned() } else { quoted(name) }
 }

@@ -43,7 +43,7 @@ impl UsedOutputs {
             traversals.extend(all_traversals(&parse(&sources, file).0));
         }
         let names = traversals.iter().filter(|traversal| is_remote_state(traversal));
-        let names: Option<BTreeSet<String>> = names.map(|it| output_name(it)).collect();
+        let names: Option<BTreeSet<String>> = names.map(|name| output_name(name)).collect();
         names.map_or(UsedOutputs::All, UsedOutputs::Named)
     }
 
@@ -60,7 +60,7 @@ impl UsedOutputs {
                 // An included file's dependencies are reached through a longer path.
                 let steps = traversal.steps.iter().map(name);
                 let path = std::iter::once(Some(&*traversal.root)).chain(steps);
-                match path.skip_while(|it| *it != Some("dependency")).collect::<Vec<_>>()[..] {
+                match path.skip_while(|step| *step != Some("dependency")).collect::<Vec<_>>()[..] {
                     [] => {}
                     [_, _, Some("outputs"), Some(output), ..] => {
                         names.insert(output.to_owned());

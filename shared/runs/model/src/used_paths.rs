@@ -75,7 +75,7 @@ impl UsedPaths {
             known.zip(name).is_some_and(|(subdirectories, name)| !subdirectories.contains(name))
         };
         self.whole.retain(|path| !is_below(path) && !is_listed(path));
-        let paths = self.whole.iter().chain(self.listed.keys()).map(|it| it.as_os_str().len());
+        let paths = self.whole.iter().chain(self.listed.keys()).map(|path| path.as_os_str().len());
         if paths.chain(self.listed.values().flatten().map(String::len)).sum::<usize>() > LONGEST {
             *self = UsedPaths::from_iter([PathBuf::new()]);
         }
@@ -93,9 +93,9 @@ impl UsedPaths {
                 targets.whole.extend(links.below(path).map(|(_, target)| target.clone()));
             }
             for (directory, subdirectories) in &newest.listed {
-                targets
-                    .listed
-                    .extend(links.redirect(directory).map(|it| (it, subdirectories.clone())));
+                targets.listed.extend(
+                    links.redirect(directory).map(|target| (target, subdirectories.clone())),
+                );
                 let entries =
                     links.below(directory).filter(|(link, _)| link.parent() == Some(directory));
                 targets.whole.extend(entries.map(|(_, target)| target.clone()));
@@ -115,7 +115,7 @@ impl UsedPaths {
         let listed = self.listed.iter().flat_map(|(directory, subdirectories)| {
             changed.at(directory).filter(move |file| {
                 let below = Path::new(file).strip_prefix(directory).ok();
-                let name = below.and_then(|it| it.iter().next()?.to_str());
+                let name = below.and_then(|rest| rest.iter().next()?.to_str());
                 !name.is_some_and(|name| subdirectories.contains(name))
             })
         });

@@ -17,7 +17,10 @@ pub const FUNCTIONS: &[Function] = &[
 /// The functions of every stack, and then a second set of the workers for protected estates.
 pub(crate) fn of_both_sets() -> impl Iterator<Item = Function> {
     let workers = FUNCTIONS.iter().filter(|function| function.is_worker());
-    FUNCTIONS.iter().copied().chain(workers.map(|it| Function { is_protected: true, ..*it }))
+    FUNCTIONS
+        .iter()
+        .copied()
+        .chain(workers.map(|worker| Function { is_protected: true, ..*worker }))
 }
 
 #[derive(Clone, Copy)]

@@ -41,10 +41,12 @@ fn reserved_words() -> BTreeSet<&'static str> {
         let (store, pattern) = row.pattern.split_once('/').unwrap_or_default();
         for format in row.formats.iter().copied().chain([pattern]) {
             let key = format!("{store}/{format}");
-            let words = format.split(['/', '.']).filter(|it| it.chars().all(char::is_alphanumeric));
+            let words =
+                format.split(['/', '.']).filter(|word| word.chars().all(char::is_alphanumeric));
             reserved.extend(words.filter(|word| {
                 let mut shapes = KEYS_DENIED_TO_STANDARD.iter().chain(KEYS_OPEN_TO_PROTECTED);
-                word.len() > 1 && shapes.any(|it| matches(&it.replace("{estate}", word), &key))
+                word.len() > 1
+                    && shapes.any(|shape| matches(&shape.replace("{estate}", word), &key))
             }));
         }
     }
@@ -54,7 +56,9 @@ fn reserved_words() -> BTreeSet<&'static str> {
 fn is_used_by_workers(row: &Row) -> bool {
     let allowed = row.access.iter().filter(|(access, _)| ["read", "write"].contains(access));
     let mut roles = allowed.flat_map(|(_, roles)| roles.iter());
-    roles.any(|role| FUNCTIONS.iter().any(|it| it.is_worker() && it.name() == *role))
+    roles.any(|role| {
+        FUNCTIONS.iter().any(|function| function.is_worker() && function.name() == *role)
+    })
 }
 
 /// A list item for the marked keys, and one for each entry in each shape.

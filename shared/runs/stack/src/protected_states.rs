@@ -27,7 +27,7 @@ pub fn generate(definition: &str) -> Result<String, String> {
             rules.retain(|rule| !is_selection(rule));
         }
         let mut text = state.to_string();
-        for reference in copied.iter().flat_map(|it| transitions_to(it)) {
+        for reference in copied.iter().flat_map(|state| transitions_to(state)) {
             text = text.replace(&reference, &reference.replace(":\"", &format!(":\"{PREFIX}")));
         }
         for worker in workers() {
@@ -66,5 +66,7 @@ fn transitions_to(state: &str) -> [String; 2] {
 /// The substitutions that name a worker or its long runner.
 fn workers() -> Vec<String> {
     let workers = FUNCTIONS.iter().filter(|function| function.is_worker());
-    workers.flat_map(|it| [it.fill("${<Name>Function}"), it.fill("${<Name>LongRunner}")]).collect()
+    workers
+        .flat_map(|worker| [worker.fill("${<Name>Function}"), worker.fill("${<Name>LongRunner}")])
+        .collect()
 }

@@ -123,7 +123,8 @@ pub fn generate(definition: &str) -> Result<String, String> {
         let (state, resource) = enclosing_state(&lines[..next], indent);
         let retriers = retriers(state, resource)
             .ok_or_else(|| format!("no retriers are defined for the state {state}"))?;
-        let items: Vec<_> = retriers.iter().map(|it| format!("{indent}  {}", it.json())).collect();
+        let items: Vec<_> =
+            retriers.iter().map(|retrier| format!("{indent}  {}", retrier.json())).collect();
         // The list ends in this line, or in the next one with the same indentation.
         let mut end = rest;
         while !end.starts_with(']') {
@@ -167,7 +168,9 @@ impl Retrier {
             format!(r#""MaxAttempts": {}"#, self.attempts),
             format!(r#""BackoffRate": {:?}"#, self.backoff_rate),
         ];
-        fields.extend(self.max_delay_seconds.map(|it| format!(r#""MaxDelaySeconds": {it}"#)));
+        fields.extend(
+            self.max_delay_seconds.map(|seconds| format!(r#""MaxDelaySeconds": {seconds}"#)),
+        );
         fields.extend(self.has_jitter.then(|| r#""JitterStrategy": "FULL""#.to_owned()));
         format!("{{{}}}", fields.join(", "))
     }

@@ -123,7 +123,8 @@ impl Generator {
         let roles: BTreeSet<&str> = roles.split(' ').collect();
         let mut lines = String::new();
         for row in TABLE {
-            let is_selected = |(_, it, role): &Permission| *it == access && roles.contains(role);
+            let is_selected =
+                |(_, granted, role): &Permission| *granted == access && roles.contains(role);
             let selected: BTreeSet<_> = permissions(row).filter(is_selected).collect();
             if selected.len() == roles.len() {
                 self.unused.retain(|permission| !selected.contains(permission));
@@ -147,8 +148,10 @@ fn select(condition: &str) -> Result<Vec<Function>, String> {
 }
 
 fn roles(condition: &str) -> Result<String, String> {
-    let roles: Vec<_> =
-        select(condition)?.iter().map(|it| item(it, condition, "{Ref: <Name>Role}")).collect();
+    let roles: Vec<_> = select(condition)?
+        .iter()
+        .map(|function| item(function, condition, "{Ref: <Name>Role}"))
+        .collect();
     Ok(format!("Roles: [{}]\n", roles.join(", ")))
 }
 

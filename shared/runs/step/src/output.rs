@@ -94,7 +94,7 @@ impl StepOutput {
     pub fn verdicts(mut self, plan: &str, verdicts: &[Verdict]) -> Result<StepOutput, StepError> {
         let view = PlanVerdicts { plan, verdicts };
         if let Some(refusal) = Refusal::from_verdicts(verdicts) {
-            let code = view.code().map(|it| format!(" ({})", it.as_str())).unwrap_or_default();
+            let code = view.code().map(|code| format!(" ({})", code.as_str())).unwrap_or_default();
             let heading = format!("The plan is rejected{code}: nothing was changed.");
             let warnings = warnings(verdicts).map(ToString::to_string);
             let paragraphs = Vec::from_iter(warnings.chain([heading, refusal.text("")]));

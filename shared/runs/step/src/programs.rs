@@ -14,10 +14,10 @@ pub fn in_configuration(configuration: &Configuration) -> Option<String> {
         let resource = blocks.find(|(resource, block)| {
             PROGRAM_TYPES.contains(&&*resource.ty) || !block.provisioners.is_empty()
         });
-        let is_removed = node.module.removed.iter().any(|it| !it.provisioners.is_empty());
+        let is_removed = node.module.removed.iter().any(|removed| !removed.provisioners.is_empty());
         let resource = resource.map(|(resource, _)| resource.in_module(&node.path).to_string());
-        let action = node.module.actions.keys().find(|it| PROGRAM_TYPES.contains(&&*it.ty));
-        let action = action.map(|it| format!("action.{}.{}", it.ty, it.name));
+        let action = node.module.actions.keys().find(|action| PROGRAM_TYPES.contains(&&*action.ty));
+        let action = action.map(|action| format!("action.{}.{}", action.ty, action.name));
         resource.or(action).or_else(|| is_removed.then(|| "a removed block".to_owned()))
     })
 }

@@ -47,7 +47,8 @@ pub async fn install(
         .await;
     if installed.may_pass {
         let errors = installed.diagnostics.iter().filter(|diagnostic| diagnostic.is_error());
-        let texts: Vec<_> = errors.map(|it| format!("{}: {}", it.summary, it.detail)).collect();
+        let texts: Vec<_> =
+            errors.map(|error| format!("{}: {}", error.summary, error.detail)).collect();
         return Err(StepError::Modules(redactor.conceal(&texts.join("\n"))));
     }
     Ok(installed)

@@ -68,7 +68,7 @@ impl RunSettings {
     /// the planned value.
     pub fn check_variables(&self, module: &Module) -> Diagnostics {
         let declared =
-            self.estate.step_variables().into_iter().filter_map(|it| module.variables.get(it));
+            self.estate.step_variables().into_iter().filter_map(|name| module.variables.get(name));
         let refusals = declared.filter(|variable| !variable.ephemeral).map(|variable| {
             let detail = format!(
                 "deployment.toml sets \"{}\" in plan.variables or apply.variables, but a saved plan is applied with the values that it was \

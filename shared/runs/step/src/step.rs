@@ -177,7 +177,8 @@ impl Step<'_> {
         let run = &self.run;
         let session = Session { name: session, run: &run.run, estate: Some(&run.estate.0) };
         let mut inputs = EstateInputs::read(environment, settings, access, session).await?;
-        if let Some(location) = self.location.as_ref().filter(|it| it.compute.is_long()) {
+        if let Some(location) = self.location.as_ref().filter(|location| location.compute.is_long())
+        {
             let served = inputs.serve_credentials(&location.compute, &*environment.random).await;
             let what = "the loopback endpoint for the estate's AWS credentials";
             served.map_err(|source| StepError::Machine { what, source })?;

@@ -115,11 +115,11 @@ pub fn check_requested(options: &RunOptions, module: &Module) -> Diagnostics {
     let refusals = options.variables.keys().filter_map(|name| {
         let problem = match module.variables.get(name.as_str()) {
             None => "the root module does not declare it. Check its name",
-            Some(it) if it.sensitive || it.ephemeral => {
+            Some(variable) if variable.sensitive || variable.ephemeral => {
                 "it is sensitive, and a run's options are not secret. The value was stored with the run until now, and \
                  older versions in the store may still hold it, so rotate it. Set the new value from a secret in deployment.toml"
             }
-            Some(it) if it.constant => {
+            Some(variable) if variable.constant => {
                 "it is a constant, which may decide which modules are fetched. Set it in deployment.toml"
             }
             Some(_) => return None,

@@ -142,7 +142,7 @@ fn a_role_stands_for_its_actions() {
     let actions = |names: &str| {
         let names: Vec<&str> = names.split(' ').collect();
         let text = format!("{DEPLOYMENT}[principals.bob]\nestates = ['*']\nactions = {names:?}");
-        Deployment::parse(&text).map(|it| it.principals["bob"].actions.clone())
+        Deployment::parse(&text).map(|deployment| deployment.principals["bob"].actions.clone())
     };
     for (role, same) in [
         ("reader", "read outputs resources"),
@@ -153,5 +153,8 @@ fn a_role_stands_for_its_actions() {
     }
     assert_eq!(actions("approver destroy upload events").unwrap().len(), 19);
     let error = actions("admin").unwrap_err().to_string();
-    assert!(["`admin`", "`plan`", "`developer`"].iter().all(|it| error.contains(it)), "{error}");
+    assert!(
+        ["`admin`", "`plan`", "`developer`"].iter().all(|word| error.contains(word)),
+        "{error}"
+    );
 }

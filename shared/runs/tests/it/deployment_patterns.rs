@@ -43,7 +43,10 @@ fn an_estate_gets_the_most_specific_of_its_settings() {
         (prod.plan.role.as_deref(), prod.apply.role.as_deref()),
         (Some("prod-reader"), Some("admin"))
     );
-    assert_eq!([dev, prod].map(|it| it.approvals.as_ref().unwrap().required), [false, true]);
+    assert_eq!(
+        [dev, prod].map(|estate| estate.approvals.as_ref().unwrap().required),
+        [false, true]
+    );
     assert_eq!(prod.variables["region"], Input::Plain("eu".into()));
     assert_eq!(prod.variables["token"], Input::Secret { secret: "prod".into(), key: None });
 }
@@ -81,7 +84,10 @@ fn mistakes_in_patterns_and_step_variables_are_refused() {
 fn defaults_get_the_environment_of_each_estate() {
     let more = "branch = 'main'\n[[estate_defaults]]\nestates = ['*']\nbranch = '{env}'";
     let estates = parse(more).unwrap().estates;
-    assert_eq!(Vec::from_iter(estates.values().map(|it| &*it.branch)), ["dev", "prod", "main"]);
+    assert_eq!(
+        Vec::from_iter(estates.values().map(|estate| &*estate.branch)),
+        ["dev", "prod", "main"]
+    );
 }
 
 #[test]
@@ -90,7 +96,7 @@ fn a_stage_s_pattern_skips_read_only_estates() {
         [estates.'app-{env}']\nrepository = 'github.com/acme/infra'\nenvironments = ['dev', 'test1', 'test2', 'live']\n\
         [[estate_defaults]]\nestates = ['*-dev', '*-test1']\nread_only = true\n";
     let stages = ["dev", "test", "live"]
-        .map(|it| format!("[[stages]]\nname = '{it}'\nestates = ['*-{it}*']\n"));
+        .map(|stage| format!("[[stages]]\nname = '{stage}'\nestates = ['*-{stage}*']\n"));
     let deployment = Deployment::parse(&format!("{text}{}", stages.concat())).unwrap();
     let earlier = |name: &str| -> Vec<String> {
         let estates = deployment.earlier_estates(&name.to_owned().try_into().unwrap());

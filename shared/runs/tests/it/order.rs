@@ -189,7 +189,8 @@ impl World {
             let code = state.progress.code.as_deref();
             self.states.close_in_ledger(&state, status, code, None).await.unwrap();
         }
-        let changed: BTreeSet<String> = changed_outputs.iter().map(|it| (*it).to_owned()).collect();
+        let changed: BTreeSet<String> =
+            changed_outputs.iter().map(|output| (*output).to_owned()).collect();
         self.change(run, |state| {
             (state.status, state.order.changed_outputs) = (status, changed.clone())
         })
@@ -374,12 +375,12 @@ async fn only_a_used_output_plans_downstream() {
     let world = World::new(PAIR).await;
     let service = world.push("service", "c1").await;
     world
-        .change(&service, |it| it.order.uses = UsedOutputs::Named(["vpc".to_owned()].into()))
+        .change(&service, |state| state.order.uses = UsedOutputs::Named(["vpc".to_owned()].into()))
         .await;
     world.check(&service).await;
     world
-        .change(&service, |it| {
-            (it.status, it.task_token) = (Status::WaitingForApproval, Some("t".into()))
+        .change(&service, |state| {
+            (state.status, state.task_token) = (Status::WaitingForApproval, Some("t".into()))
         })
         .await;
     world.end(&world.admitted("network", "c2").await, Status::Applied, &["other"]).await;
@@ -472,8 +473,8 @@ async fn a_pull_request_changes_no_dependencies_and_starts_nothing() {
     let preview =
         world.begin("service", "p1", Mode::Plan, Author::Login("eve".into()), json!({})).await;
     world
-        .change(&preview, |it| {
-            (it.mode, it.order.read) = (Mode::Deploy, [estate("network")].into())
+        .change(&preview, |state| {
+            (state.mode, state.order.read) = (Mode::Deploy, [estate("network")].into())
         })
         .await;
     world.end(&preview, Status::Told, &["x"]).await;

@@ -89,12 +89,13 @@ fn allowed_values(parameter: &Value) -> String {
 #[test]
 fn the_lookup_keys_are_generated() {
     let rules = ProviderFacts::all().flat_map(|(_, facts)| &facts.lookups);
-    let mut keys = Vec::from_iter(rules.flat_map(|it| it.types.iter().map(move |ty| (ty, it))));
+    let mut keys =
+        Vec::from_iter(rules.flat_map(|rule| rule.types.iter().map(move |ty| (ty, rule))));
     keys.sort_by_key(|(ty, _)| *ty);
     assert!(keys.windows(2).all(|pair| pair[0].0 != pair[1].0), "a type has two rules");
     let section = |is_repeatable: bool| {
-        let rows =
-            keys.iter().filter(|(_, it)| it.is_repeatable == is_repeatable).map(|(ty, rule)| {
+        let rows = keys.iter().filter(|(_, rule)| rule.is_repeatable == is_repeatable).map(
+            |(ty, rule)| {
                 let mut method = match &rule.method {
                     LookupMethod::DataSource { arguments, .. } => {
                         format!("Its data source, with `{}`", arguments.join("` and `"))
@@ -105,7 +106,8 @@ fn the_lookup_keys_are_generated() {
                     method += &format!(", unless `{}` is set", rule.unless.join("` or `"));
                 }
                 [format!("`{ty}`"), method]
-            });
+            },
+        );
         table(["Type", "Found by"], rows)
     };
     let page = format!(

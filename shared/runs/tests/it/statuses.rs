@@ -39,18 +39,20 @@ fn the_generated_reference_has_every_status() {
         let status: Status = serde_json::from_value(name.clone()).unwrap();
         let name = format!("`{}`", name.as_str().unwrap());
         shown.extend(
-            details(status).into_iter().map(|it| (PlainStatus::new(status, it), name.clone())),
+            details(status)
+                .into_iter()
+                .map(|detail| (PlainStatus::new(status, detail), name.clone())),
         );
     }
     let undone = PlainStatus::with_code(Status::Applied, None).rolled_back_if(true);
     shown.push((undone, "`applied`, and `rolled_back` is true".to_owned()));
     let mut page = INTRODUCTION.to_owned();
     let mut listed = BTreeSet::<StatusLabel>::new();
-    for label in shown.iter().map(|it| it.0.label).filter(|label| listed.insert(*label)) {
-        let own = || shown.iter().filter(|it| it.0.label == label);
+    for label in shown.iter().map(|row| row.0.label).filter(|label| listed.insert(*label)) {
+        let own = || shown.iter().filter(|row| row.0.label == label);
         let cell = |texts: BTreeSet<&str>| Vec::from_iter(texts).join(", ");
-        let reasons = cell(own().filter_map(|it| it.0.reason.as_deref()).collect());
-        let names = cell(own().map(|it| it.1.as_str()).collect());
+        let reasons = cell(own().filter_map(|row| row.0.reason.as_deref()).collect());
+        let names = cell(own().map(|row| row.1.as_str()).collect());
         page += &format!("| {} | {} | {reasons} | {names} |\n", label.text(), label.meaning());
     }
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/statuses.md");

@@ -24,7 +24,8 @@ fn probe(place: StepLocation, purpose: Purpose, result: Assumption) -> Probe {
 /// Lambda, and then by the steps on the long runner.
 fn judged(purpose: Purpose, results: &[Assumption]) -> [String; 3] {
     let places = [Stage::Preview, Stage::Create, Stage::LongRunner].map(Stage::places).concat();
-    let probes = places.into_iter().zip(results).map(|(at, it)| probe(at, purpose, it.clone()));
+    let probes =
+        places.into_iter().zip(results).map(|(at, result)| probe(at, purpose, result.clone()));
     let (_, verdict) = judge_roles(&Vec::from_iter(probes)).pop_first().unwrap();
     let RoleVerdict { refused, admitted, unchecked, .. } = verdict;
     [refused, admitted, unchecked.into_keys().collect()]

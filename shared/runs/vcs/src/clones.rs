@@ -188,8 +188,9 @@ impl LocalClone {
     fn program(&self) -> PathBuf {
         let path = self.environment.iter().rfind(|(name, _)| name == "PATH");
         let folders = path.into_iter().flat_map(|(_, value)| std::env::split_paths(value));
-        let is_executable =
-            |git: &PathBuf| git.metadata().is_ok_and(|it| it.is_file() && it.mode() & 0o111 != 0);
+        let is_executable = |git: &PathBuf| {
+            git.metadata().is_ok_and(|metadata| metadata.is_file() && metadata.mode() & 0o111 != 0)
+        };
         folders.map(|folder| folder.join("git")).find(is_executable).unwrap_or_else(|| "git".into())
     }
 

@@ -43,7 +43,7 @@ pub(crate) async fn list(
         if page.is_empty() {
             return Ok(Listing::Unavailable);
         }
-        graph.0.extend(page.into_iter().map(|it| (it.commit.sha.clone(), it)));
+        graph.0.extend(page.into_iter().map(|listed| (listed.commit.sha.clone(), listed)));
     }
     Ok(Listing::TooLong)
 }
@@ -53,7 +53,7 @@ pub(crate) fn parents_first(
     commits: impl Iterator<Item = HistoryCommit>,
     head: &str,
 ) -> Vec<HistoryCommit> {
-    let mut graph = Graph(commits.map(|it| (it.commit.sha.clone(), it)).collect());
+    let mut graph = Graph(commits.map(|listed| (listed.commit.sha.clone(), listed)).collect());
     let order: Vec<String> =
         graph.walk(head, &mut BTreeSet::new()).into_iter().map(str::to_owned).collect();
     order.iter().filter_map(|sha| graph.0.remove(sha)).collect()
@@ -79,7 +79,8 @@ impl Graph {
                 ordered.push(sha);
             } else if seen.insert(sha) {
                 waiting.push((sha, true));
-                let parents = self.0.get(sha).into_iter().flat_map(|it| it.parents.iter().rev());
+                let parents =
+                    self.0.get(sha).into_iter().flat_map(|commit| commit.parents.iter().rev());
                 waiting.extend(parents.map(|parent| (parent.as_str(), false)));
             }
         }

@@ -38,8 +38,9 @@ impl Signature {
     /// `None` for a comment of an earlier release.
     pub fn from_comment(comment: &str) -> Option<Signature> {
         let (fields, _) = comment.strip_prefix(OURS)?.split_once(END)?;
-        let field =
-            |key: &str| fields.split(' ').find_map(|it| it.strip_prefix(key)).map(str::to_owned);
+        let field = |key: &str| {
+            fields.split(' ').find_map(|field| field.strip_prefix(key)).map(str::to_owned)
+        };
         Some(Signature { id: field(DEPLOYMENT)?, name: field(NAME) })
     }
 
@@ -88,13 +89,13 @@ pub(crate) fn is_ours(comment: &str) -> bool {
 /// with its [prefix](Signature::prefix), the comments of earlier releases take that one's place.
 pub(crate) fn select<T>(marker: &str, mut comments: Vec<T>, body: fn(&T) -> &str) -> Vec<T> {
     let is_signed = has_marker(marker, PLANS) && marker != PLANS;
-    if is_signed && !comments.iter().any(|it| body(it).starts_with(marker)) {
-        comments.retain(|it| Signature::from_comment(body(it)).is_none());
+    if is_signed && !comments.iter().any(|comment| body(comment).starts_with(marker)) {
+        comments.retain(|comment| Signature::from_comment(body(comment)).is_none());
         return select(ANY_ESTATE, comments, body);
     }
-    let is_replaced =
-        marker.starts_with(ANY_ESTATE) && comments.iter().any(|it| has_marker(body(it), PLANS));
+    let is_replaced = marker.starts_with(ANY_ESTATE)
+        && comments.iter().any(|comment| has_marker(body(comment), PLANS));
     let marker = if is_replaced { opening(PLANS) } else { marker };
     let most = if marker == ANY_ESTATE { MAX_ESTATES } else { 1 };
-    comments.into_iter().filter(|it| body(it).starts_with(marker)).take(most).collect()
+    comments.into_iter().filter(|comment| body(comment).starts_with(marker)).take(most).collect()
 }

@@ -141,7 +141,7 @@ async fn differing_paths(
     let Some(before) = entries(repository, base).await? else { return Ok(None) };
     let Some(after) = entries(repository, head).await? else { return Ok(None) };
     let paths = before.keys().chain(after.keys());
-    let paths: BTreeSet<_> = paths.filter(|it| before.get(*it) != after.get(*it)).collect();
+    let paths: BTreeSet<_> = paths.filter(|path| before.get(*path) != after.get(*path)).collect();
     Ok(Some(paths.into_iter().cloned().collect()))
 }
 

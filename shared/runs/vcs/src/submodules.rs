@@ -44,7 +44,8 @@ impl SubmoduleSource {
         }
         let name = format!("{}/{}", authority.rsplit('@').next()?, parts.join("/"));
         let name = comparable(&name);
-        let is_plain = name.chars().all(|it| it.is_alphanumeric() || "/._-".contains(it));
+        let is_plain =
+            name.chars().all(|character| character.is_alphanumeric() || "/._-".contains(character));
         is_plain.then_some(SubmoduleSource::Hosted(name))
     }
 
@@ -53,7 +54,10 @@ impl SubmoduleSource {
         let is_this = |name: &&String| match self {
             SubmoduleSource::Hosted(wanted) => comparable(name).eq_ignore_ascii_case(wanted),
             SubmoduleSource::Folder(wanted) => {
-                let api = deployment.repositories.get(*name).and_then(|it| it.api.as_deref());
+                let api = deployment
+                    .repositories
+                    .get(*name)
+                    .and_then(|repository| repository.api.as_deref());
                 let folder = api.and_then(|api| api.strip_prefix(SCHEME));
                 folder.is_some_and(|folder| without_suffix(folder) == without_suffix(wanted))
             }

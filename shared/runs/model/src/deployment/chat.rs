@@ -48,7 +48,10 @@ impl ChatTable {
     /// Whether the channel receives this event for this estate.
     pub fn receives(&self, estate: &str, event: ChatEvent) -> bool {
         self.events.as_ref().is_none_or(|events| events.contains(&event))
-            && self.estates.as_ref().is_none_or(|all| all.iter().any(|it| matches(it, estate)))
+            && self
+                .estates
+                .as_ref()
+                .is_none_or(|all| all.iter().any(|pattern| matches(pattern, estate)))
     }
 }
 

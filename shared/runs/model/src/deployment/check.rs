@@ -26,7 +26,8 @@ impl Deployment {
     fn check_name(&self) -> Result<(), DeploymentError> {
         let Some(name) = &self.name else { return Ok(()) };
         let is_word = |word: &str| {
-            !word.is_empty() && word.chars().all(|it| matches!(it, 'a'..='z' | '0'..='9' | '_'))
+            !word.is_empty()
+                && word.chars().all(|character| matches!(character, 'a'..='z' | '0'..='9' | '_'))
         };
         if name.len() <= LONGEST_NAME && name.split('-').all(is_word) {
             return Ok(());

@@ -46,7 +46,9 @@ impl DriftTable {
 
 impl MuteRule {
     pub fn matches_estate(&self, estate: &str) -> bool {
-        self.estates.as_ref().is_none_or(|patterns| patterns.iter().any(|it| matches(it, estate)))
+        self.estates
+            .as_ref()
+            .is_none_or(|patterns| patterns.iter().any(|pattern| matches(pattern, estate)))
     }
 
     pub fn matches_address(&self, instance: &str) -> bool {

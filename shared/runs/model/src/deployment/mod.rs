@@ -308,7 +308,9 @@ impl Deployment {
 
     /// Whether an estate reverts drift automatically. A read-only estate never does.
     pub fn reverts_automatically(&self, estate: &EstateName) -> bool {
-        self.estates.get(estate.as_str()).is_some_and(|it| it.auto_revert && !it.read_only)
+        self.estates
+            .get(estate.as_str())
+            .is_some_and(|settings| settings.auto_revert && !settings.read_only)
     }
 
     /// The address that links to pages start with, if it is not the API's.

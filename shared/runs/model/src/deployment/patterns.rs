@@ -26,8 +26,9 @@ pub(super) fn expand(file: &mut Table) -> Result<(), DeploymentError> {
             .map_err(|problem| DeploymentError::Entry { table: DEFAULTS.to_owned(), problem })?;
     }
     let names: Vec<String> = estates.keys().cloned().collect();
-    let read_only =
-        estates.iter().filter(|(_, it)| it.get("read_only") == Some(&Value::Boolean(true)));
+    let read_only = estates
+        .iter()
+        .filter(|(_, settings)| settings.get("read_only") == Some(&Value::Boolean(true)));
     let read_only: BTreeSet<String> = read_only.map(|(name, _)| name.clone()).collect();
     if let Some(Value::Table(principals)) = file.get_mut("principals") {
         for (_, principal) in principals.iter_mut() {
@@ -58,8 +59,10 @@ fn expand_stage(
         written.iter().filter_map(Value::as_str).map(str::to_owned).collect();
     expand_list(stage, names, |_| true);
     if let Some(Value::Array(list)) = stage.get_mut(ESTATES) {
-        list.retain(|it| {
-            it.as_str().is_none_or(|it| named.contains(it) || !read_only.contains(it))
+        list.retain(|entry| {
+            entry
+                .as_str()
+                .is_none_or(|estate| named.contains(estate) || !read_only.contains(estate))
         });
     }
     Ok(())
@@ -148,8 +151,9 @@ fn expand_list(table: &mut Value, names: &[String], is_pattern: impl Fn(&str) ->
     let Some(Value::Array(list)) = table.get_mut(ESTATES) else { return };
     let expanded = list.drain(..).flat_map(|item| {
         let pattern =
-            item.as_str().filter(|it| is_pattern(it) && !names.iter().any(|name| name == it));
-        let matching = names.iter().filter(|name| pattern.is_some_and(|it| matches(it, name)));
+            item.as_str().filter(|text| is_pattern(text) && !names.iter().any(|name| name == text));
+        let matching =
+            names.iter().filter(|name| pattern.is_some_and(|pattern| matches(pattern, name)));
         let matching: Vec<Value> = matching.cloned().map(Value::String).collect();
         if matching.is_empty() { vec![item] } else { matching }
     });

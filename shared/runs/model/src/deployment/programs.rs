@@ -137,14 +137,16 @@ impl EstatePatterns {
     /// Whether the patterns match an estate. They never match a trial's built-in estate, which
     /// lacks the files that a deployment's programs expect.
     fn include(&self, estate: &EstateName) -> bool {
-        let is_listed = |all: &Vec<String>| all.iter().any(|it| matches(it, estate.as_str()));
+        let is_listed =
+            |all: &Vec<String>| all.iter().any(|pattern| matches(pattern, estate.as_str()));
         !is_trial(estate) && self.0.as_ref().is_none_or(is_listed)
     }
 
     /// An error for a pattern that matches no estate. A misspelt pattern would silently turn a
     /// check off.
     fn problem(&self, deployment: &Deployment) -> Option<String> {
-        let is_used = |pattern: &String| deployment.estates.keys().any(|it| matches(pattern, it));
+        let is_used =
+            |pattern: &String| deployment.estates.keys().any(|estate| matches(pattern, estate));
         let unused = self.0.iter().flatten().find(|pattern| !is_used(pattern))?;
         Some(format!("{unused:?} in `estates` matches no estate; correct it or remove it"))
     }

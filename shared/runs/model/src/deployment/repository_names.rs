@@ -12,8 +12,9 @@ impl Deployment {
     /// Spells the names in estates and in `submodules` like their tables.
     pub(super) fn respell_repositories(&mut self) {
         let defined: Vec<String> = self.repositories.keys().cloned().collect();
-        let of_estates = self.estates.values_mut().filter_map(|it| it.repository.as_mut());
-        let submodules = self.repositories.values_mut().flat_map(|it| &mut it.submodules);
+        let of_estates = self.estates.values_mut().filter_map(|estate| estate.repository.as_mut());
+        let submodules =
+            self.repositories.values_mut().flat_map(|repository| &mut repository.submodules);
         for name in of_estates.chain(submodules) {
             if let Some(spelling) = spelling(defined.iter(), name) {
                 spelling.clone_into(name);
@@ -24,6 +25,6 @@ impl Deployment {
 
 /// An exact match comes first, because two tables may differ only in case.
 fn spelling<'a>(defined: impl Iterator<Item = &'a String>, name: &str) -> Option<&'a str> {
-    let matches = defined.filter(|it| it.eq_ignore_ascii_case(name));
-    matches.min_by_key(|it| *it != name).map(String::as_str)
+    let matches = defined.filter(|candidate| candidate.eq_ignore_ascii_case(name));
+    matches.min_by_key(|candidate| *candidate != name).map(String::as_str)
 }

@@ -32,7 +32,7 @@ impl Deployment {
     /// The estates of the same repository in earlier stages, the earliest first.
     pub fn earlier_estates(&self, estate: &EstateReference) -> Vec<EstateReference> {
         let repository =
-            |it: &EstateReference| self.estates.get(it.0.as_str())?.repository.as_ref();
+            |estate: &EstateReference| self.estates.get(estate.0.as_str())?.repository.as_ref();
         let earlier = &self.stages.0[..self.stages.position(estate).unwrap_or(0)];
         let earlier = earlier.iter().flat_map(|stage| &stage.estates);
         earlier.filter(|other| repository(other) == repository(estate)).cloned().collect()

@@ -35,7 +35,8 @@ impl Ledger {
         }
         let was_at_head = run.commit == self.position;
         // The host is not asked, so a commit that is planned for the first time counts as the head.
-        if let Some(commit) = run.commit.as_ref().filter(|it| self.reach_of_commit(it).is_none())
+        if let Some(commit) =
+            run.commit.as_ref().filter(|commit| self.reach_of_commit(commit).is_none())
             && run.scope.is_full()
             && (run.trigger != Trigger::SavedPlan || self.changes.is_empty())
         {
@@ -50,25 +51,28 @@ impl Ledger {
     }
 
     fn reach_at(&self, CommitPosition { later, within }: &CommitPosition) -> Reach {
-        let part = self.changes.iter().rfind(|it| Some(&it.commit) == within.as_ref());
-        let is_contained = |it: &Change| it.removed_by.is_none() && !later.contains(&it.commit);
+        let part = self.changes.iter().rfind(|change| Some(&change.commit) == within.as_ref());
+        let is_contained =
+            |change: &Change| change.removed_by.is_none() && !later.contains(&change.commit);
         let reach = self.changes.iter().rposition(is_contained).map(|last| self.reach_after(last));
-        Reach { part_of: part.map(|it| it.number), ..reach.unwrap_or(Reach::NOTHING) }
+        Reach { part_of: part.map(|change| change.number), ..reach.unwrap_or(Reach::NOTHING) }
     }
 
     /// Whether a commit lacks a change that affects the estate, or one that has had its own run.
     pub(super) fn is_behind(&self, reach: Reach) -> bool {
-        self.changes.iter().filter(|it| it.number > reach.last).any(|it| match it.impact {
-            Impact::Affected => true,
-            Impact::Unknown => it.state != State::New,
-            Impact::Unaffected => it.push.is_none(),
+        self.changes.iter().filter(|change| change.number > reach.last).any(|change| {
+            match change.impact {
+                Impact::Affected => true,
+                Impact::Unknown => change.state != State::New,
+                Impact::Unaffected => change.push.is_none(),
+            }
         })
     }
 
     /// A webhook that starts a run shows that the estate followed the branch at that push.
     fn confirm_push(&mut self, run: &RunFacts, reach: Reach) {
         if matches!(run.trigger, Trigger::Push | Trigger::NewBranch) {
-            let own = |it: &&mut Change| it.push == run.commit && reach.contains(it);
+            let own = |change: &&mut Change| change.push == run.commit && reach.contains(change);
             self.changes.iter_mut().filter(own).for_each(|change| change.is_expected = true);
         }
         if run.trigger == Trigger::NewBranch {
@@ -78,9 +82,9 @@ impl Ledger {
 
     /// If the ledger begins at a run's commit, takes that commit for a push of unknown files.
     fn take_for_push(&mut self, run: &RunFacts) {
-        let is_start = |it: &&mut Change| it.push.is_none() && it.state == State::New;
+        let is_start = |change: &&mut Change| change.push.is_none() && change.state == State::New;
         let mut starts = self.changes.iter_mut().filter(is_start);
-        let Some(change) = starts.find(|it| Some(&it.commit) == run.commit.as_ref()) else {
+        let Some(change) = starts.find(|change| Some(&change.commit) == run.commit.as_ref()) else {
             return;
         };
         change.impact = Impact::Affected;
@@ -97,8 +101,8 @@ impl Ledger {
     fn reason_to_skip(&self, open: &OpenRun, place: &CommitPosition) -> Option<Skip> {
         let commit = open.commit.as_deref()?;
         if open.trigger.is_move() {
-            let contained = || self.changes.iter().filter(|it| open.reach.contains(it));
-            let is_needed = self.owes_run || contained().any(|it| it.state == State::New);
+            let contained = || self.changes.iter().filter(|change| open.reach.contains(change));
+            let is_needed = self.owes_run || contained().any(|change| change.state == State::New);
             if is_needed && !open.is_behind {
                 return None;
             }
@@ -106,12 +110,15 @@ impl Ledger {
                 return Some(Skip::Duplicate);
             }
             // The push of the commit at which the ledger begins was never judged.
-            let is_start = |it: &Change| it.push.is_none() && it.state != State::Applied;
-            let mut changes =
-                self.changes.iter().filter(|it| it.impact != Impact::Unaffected || is_start(it));
-            let may_affect = changes.any(|it| {
+            let is_start =
+                |change: &Change| change.push.is_none() && change.state != State::Applied;
+            let mut changes = self
+                .changes
+                .iter()
+                .filter(|change| change.impact != Impact::Unaffected || is_start(change));
+            let may_affect = changes.any(|change| {
                 // The host has not listed the commits of a move that may rewind.
-                it.has(commit) || it.push == open.commit || it.may_rewind
+                change.has(commit) || change.push == open.commit || change.may_rewind
             }) || place.within.is_some()
                 || contained().next().is_none();
             return Some(match (may_affect, open.is_behind) {
@@ -136,20 +143,22 @@ impl Ledger {
 
     /// The commit whose changes would be undone by applying another one now.
     pub(super) fn undone_by(&self, reach: Reach) -> Option<&str> {
-        let contained = || self.changes.iter().filter(|it| reach.contains(it));
+        let contained = || self.changes.iter().filter(|change| reach.contains(change));
         // A branch that is restored after a force push has the removed commits again.
-        let is_restored =
-            |it: &Change| reach.has_lost(it) && contained().any(|own| own.has(&it.commit));
-        let lacked = || self.changes.iter().filter(|it| !reach.contains(it) && !is_restored(it));
-        let goes_back = lacked().any(|it| it.state == State::Applied)
-            || contained().any(|it| it.may_rewind && it.state != State::Applied);
-        // Until the estate has applied a commit, any may have been applied from the CLI.
-        let is_forced_out = |it: &Change| {
-            contained().any(|by| Some(by.number) == it.removed_by && by.is_confirmed())
+        let is_restored = |change: &Change| {
+            reach.has_lost(change) && contained().any(|own| own.has(&change.commit))
         };
-        let may_be_applied = |it: &&Change| match self.applied {
-            None if reach.has_lost(it) && is_forced_out(it) => true,
-            _ => it.is_in_place() && !reach.touches(it),
+        let lacked =
+            || self.changes.iter().filter(|change| !reach.contains(change) && !is_restored(change));
+        let goes_back = lacked().any(|change| change.state == State::Applied)
+            || contained().any(|change| change.may_rewind && change.state != State::Applied);
+        // Until the estate has applied a commit, any may have been applied from the CLI.
+        let is_forced_out = |change: &Change| {
+            contained().any(|by| Some(by.number) == change.removed_by && by.is_confirmed())
+        };
+        let may_be_applied = |change: &&Change| match self.applied {
+            None if reach.has_lost(change) && is_forced_out(change) => true,
+            _ => change.is_in_place() && !reach.touches(change),
         };
         let applied = self.applied_commit().filter(|_| goes_back);
         applied.or_else(|| Some(&lacked().rfind(may_be_applied)?.commit))
@@ -158,8 +167,8 @@ impl Ledger {
     fn supersede_older(&mut self, newer: &OpenRun) {
         let is_automatic = newer.trigger.is_move() || newer.trigger == Trigger::Upstream;
         // If another run reaches a new head first, that of the push will be skipped as a duplicate.
-        let mut contained = self.changes.iter().filter(|it| newer.reach.contains(it));
-        let is_first = self.owes_run || contained.any(|it| it.state == State::New);
+        let mut contained = self.changes.iter().filter(|change| newer.reach.contains(change));
+        let is_first = self.owes_run || contained.any(|change| change.state == State::New);
         if !newer.applies_branch() || !(is_automatic || is_first) {
             return;
         }
@@ -181,8 +190,8 @@ impl Ledger {
         }
         if let Some(commit) = run.commit.as_ref().filter(|_| run.scope.is_full()) {
             self.uses.has_had_run = true;
-            let known = self.commits.extract_if(.., |it| it.commit == *commit).last();
-            let state = known.map_or(State::Tried, |it| it.state);
+            let known = self.commits.extract_if(.., |known| known.commit == *commit).last();
+            let state = known.map_or(State::Tried, |known| known.state);
             let commit = commit.clone();
             let run = Some(run.id.clone());
             self.commits.push(KnownCommit { commit, run, reach: open.reach, state });
@@ -198,7 +207,7 @@ impl Ledger {
         let is_upstream = run.trigger == Trigger::Upstream;
         let has_authors = matches!(run.trigger, Trigger::Request | Trigger::Repetition)
             && !run.authors.is_empty();
-        if !(is_upstream || has_authors) || self.inputs.iter().any(|it| it.run == run.id) {
+        if !(is_upstream || has_authors) || self.inputs.iter().any(|input| input.run == run.id) {
             return;
         }
         let commit = run.commit.clone();
@@ -213,10 +222,10 @@ impl Ledger {
     /// A move that is not known to affect the estate takes over the work of the last one that does,
     /// unless that has ended.
     fn last_edit(&self, run: &RunFacts) -> Option<String> {
-        let is_live = |it: &&Change| {
-            it.impact == Impact::Affected && matches!(it.state, State::New | State::Tried)
+        let is_live = |change: &&Change| {
+            change.impact == Impact::Affected && matches!(change.state, State::New | State::Tried)
         };
-        let pushed = || self.included(run).filter(|it| it.push.is_some());
-        pushed().rfind(is_live).or_else(|| pushed().next_back()).map(|it| it.commit.clone())
+        let pushed = || self.included(run).filter(|change| change.push.is_some());
+        pushed().rfind(is_live).or_else(|| pushed().next_back()).map(|change| change.commit.clone())
     }
 }

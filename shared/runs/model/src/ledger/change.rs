@@ -191,14 +191,16 @@ impl Change {
     }
 
     pub(super) fn has(&self, commit: &str) -> bool {
-        self.commit == commit || self.added.iter().any(|it| it.sha == commit)
+        self.commit == commit || self.added.iter().any(|added| added.sha == commit)
     }
 
     /// Whether it still counts after a force push that removes its commit and changes these files:
     /// a part of it is still to be applied, or no part is to be undone.
     pub(super) fn outlasts(&self, changed: &ChangedPaths) -> bool {
         if self.is_pending() {
-            [&self.files, &self.other_files].into_iter().any(|it| it.within(changed) != *it)
+            [&self.files, &self.other_files]
+                .into_iter()
+                .any(|files| files.within(changed) != *files)
         } else {
             !self.files.is_empty() && !self.files.overlaps(changed)
         }
@@ -207,14 +209,14 @@ impl Change {
     /// Notes that another commit has its content now. Its authors still count.
     pub(super) fn move_to(&mut self, commit: &str) {
         commit.clone_into(&mut self.commit);
-        self.other_authors.extend(self.added.drain(..).flat_map(|it| it.authors));
+        self.other_authors.extend(self.added.drain(..).flat_map(|commit| commit.authors));
     }
 
     /// Limits its size. A merge commit stays listed, because its author may only have merged.
     pub(super) fn shorten(&mut self) {
         let newest = self.added.split_off(self.added.len().saturating_sub(MAX_COMMITS));
-        let unlisted = self.added.extract_if(.., |it| !it.is_merge);
-        self.other_authors.extend(unlisted.flat_map(|it| it.authors));
+        let unlisted = self.added.extract_if(.., |commit| !commit.is_merge);
+        self.other_authors.extend(unlisted.flat_map(|commit| commit.authors));
         self.added.extend(newest);
         self.files = std::mem::take(&mut self.files).shortened(MAX_PATHS);
         self.is_shortened |= self.other_files.len() > MAX_PATHS;
@@ -240,9 +242,11 @@ impl Change {
 
     /// Takes over the authors of a change whose content it may have, and its need for an override.
     pub(super) fn inherit(&mut self, other: &Change) {
-        self.other_authors.extend(other.contributions().flat_map(|it| it.authors));
+        self.other_authors
+            .extend(other.contributions().flat_map(|contribution| contribution.authors));
         let missed_by = other.missed_by.clone().into_iter();
-        self.missed_by.extend(missed_by.filter(|(_, it)| *it == StageVerdict::NeedsOverride));
+        self.missed_by
+            .extend(missed_by.filter(|(_, verdict)| *verdict == StageVerdict::NeedsOverride));
     }
 
     /// Whether a push is known to have changed the estate with it.
@@ -262,8 +266,9 @@ impl Change {
         }
         let others = (!others.is_empty()).then(|| contribution(None, others));
         let added = self.added.iter();
-        let added =
-            added.map(move |it| contribution(Some(it.sha.clone()), &it.authors | &self.pushers));
+        let added = added.map(move |commit| {
+            contribution(Some(commit.sha.clone()), &commit.authors | &self.pushers)
+        });
         others.into_iter().chain(added)
     }
 }

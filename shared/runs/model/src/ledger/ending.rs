@@ -52,7 +52,7 @@ impl Ledger {
             }
             (_, Outcome::Interrupted | Outcome::NotFound) => {
                 // A person's run is not repeated, unless it has taken the place of a push's.
-                let stands_in = self.included(run).any(|it| it.state == State::Tried);
+                let stands_in = self.included(run).any(|change| change.state == State::Tried);
                 self.owes_run |= open.applies_branch() && (stands_in || !run.trigger.is_request());
             }
             (Scope::Destroy, Outcome::Failed | Outcome::Declined) => {}
@@ -121,7 +121,9 @@ impl Ledger {
 
     /// Whether a commit lacks a later change that is applied.
     fn goes_back(&self, reach: Reach) -> bool {
-        self.changes.iter().any(|it| it.number > reach.last && it.state == State::Applied)
+        self.changes
+            .iter()
+            .any(|change| change.number > reach.last && change.state == State::Applied)
     }
 
     /// Whether an older commit's run, which is no rollback, ends after a newer one's.
@@ -196,7 +198,8 @@ impl Ledger {
 
     fn drop_ended_inputs(&mut self) {
         let runs = &self.runs;
-        let is_live = |run: &_| runs.iter().any(|it| it.run == *run && it.superseded_by.is_none());
+        let is_live =
+            |run: &_| runs.iter().any(|open| open.run == *run && open.superseded_by.is_none());
         self.inputs.retain(|input| is_live(&input.run));
     }
 
@@ -215,7 +218,8 @@ impl Ledger {
                 has_undone |= is_rollback && change.impact != Impact::Unaffected;
             }
         }
-        let applied = self.changes.iter().take_while(|it| it.state == State::Applied).count();
+        let applied =
+            self.changes.iter().take_while(|change| change.state == State::Applied).count();
         self.changes.drain(..applied.saturating_sub(MAX_APPLIED));
         has_undone
     }

@@ -59,7 +59,7 @@ impl Ledger {
 
     /// The number of the last change that may affect the estate.
     pub(super) fn last_affecting(&self) -> Number {
-        let last = self.changes.iter().rfind(|it| it.impact != Impact::Unaffected);
+        let last = self.changes.iter().rfind(|change| change.impact != Impact::Unaffected);
         last.map_or(Reach::NOTHING.last, |change| change.number)
     }
 
@@ -78,7 +78,8 @@ impl Ledger {
             self.arrive_at(log.start());
         }
         for push in moves.chunk_by(|one, next| one.push == next.push) {
-            let is_related = push.iter().any(|it| self.impact_of(estate, it) != Impact::Unaffected);
+            let is_related =
+                push.iter().any(|step| self.impact_of(estate, step) != Impact::Unaffected);
             for step in push {
                 let is_expected = is_expected && (!step.is_earlier || !step.pushers.is_empty());
                 let change = is_related.then(|| self.change_of(estate, step)).flatten();
@@ -90,25 +91,27 @@ impl Ledger {
     }
 
     pub(super) fn add_pushers(&mut self, log: &BranchLog) {
-        for change in self.changes.iter_mut().filter(|it| it.push.is_some()) {
-            let moves = log.moves().iter().filter(|it| it.after == change.commit);
-            change.pushers.extend(moves.flat_map(|it| it.pushers.iter().cloned()));
+        for change in self.changes.iter_mut().filter(|change| change.push.is_some()) {
+            let moves = log.moves().iter().filter(|step| step.after == change.commit);
+            change.pushers.extend(moves.flat_map(|step| step.pushers.iter().cloned()));
         }
     }
 
     fn take(&mut self, step: &Move, change: Option<Change>) {
         // The run of a removed commit cannot stand in for the head's.
         let mut live = self.runs.iter().filter(|open| open.applies_branch());
-        self.owes_run |= live.any(|open| open.commit.as_deref().is_some_and(|it| step.removes(it)));
-        let is_removed = |it: &Change| it.removed_by.is_none() && step.removes(&it.commit);
+        self.owes_run |=
+            live.any(|open| open.commit.as_deref().is_some_and(|commit| step.removes(commit)));
+        let is_removed =
+            |change: &Change| change.removed_by.is_none() && step.removes(&change.commit);
         let Some(mut change) = change else {
             // The estate's files are as before, so what it has stays on the branch.
-            let removed = self.changes.iter_mut().filter(|it| is_removed(it));
+            let removed = self.changes.iter_mut().filter(|change| is_removed(change));
             return removed.for_each(|change| change.commit.clone_from(&step.after));
         };
         let number = Number(self.last.0 + 1);
         let mut lost = None;
-        for removed in self.changes.iter_mut().filter(|it| is_removed(it)) {
+        for removed in self.changes.iter_mut().filter(|change| is_removed(change)) {
             if removed.is_in_place() || (self.applied.is_none() && change.is_confirmed()) {
                 lost = Some(removed.commit.clone());
             }
@@ -159,7 +162,7 @@ impl Ledger {
         self.last.0 += 1;
         self.changes.push(Change { number: self.last, ..change });
         let oldest =
-            self.changes.iter().rposition(|it| it.state == State::Applied).unwrap_or(0) + 1;
+            self.changes.iter().rposition(|change| change.state == State::Applied).unwrap_or(0) + 1;
         if self.changes.len() - oldest > MAX_UNAPPLIED {
             let older = self.changes.remove(oldest);
             self.changes[oldest].absorb(older);
@@ -168,13 +171,13 @@ impl Ledger {
 
     fn arrive_at(&mut self, commit: &str) {
         self.position = Some(commit.to_owned());
-        if self.abandoned.extract_if(.., |it| it == commit).count() > 0 {
+        if self.abandoned.extract_if(.., |abandoned| abandoned == commit).count() > 0 {
             self.mark_tried(Reach::until(self.last));
         }
     }
 
     pub(super) fn mark_tried(&mut self, reach: Reach) {
-        for change in self.changes.iter_mut().filter(|it| it.number <= reach.last) {
+        for change in self.changes.iter_mut().filter(|change| change.number <= reach.last) {
             if change.state == State::New {
                 change.state = State::Tried;
             }
@@ -188,8 +191,9 @@ impl Ledger {
             return;
         }
         let start = Change { commit: first.before.clone(), ..Change::default() };
-        let moves = moves.iter().filter(|it| oldest.push.is_none() || it.after != oldest.commit);
-        let moves = moves.filter(|it| self.impact_of(estate, it) != Impact::Unaffected);
+        let moves =
+            moves.iter().filter(|step| oldest.push.is_none() || step.after != oldest.commit);
+        let moves = moves.filter(|step| self.impact_of(estate, step) != Impact::Unaffected);
         let mut earlier = vec![start];
         earlier.extend(moves.filter_map(|step| self.change_of(estate, step)));
         // If the estate has applied no commit here, it may have done so from the CLI.
@@ -229,9 +233,14 @@ impl Ledger {
         let files = open.files.clone();
         self.judge_again(usage.is_complete.then_some(reach.last));
         // A file that a push itself has stopped using is not one that a later push could drop.
-        let push =
-            self.changes.iter().rfind(|it| reach.contains(it)).and_then(|it| it.push.clone());
-        for change in self.changes.iter_mut().filter(|it| usage.is_complete && it.push == push) {
+        let push = self
+            .changes
+            .iter()
+            .rfind(|change| reach.contains(change))
+            .and_then(|change| change.push.clone());
+        for change in
+            self.changes.iter_mut().filter(|change| usage.is_complete && change.push == push)
+        {
             if reach.contains(change) {
                 change.files = change.files.without(&self.uses.dropped_by(&files, &change.files));
             }
@@ -243,10 +252,12 @@ impl Ledger {
         let judged = self.uses.covered;
         self.uses.covered = judged.max(planned);
         let force_pushes: Vec<Number> =
-            self.changes.iter().filter_map(|it| it.removed_by).collect();
-        let mut uncovered = self.changes.iter().filter(|it| Some(it.number) > self.uses.covered);
-        let unplanned =
-            uncovered.find(|it| it.impact == Impact::Affected).map(|it| it.push.clone());
+            self.changes.iter().filter_map(|change| change.removed_by).collect();
+        let mut uncovered =
+            self.changes.iter().filter(|change| Some(change.number) > self.uses.covered);
+        let unplanned = uncovered
+            .find(|change| change.impact == Impact::Affected)
+            .map(|change| change.push.clone());
         let mut knows_all_files = self.uses.covered.is_some();
         self.changes.retain_mut(|change| {
             if Some(change.number) <= judged || change.state == State::Applied {

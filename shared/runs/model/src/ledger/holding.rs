@@ -47,8 +47,9 @@ impl Ledger {
 
     /// Whether an automatic run would apply the branch although no push has asked for that.
     fn is_unconfirmed(&self, run: &RunFacts) -> bool {
-        let affecting = || self.included(run).filter(|it| it.impact == Impact::Affected);
-        let has_other_cause = !run.trigger.is_move() || self.inputs.iter().any(|it| it.is_upstream);
+        let affecting = || self.included(run).filter(|change| change.impact == Impact::Affected);
+        let has_other_cause =
+            !run.trigger.is_move() || self.inputs.iter().any(|input| input.is_upstream);
         !run.trigger.is_request()
             && !affecting().any(|change| change.is_expected)
             && (affecting().next().is_some() || !has_other_cause)
@@ -90,7 +91,7 @@ impl Ledger {
         };
         if applies_branch {
             // Runs in flight lack a commit that the ledger has not reached, so none is the exit.
-            if run.commit.as_deref().is_some_and(|it| self.reach_of_commit(it).is_none()) {
+            if run.commit.as_deref().is_some_and(|commit| self.reach_of_commit(commit).is_none()) {
                 self.runs.iter_mut().for_each(|open| open.is_behind = true);
             }
             self.place_hold(reason, Some(now));
@@ -100,11 +101,12 @@ impl Ledger {
     /// Lifts the hold if this successful run of the whole estate is its exit.
     pub(super) fn lift_hold(&mut self, run: &RunFacts, open: &OpenRun, ending: Ending) {
         let Some(hold) = &self.hold else { return };
-        let mut lacked = self.changes.iter().filter(|it| it.number > open.reach.last);
+        let mut lacked = self.changes.iter().filter(|change| change.number > open.reach.last);
         // An upload is at the head only if the estate has no branch.
         let is_at_head = open.commit.is_some() == self.position.is_some()
             && !open.is_behind
-            && !lacked.any(|it| it.number <= hold.last && it.impact != Impact::Unaffected);
+            && !lacked
+                .any(|change| change.number <= hold.last && change.impact != Impact::Unaffected);
         let is_approved = ending.approved.is_some() && hold.since <= ending.approved;
         if is_at_head
             && (ending.outcome == Outcome::Unchanged || is_approved || hold.is_decided_by(run))

@@ -26,7 +26,7 @@ pub(super) struct CurrentPlan {
 impl Ledger {
     /// Notes that a run's plan will see every apply that has ended so far.
     pub(super) fn begin_plan(&mut self, run: &RunFacts) {
-        if let Some(open) = self.runs.iter_mut().find(|it| it.run == run.id) {
+        if let Some(open) = self.runs.iter_mut().find(|open| open.run == run.id) {
             open.overtaken_by = None;
         }
         if run.scope.is_full() && run.planned_by.is_none() && !self.has_current_plan(run) {
@@ -65,7 +65,7 @@ impl Ledger {
         plans.retain(|plan| self.applies_same(by, plan.commit.as_deref()));
         self.current_plans = plans;
         let mut runs = std::mem::take(&mut self.runs);
-        for other in runs.iter_mut().filter(|it| it.scope.is_full()) {
+        for other in runs.iter_mut().filter(|open| open.scope.is_full()) {
             let is_rollback = other.rollback.is_some() && self.is_behind(other.reach);
             if is_rollback && !self.applies_same(by, other.commit.as_deref()) {
                 other.overtaken_by = Some(by.run.clone());
@@ -83,11 +83,13 @@ impl Ledger {
             return true;
         }
         let Some(reach) = self.reach_of_commit(other) else { return false };
-        let is_same = |it: &Change| {
+        let is_same = |change: &Change| {
             // An earlier release may have listed a commit without examining it.
-            (it.impact == Impact::Unaffected && it.push.is_some() && it.converted.is_none())
-                || (run.reach.contains(it) && reach.contains(it))
-                || !(run.reach.touches(it) || reach.touches(it))
+            (change.impact == Impact::Unaffected
+                && change.push.is_some()
+                && change.converted.is_none())
+                || (run.reach.contains(change) && reach.contains(change))
+                || !(run.reach.touches(change) || reach.touches(change))
         };
         // A rollback, an old commit or a part of a merge may differ in ways that are not listed.
         run.was_at_head && run.rollback.is_none() && self.changes.iter().all(is_same)

@@ -34,7 +34,7 @@ impl Ledger {
     }
 
     pub fn has_ever_applied(&self) -> bool {
-        self.applied.is_some() || self.commits.iter().any(|it| it.state != State::Tried)
+        self.applied.is_some() || self.commits.iter().any(|known| known.state != State::Tried)
     }
 
     /// Whether a run of the whole estate has been admitted.
@@ -49,15 +49,16 @@ impl Ledger {
 
     /// Whether the last run of the branch has failed before it had a complete plan.
     pub fn is_broken(&self) -> bool {
-        let tried = self.changes.iter().rfind(|it| !matches!(it.state, State::New | State::Tried));
-        tried.is_some_and(|it| it.state == State::Failed)
+        let tried =
+            self.changes.iter().rfind(|change| !matches!(change.state, State::New | State::Tried));
+        tried.is_some_and(|change| change.state == State::Failed)
             && self.blocked_by.is_none()
             && !self.knows_all_files()
     }
 
     /// The changes, without those at which the estate is known not to be enabled.
     pub(super) fn changes_if_enabled(&self) -> impl Iterator<Item = &Change> {
-        self.changes.iter().filter(|it| Some(it.number) > self.not_enabled_at)
+        self.changes.iter().filter(|change| Some(change.number) > self.not_enabled_at)
     }
 
     pub fn predecessor(&self) -> Option<&Predecessor> {
@@ -83,7 +84,7 @@ impl Ledger {
     pub fn is_due(&self) -> bool {
         // The plan of a run in flight will show whether a later move affects the estate.
         let will_be_judged = self.runs.iter().any(OpenRun::applies_branch);
-        let mut new = self.changes.iter().filter(|it| it.state == State::New);
+        let mut new = self.changes.iter().filter(|change| change.state == State::New);
         self.owes_run
             || new.any(|change| match change.impact {
                 Impact::Affected => true,
@@ -94,7 +95,7 @@ impl Ledger {
 
     /// The last push that has changed the estate, if no run has been admitted for it.
     pub fn unplanned_push(&self) -> Option<&str> {
-        let last = self.changes.iter().rfind(|it| it.impact == Impact::Affected)?;
+        let last = self.changes.iter().rfind(|change| change.impact == Impact::Affected)?;
         last.push.as_deref().filter(|_| last.state == State::New)
     }
 
@@ -105,77 +106,84 @@ impl Ledger {
 
     /// Whether a commit's run has ended for good before the ledger could follow the branch to it.
     pub fn has_abandoned(&self, commit: &str) -> bool {
-        self.abandoned.iter().any(|it| it == commit)
+        self.abandoned.iter().any(|abandoned| abandoned == commit)
     }
 
     /// The number of commits that are known to be unapplied.
     pub fn behind(&self) -> usize {
-        let kept = || self.changes_if_enabled().filter(|it| it.removed_by.is_none());
-        let pushed = kept().filter(|it| it.is_pending() && it.push.is_some());
-        let commits = pushed.flat_map(|it| it.added.iter().map(|it| &it.sha).chain([&it.commit]));
-        let has_other_work = kept().any(|it| !matches!(it.state, State::New | State::Applied))
-            || self.inputs.iter().any(|it| it.is_upstream);
+        let kept = || self.changes_if_enabled().filter(|change| change.removed_by.is_none());
+        let pushed = kept().filter(|change| change.is_pending() && change.push.is_some());
+        let commits = pushed
+            .flat_map(|change| change.added.iter().map(|added| &added.sha).chain([&change.commit]));
+        let has_other_work = kept()
+            .any(|change| !matches!(change.state, State::New | State::Applied))
+            || self.inputs.iter().any(|input| input.is_upstream);
         commits.collect::<BTreeSet<_>>().len().max(usize::from(has_other_work))
     }
 
     /// Whether a commit or its push has changed the estate, and is not applied.
     pub fn is_unapplied(&self, commit: &str) -> bool {
-        self.unapplied_changes_of(commit).any(|it| it.impact == Impact::Affected)
+        self.unapplied_changes_of(commit).any(|change| change.impact == Impact::Affected)
     }
 
     /// Whether it [is unapplied](Self::is_unapplied), and has changed a file that the estate is
     /// known to use. Without `paths`, other files affect the estate too.
     pub fn has_unapplied_files(&self, commit: &str) -> bool {
-        self.unapplied_changes_of(commit).any(|it| !it.files.is_empty())
+        self.unapplied_changes_of(commit).any(|change| !change.files.is_empty())
     }
 
     /// The last commit of each unapplied push on the branch that may have changed the estate. Those
     /// that have changed its known files come first, and then the newer ones.
     pub fn unapplied_pushes(&self) -> Vec<&str> {
         let mut kept =
-            Vec::from_iter(self.unapplied_changes().filter(|it| it.removed_by.is_none()));
-        kept.sort_by_key(|it| (it.files.is_empty(), std::cmp::Reverse(it.number)));
-        let mut pushes = Vec::from_iter(kept.into_iter().filter_map(|it| it.push.as_deref()));
+            Vec::from_iter(self.unapplied_changes().filter(|change| change.removed_by.is_none()));
+        kept.sort_by_key(|change| (change.files.is_empty(), std::cmp::Reverse(change.number)));
+        let mut pushes =
+            Vec::from_iter(kept.into_iter().filter_map(|change| change.push.as_deref()));
         pushes.dedup();
         pushes
     }
 
     fn unapplied_changes_of(&self, commit: &str) -> impl Iterator<Item = &Change> {
         self.unapplied_changes()
-            .filter(move |it| it.has(commit) || it.push.as_deref() == Some(commit))
+            .filter(move |change| change.has(commit) || change.push.as_deref() == Some(commit))
     }
 
     fn unapplied_changes(&self) -> impl Iterator<Item = &Change> {
-        let pending = self.changes_if_enabled().filter(|it| it.is_pending() && it.push.is_some());
-        pending.filter(|it| it.impact != Impact::Unaffected)
+        let pending =
+            self.changes_if_enabled().filter(|change| change.is_pending() && change.push.is_some());
+        pending.filter(|change| change.impact != Impact::Unaffected)
     }
 
     /// Whether one of the commits of recent runs was applied, and a rollback has undone it.
     pub fn is_rolled_back(&self, commit: &str) -> bool {
-        self.rolled_back().any(|it| it == commit)
+        self.rolled_back().any(|undone| undone == commit)
     }
 
     /// The commits that [are rolled back](Self::is_rolled_back).
     pub fn rolled_back(&self) -> impl Iterator<Item = &str> {
-        self.commits.iter().filter(|it| it.state == State::Undone).map(|it| &*it.commit)
+        self.commits.iter().filter(|known| known.state == State::Undone).map(|known| &*known.commit)
     }
 
     /// The commits that the estate had before its applied one, newest first.
     pub fn earlier_commits(&self) -> impl Iterator<Item = &str> {
-        let applied = self.commits.iter().rev().filter(|it| it.state == State::Applied);
+        let applied = self.commits.iter().rev().filter(|known| known.state == State::Applied);
         let earlier =
-            applied.filter(|it| self.applied_commit().is_some_and(|own| own != it.commit));
-        earlier.map(|it| &*it.commit)
+            applied.filter(|known| self.applied_commit().is_some_and(|own| own != known.commit));
+        earlier.map(|known| &*known.commit)
     }
 
     /// The last run of one of the commits of recent runs.
     pub fn run_of(&self, commit: &str) -> Option<&RunId> {
-        self.commits.iter().find(|it| it.commit == commit)?.run.as_ref()
+        self.commits.iter().find(|known| known.commit == commit)?.run.as_ref()
     }
 
     /// The commits of the branch by which the ledger places another one, oldest first.
     pub fn history(&self) -> impl DoubleEndedIterator<Item = &str> {
-        self.changes.iter().filter(|it| it.removed_by.is_none()).map(|it| &*it.commit)
+        self.changes
+            .iter()
+            .filter(|change| change.removed_by.is_none())
+            .map(|change| &*change.commit)
     }
 
     /// The newer commit whose changes a run would undo if it were applied now.
@@ -189,8 +197,9 @@ impl Ledger {
     /// The newest unapplied commit that has changed the estate since a run's.
     pub fn later_commit(&self, run: &RunFacts) -> Option<&str> {
         let reach = self.reach_of_commit(run.commit.as_deref()?)?;
-        let mut later = self.changes.iter().filter(|it| it.number > reach.last && it.is_pending());
-        later.rfind(|it| it.impact == Impact::Affected).map(|it| &*it.commit)
+        let mut later =
+            self.changes.iter().filter(|change| change.number > reach.last && change.is_pending());
+        later.rfind(|change| change.impact == Impact::Affected).map(|change| &*change.commit)
     }
 
     /// Whether a run's commit lacks no later change of the estate.
@@ -206,16 +215,20 @@ impl Ledger {
     /// The unapplied work that a run's plan may include, oldest first. What has caused the run
     /// itself is left out, so that the authors of an upstream change may review this estate's.
     pub fn contributions(&self, run: &RunFacts) -> Vec<Contribution> {
-        let inputs = self.inputs.iter().filter(|it| it.run != run.id && !it.authors.is_empty());
-        let inputs = inputs
-            .map(|it| Contribution { authors: it.authors.clone(), ..Contribution::default() });
+        let inputs =
+            self.inputs.iter().filter(|input| input.run != run.id && !input.authors.is_empty());
+        let inputs = inputs.map(|input| Contribution {
+            authors: input.authors.clone(),
+            ..Contribution::default()
+        });
         inputs.chain(self.included(run).flat_map(Change::contributions)).collect()
     }
 
     /// The ledger without the history that only its own runs need, for those who read many.
     #[must_use]
     pub fn abridged(mut self) -> Ledger {
-        let applied = self.changes.iter().take_while(|it| it.state == State::Applied).count();
+        let applied =
+            self.changes.iter().take_while(|change| change.state == State::Applied).count();
         self.changes.drain(..applied.saturating_sub(1));
         self.commits.drain(..self.commits.len().saturating_sub(ABRIDGED_COMMITS));
         self.runs.iter_mut().for_each(|open| open.files = Files::default());
@@ -229,7 +242,7 @@ impl Ledger {
         run: &RunFacts,
     ) -> impl DoubleEndedIterator<Item = &'l Change> + use<'l> {
         let reach = self.reach_of(run);
-        self.changes.iter().filter(move |it| reach.touches(it) && it.is_pending())
+        self.changes.iter().filter(move |change| reach.touches(change) && change.is_pending())
     }
 
     /// An upload may have any change, and so may a commit that is not placed yet. But if the commit
@@ -251,13 +264,16 @@ impl Ledger {
         if self.position() == Some(commit) {
             return Some(Reach::until(self.last));
         }
-        let known = self.commits.iter().find(|it| it.commit == commit).map(|it| it.reach);
-        let change = || self.changes.iter().rposition(|it| it.commit == commit);
+        let known =
+            self.commits.iter().find(|known| known.commit == commit).map(|known| known.reach);
+        let change = || self.changes.iter().rposition(|change| change.commit == commit);
         known.or_else(|| Some(self.reach_after(change()?)))
     }
 
     /// It extends to the next change, past the numbers of moves that have proved unrelated.
     pub(super) fn reach_after(&self, index: usize) -> Reach {
-        Reach::until(self.changes.get(index + 1).map_or(self.last, |it| Number(it.number.0 - 1)))
+        Reach::until(
+            self.changes.get(index + 1).map_or(self.last, |next| Number(next.number.0 - 1)),
+        )
     }
 }

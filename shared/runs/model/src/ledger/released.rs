@@ -145,8 +145,12 @@ impl ReleasedChange {
 impl ReleasedLedger {
     pub fn named_runs(&self) -> BTreeSet<&RunId> {
         let listed = self.unapplied.iter();
-        let open = self.runs.iter().map(|it| &it.run);
-        listed.map(|it| &it.run).chain(open).chain(self.applied.iter().map(|it| &it.run)).collect()
+        let open = self.runs.iter().map(|open| &open.run);
+        listed
+            .map(|change| &change.run)
+            .chain(open)
+            .chain(self.applied.iter().map(|applied| &applied.run))
+            .collect()
     }
 
     /// Whether the estate has neither an unapplied change nor a run in flight.
@@ -155,19 +159,20 @@ impl ReleasedLedger {
     }
 
     pub fn is_open(&self, run: &RunId) -> bool {
-        self.runs.iter().any(|it| it.run == *run)
+        self.runs.iter().any(|open| open.run == *run)
     }
 
     pub fn upgrade(&self, related: &Related) -> Ledger {
-        let is_listed = |commit| self.unapplied.iter().any(|it| it.commit() == Some(commit));
+        let is_listed =
+            |commit| self.unapplied.iter().any(|change| change.commit() == Some(commit));
         let failed = self.failed.iter().filter(|commit| !is_listed(commit));
         let mut ledger = Ledger {
             position: self.head.clone().or_else(|| Some(self.applied.as_ref()?.commit.clone())),
             applied: self.applied.clone(),
             predecessor: self.predecessor.clone(),
             abandoned: self.abandoned.iter().chain(failed).cloned().collect(),
-            owes_run: self.interrupted.iter().any(|it| it.was_admitted),
-            interrupted: self.interrupted.last().map(|it| it.run.clone()),
+            owes_run: self.interrupted.iter().any(|interrupted| interrupted.was_admitted),
+            interrupted: self.interrupted.last().map(|interrupted| interrupted.run.clone()),
             ..Ledger::default()
         };
         self.add_changes(&mut ledger, related);
@@ -175,7 +180,7 @@ impl ReleasedLedger {
         ledger.uses.files.add(&related.used, &related.used);
         ledger.uses.has_had_run = related.is_complete.is_some();
         if related.is_complete == Some(true) {
-            let tried = ledger.changes.iter().rfind(|it| it.state != State::New);
+            let tried = ledger.changes.iter().rfind(|change| change.state != State::New);
             ledger.uses.covered = tried.map(|change| change.number);
         }
         // The holds come before the runs, which may have been requested since.
@@ -199,28 +204,28 @@ impl ReleasedLedger {
     }
 
     fn add_changes(&self, ledger: &mut Ledger, related: &Related) {
-        let undone = self.runs.iter().map(|it| &it.undoes).max_by_key(|it| it.len());
-        for change in undone.into_iter().flatten().filter_map(|it| it.converted(State::Applied)) {
+        let undone = self.runs.iter().map(|open| &open.undoes).max_by_key(|changes| changes.len());
+        for change in undone.into_iter().flatten().filter_map(|old| old.converted(State::Applied)) {
             ledger.append(change);
         }
-        let start = self.applied.as_ref().map(|it| &it.commit);
-        let has_commits = self.unapplied.iter().any(|it| it.commit().is_some());
+        let start = self.applied.as_ref().map(|applied| &applied.commit);
+        let has_commits = self.unapplied.iter().any(|old| old.commit().is_some());
         if let Some(commit) = start.or(self.head.as_ref().filter(|_| !has_commits)).cloned() {
             ledger.append(Change { commit, state: State::Applied, ..Change::default() });
         }
-        let is_judged = |it: &ReleasedChange| {
-            related.origins.get(&it.run).is_some_and(|it| it.promotion.is_some())
+        let is_judged = |old: &ReleasedChange| {
+            related.origins.get(&old.run).is_some_and(|origin| origin.promotion.is_some())
         };
-        let has_passed = |it: &ReleasedRun| {
-            it.commit == self.head
-                && related.origins.get(&it.run).is_some_and(|it| it.promotion.is_some())
+        let has_passed = |open: &ReleasedRun| {
+            open.commit == self.head
+                && related.origins.get(&open.run).is_some_and(|origin| origin.promotion.is_some())
         };
         let judged = if self.runs.iter().any(has_passed) {
             Some(usize::MAX)
         } else {
             self.unapplied.iter().rposition(is_judged)
         };
-        let planned = self.unapplied.iter().rposition(|it| it.commit() == self.planned.as_ref());
+        let planned = self.unapplied.iter().rposition(|old| old.commit() == self.planned.as_ref());
         for (index, old) in self.unapplied.iter().enumerate() {
             let state = match self.outcome(old) {
                 Some(CommitOutcome::Refused) => State::Declined,
@@ -234,18 +239,19 @@ impl ReleasedLedger {
             let Some(mut change) = old.converted(state) else {
                 let run = old.run.clone();
                 let authors = old.authors.clone();
-                let commit = origin.and_then(|it| it.facts().commit);
-                let is_upstream = origin.is_some_and(|it| it.facts().trigger == Trigger::Upstream);
+                let commit = origin.and_then(|origin| origin.facts().commit);
+                let is_upstream =
+                    origin.is_some_and(|origin| origin.facts().trigger == Trigger::Upstream);
                 ledger.inputs.push(Input { run, commit, authors, is_upstream });
                 continue;
             };
-            if let Some(push) = origin.map(Origin::facts).filter(|it| it.trigger.is_move()) {
+            if let Some(push) = origin.map(Origin::facts).filter(|facts| facts.trigger.is_move()) {
                 // A late webhook has named its pusher only there.
                 change.push = push.commit;
                 change.pushers = push.authors;
             }
-            let before = old.landing.as_ref().map(|it| &it.before);
-            change.before = before.or(ledger.changes.last().map(|it| &it.commit)).cloned();
+            let before = old.landing.as_ref().map(|landing| &landing.before);
+            change.before = before.or(ledger.changes.last().map(|last| &last.commit)).cloned();
             let converted =
                 if Some(index) <= judged { Converted::Judged } else { Converted::Unjudged };
             change.converted = change.before.is_some().then_some(converted);
@@ -257,7 +263,9 @@ impl ReleasedLedger {
 
     fn add_outcomes(&self, ledger: &mut Ledger) {
         let reverted = self.reverted.iter().map(|commit| (commit, CommitOutcome::Reverted));
-        for (commit, outcome) in self.outcomes.iter().map(|it| (&it.0, it.1)).chain(reverted) {
+        for (commit, outcome) in
+            self.outcomes.iter().map(|listed| (&listed.0, listed.1)).chain(reverted)
+        {
             let reach = ledger.reach_of_commit(commit).unwrap_or(Reach::NOTHING);
             let known = |state| KnownCommit { commit: commit.clone(), run: None, reach, state };
             match outcome {
@@ -283,19 +291,19 @@ impl ReleasedLedger {
                 id: old.run.clone(),
                 commit: old.commit.clone(),
                 scope: old.scope,
-                trigger: origin.map_or(Trigger::Check, |it| it.facts().trigger),
+                trigger: origin.map_or(Trigger::Check, |origin| origin.facts().trigger),
                 authors: BTreeSet::new(),
                 rollback: old.rollback.clone(),
                 planned_by: None,
                 requested: 0,
             };
             let is_unknown =
-                old.commit.as_ref().is_some_and(|it| ledger.reach_of_commit(it).is_none());
+                old.commit.as_ref().is_some_and(|commit| ledger.reach_of_commit(commit).is_none());
             let is_older = is_unknown && old.scope.is_full();
             let mut open =
                 OpenRun::new(&run, if is_older { Reach::NOTHING } else { ledger.reach_of(&run) });
             open.is_behind = is_older || ledger.later_commit(&run).is_some();
-            let overtaker = old.overtaken_by.as_ref().map(|it| it.run.clone());
+            let overtaker = old.overtaken_by.as_ref().map(|overtaker| overtaker.run.clone());
             open.superseded_by = old.superseded_by.clone().or(overtaker);
             open.files.clone_from(&ledger.uses.files);
             ledger.runs.push(open);
@@ -303,14 +311,16 @@ impl ReleasedLedger {
     }
 
     fn holds(&self, related: &Related) -> Vec<(HoldReason, Option<i64>)> {
-        let with = |outcome| self.unapplied.iter().rfind(|it| self.outcome(it) == Some(outcome));
-        let declined = with(CommitOutcome::Refused).map(|it| it.run.clone());
+        let with =
+            |outcome| self.unapplied.iter().rfind(|change| self.outcome(change) == Some(outcome));
+        let declined = with(CommitOutcome::Refused).map(|change| change.run.clone());
         let mut reasons = Vec::from_iter(declined.map(|run| HoldReason::Declined { run }));
         // Format 1 kept flags in the place of the hold. Those of an ended run are in its origin.
         if self.format == 1 {
             let last = self.unapplied.last().and_then(|change| related.origins.get(&change.run));
             let last = last.filter(|origin| !origin.is_requested());
-            if self.runs.iter().any(|it| it.unconfirmed) || last.is_some_and(|it| it.hold.is_some())
+            if self.runs.iter().any(|open| open.unconfirmed)
+                || last.is_some_and(|origin| origin.hold.is_some())
             {
                 reasons.push(HoldReason::Unconfirmed);
             }
@@ -325,7 +335,8 @@ impl ReleasedLedger {
             && self.head.as_ref() != Some(commit)
         {
             let origin = related.origins.get(run).filter(|_| self.format == 1);
-            let is_rollback = origin.is_some_and(|it| it.rollback.is_some() && it.is_requested());
+            let is_rollback =
+                origin.is_some_and(|origin| origin.rollback.is_some() && origin.is_requested());
             if is_rollback || with(CommitOutcome::Undone).is_some() {
                 reasons.push(HoldReason::RolledBack { to: commit.clone() });
             }
@@ -338,7 +349,7 @@ impl ReleasedLedger {
 
 fn add_hold(ledger: &mut Ledger, reason: HoldReason, since: Option<i64>) {
     let is_forced = matches!(reason, HoldReason::ForcePushed { .. });
-    let last = ledger.changes.last_mut().filter(|it| it.state != State::Applied);
+    let last = ledger.changes.last_mut().filter(|change| change.state != State::Applied);
     if let Some(last) = last.filter(|_| is_forced || reason == HoldReason::Unconfirmed) {
         last.impact = Impact::Affected;
         last.may_rewind |= is_forced;
@@ -353,9 +364,14 @@ fn add_hold(ledger: &mut Ledger, reason: HoldReason, since: Option<i64>) {
 /// Those releases asked the host for each run whether it needs an override.
 fn add_overrides(ledger: &mut Ledger, related: &Related) {
     let judged = related.origins.values().filter(|origin| origin.promotion.is_some());
-    let newest = judged.max_by_key(|it| it.requested).and_then(|it| it.promotion.as_ref());
-    for gap in newest.iter().flat_map(|it| &it.gaps).filter(|it| it.reason == GapReason::Reverted) {
-        for change in ledger.changes.iter_mut().filter(|it| it.is_pending()) {
+    let newest =
+        judged.max_by_key(|origin| origin.requested).and_then(|origin| origin.promotion.as_ref());
+    for gap in newest
+        .iter()
+        .flat_map(|promotion| &promotion.gaps)
+        .filter(|gap| gap.reason == GapReason::Reverted)
+    {
+        for change in ledger.changes.iter_mut().filter(|change| change.is_pending()) {
             if gap.commits.iter().any(|commit| change.has(&commit.sha)) {
                 change.missed_by.insert(gap.estate.clone(), StageVerdict::NeedsOverride);
             }

@@ -44,7 +44,7 @@ pub(super) struct MissedPush {
 /// The last commit and the files of each push among these changes, oldest first.
 fn pushes<'c>(changes: impl Iterator<Item = &'c Change>) -> Vec<(&'c str, ChangedPaths)> {
     let mut pushes: Vec<(&str, ChangedPaths)> = Vec::new();
-    for change in changes.filter(|it| !it.files.is_empty()) {
+    for change in changes.filter(|change| !change.files.is_empty()) {
         match (pushes.last_mut(), change.push.as_deref()) {
             (Some((last, files)), Some(push)) if *last == push => files.add(&change.files),
             (_, Some(push)) => pushes.push((push, change.files.clone())),
@@ -68,7 +68,8 @@ impl MissedPush {
         let is_for_both = |(fix, fixed): &(String, ChangedPaths)| {
             // A fix of the earlier stage's separate files must also reach this stage's.
             let is_shared = fixed.without(own).is_empty() || separate.is_empty();
-            plan.get(&**fix).is_some_and(|it| it.overlaps(if is_shared { own } else { &separate }))
+            plan.get(&**fix)
+                .is_some_and(|files| files.overlaps(if is_shared { own } else { &separate }))
         };
         !self.is_dropped && self.fixes.iter().all(is_for_both)
     }
@@ -78,16 +79,16 @@ impl Ledger {
     /// Notes the missed pushes whose files the estate may have lost again, because a run's commit
     /// lacks a push that was in place. Call it before the states of the changes are updated.
     pub(super) fn note_undone_pushes(&mut self, open: &OpenRun) {
-        let contained = || self.changes.iter().filter(|it| open.reach.contains(it));
-        let lacked = self.changes.iter().filter(|it| !open.reach.contains(it));
-        let undone = pushes(lacked.filter(|it| it.is_in_place()));
+        let contained = || self.changes.iter().filter(|change| open.reach.contains(change));
+        let lacked = self.changes.iter().filter(|change| !open.reach.contains(change));
+        let undone = pushes(lacked.filter(|change| change.is_in_place()));
         for old in &mut self.missed {
             // An undone push may have restored the files, or only their use.
             let is_dropped = !self.uses.dropped_by(&open.files, &old.files).is_empty();
             let is_unused = !old.unused.is_empty() || (open.has_complete_plan && is_dropped);
             if undone.iter().any(|(_, files)| is_unused || files.overlaps(&old.files)) {
                 old.rollbacks += 1;
-                old.retried_at.retain(|commit| contained().any(|it| it.has(commit)));
+                old.retried_at.retain(|commit| contained().any(|change| change.has(commit)));
             }
         }
     }
@@ -95,14 +96,14 @@ impl Ledger {
     /// Call it before the changes of a successful run are marked as applied.
     pub(super) fn note_missed_pushes(&mut self, open: &OpenRun, is_empty: bool) {
         let reach = open.reach;
-        let contained = || self.changes.iter().filter(|it| reach.contains(it));
+        let contained = || self.changes.iter().filter(|change| reach.contains(change));
         let unused = |files: &ChangedPaths| {
             let unused = open.has_complete_plan.then(|| self.uses.dropped_by(&open.files, files));
             unused.unwrap_or_default()
         };
         // A part of a merge may already have changed an earlier push's files.
-        let touched = self.changes.iter().filter(|it| reach.touches(it));
-        let brought = pushes(touched.filter(|it| it.state != State::Applied));
+        let touched = self.changes.iter().filter(|change| reach.touches(change));
+        let brought = pushes(touched.filter(|change| change.state != State::Applied));
         let mut missed = std::mem::take(&mut self.missed);
         missed.drain(..missed.len().saturating_sub(MAX_MISSED));
         for old in missed.iter_mut().filter(|_| !is_empty) {
@@ -116,7 +117,7 @@ impl Ledger {
             }
         }
         let mut note = |push: &str, files: &ChangedPaths, new: MissedPush| {
-            let old = missed.extract_if(.., |it| it.push == push).last();
+            let old = missed.extract_if(.., |old| old.push == push).last();
             // A push that passes is listed only to correct an earlier note.
             if old.is_some() || new.is_dropped || !new.fixes.is_empty() {
                 let push = push.to_owned();
@@ -125,8 +126,8 @@ impl Ledger {
                 missed.push(MissedPush { push, files, rollbacks, ..new });
             }
         };
-        for (push, files) in pushes(self.changes.iter().filter(|it| reach.has_lost(it))) {
-            if !contained().any(|it| it.has(push)) {
+        for (push, files) in pushes(self.changes.iter().filter(|change| reach.has_lost(change))) {
+            if !contained().any(|change| change.has(push)) {
                 // An amended commit is a fix like any other.
                 let fixes = fixes_of(&files, &brought);
                 let is_dropped = is_empty || fixes.is_empty() || !unused(&files).is_empty();
@@ -163,19 +164,20 @@ impl Ledger {
         let plan: BTreeMap<_, _> = pushes(included.iter()).into_iter().collect();
         for (estate, ledger) in earlier {
             // Earlier releases noted no missed pushes, so only an apply shows that one has passed.
-            for change in self.changes.iter_mut().filter(|it| it.is_pending()) {
+            for change in self.changes.iter_mut().filter(|change| change.is_pending()) {
                 let is_unjudged = change.converted == Some(Converted::Unjudged);
                 let Some(push) = change.push.as_ref().filter(|_| is_unjudged) else { continue };
-                let mut applied = ledger.commits.iter().filter(|it| it.state == State::Applied);
-                if !applied.any(|it| it.commit == *push) && !ledger.is_unapplied(push) {
+                let mut applied =
+                    ledger.commits.iter().filter(|known| known.state == State::Applied);
+                if !applied.any(|known| known.commit == *push) && !ledger.is_unapplied(push) {
                     change.missed_by.entry(estate.clone()).or_insert(StageVerdict::NeedsOverride);
                 }
             }
-            for missed in ledger.missed.iter().filter(|it| plan.contains_key(&*it.push)) {
+            for missed in ledger.missed.iter().filter(|missed| plan.contains_key(&*missed.push)) {
                 let made_up = StageVerdict::AppliedAfterAll { rollbacks: missed.rollbacks };
-                for change in self.changes_of(&missed.push).filter(|it| reach.touches(it)) {
-                    let is_resolved = change.missed_by.get(estate).is_some_and(|it| {
-                        *it == made_up || matches!(it, StageVerdict::Reverted { .. })
+                for change in self.changes_of(&missed.push).filter(|change| reach.touches(change)) {
+                    let is_resolved = change.missed_by.get(estate).is_some_and(|verdict| {
+                        *verdict == made_up || matches!(verdict, StageVerdict::Reverted { .. })
                     });
                     if missed.passes(&plan) {
                         change.missed_by.remove(estate);
@@ -196,18 +198,19 @@ impl Ledger {
     fn changes_of(&mut self, push: &str) -> impl Iterator<Item = &mut Change> {
         self.changes
             .iter_mut()
-            .filter(move |it| it.push.as_deref() == Some(push) && it.is_pending())
+            .filter(move |change| change.push.as_deref() == Some(push) && change.is_pending())
     }
 
     /// The pushes in a run's plan that need an override, because an earlier estate has missed them.
     pub fn missed_by(&self, run: &RunFacts, earlier: &EstateReference) -> Vec<String> {
         let reach = self.reach_of(run);
-        let needs = |it: &&Change| match it.missed_by.get(earlier) {
+        let needs = |change: &&Change| match change.missed_by.get(earlier) {
             Some(StageVerdict::NeedsOverride) => true,
             Some(StageVerdict::Reverted { at }) => *at != reach.last,
             Some(StageVerdict::AppliedAfterAll { .. }) | None => false,
         };
-        let mut pushes: Vec<_> = self.included(run).filter(needs).flat_map(|it| &it.push).collect();
+        let mut pushes: Vec<_> =
+            self.included(run).filter(needs).flat_map(|change| &change.push).collect();
         pushes.dedup();
         pushes.into_iter().cloned().collect()
     }
@@ -226,23 +229,27 @@ impl Ledger {
                 verdict,
             };
             let mut since = plan.iter().skip_while(|(other, _)| *other != push);
-            let first = self.changes.iter().find(|it| it.push.as_ref() == Some(&push));
+            let first = self.changes.iter().find(|change| change.push.as_ref() == Some(&push));
             let before = first.and_then(|change| change.before.as_ref());
             if let (Some((_, own)), Some(before), Some(head)) = (since.next(), before, &run.commit)
             {
                 // A push that seems to revert it may only have moved its content to another file.
                 let mut files = ChangedPaths::default();
-                since.filter(|(_, later)| later.overlaps(own)).for_each(|(_, it)| files.add(it));
+                since
+                    .filter(|(_, later)| later.overlaps(own))
+                    .for_each(|(_, fixed)| files.add(fixed));
                 if own.within(&files) == *own {
                     let verdict = StageVerdict::Reverted { at: self.reach_of(run).last };
                     files.add(own);
                     doubts.push(doubt(before, head, &files, verdict));
                 }
             }
-            let missed = ledger.missed.iter().find(|it| it.push == push);
-            let verdict =
-                StageVerdict::AppliedAfterAll { rollbacks: missed.map_or(0, |it| it.rollbacks) };
-            if let Some(before) = before.filter(|_| first.is_some_and(|it| it.converted.is_some()))
+            let missed = ledger.missed.iter().find(|missed| missed.push == push);
+            let verdict = StageVerdict::AppliedAfterAll {
+                rollbacks: missed.map_or(0, |missed| missed.rollbacks),
+            };
+            if let Some(before) =
+                before.filter(|_| first.is_some_and(|change| change.converted.is_some()))
                 && let Some(applied) = ledger.applied_commit()
             {
                 let files = DoubtedFiles::ChangedSince(before.clone());
@@ -252,7 +259,10 @@ impl Ledger {
                 });
             } else if let Some(missed) = missed {
                 doubts.extend(
-                    missed.retried_at.iter().map(|it| doubt(&push, it, &missed.files, verdict)),
+                    missed
+                        .retried_at
+                        .iter()
+                        .map(|commit| doubt(&push, commit, &missed.files, verdict)),
                 );
             }
         }
@@ -262,29 +272,38 @@ impl Ledger {
     /// Why this estate is not up to date with a commit, and the commits that it lacks. `later` has
     /// the [heads after](crate::branch_log::BranchLog::heads_after) that commit.
     pub fn lacks(&self, later: &LaterHeads) -> Option<(GapReason, Vec<String>)> {
-        let last = self.changes.iter().rfind(|it| !later.contains(&it.commit));
+        let last = self.changes.iter().rfind(|change| !later.contains(&change.commit));
         let reach = last.map_or(Reach::NOTHING, |change| Reach::until(change.number));
         let known = later.unlogged.as_ref().and_then(|commit| self.reach_of_commit(commit));
         let reach = known.unwrap_or(reach);
-        let lacked =
-            || self.changes_if_enabled().filter(|it| reach.contains(it) && it.is_pending());
+        let lacked = || {
+            self.changes_if_enabled().filter(|change| reach.contains(change) && change.is_pending())
+        };
         if self.is_not_enabled() && lacked().next().is_none() {
             return None;
         }
         let is_rolled_back = matches!(self.hold(), Some(HoldReason::RolledBack { .. }));
-        let is_undone =
-            |it: &&Change| it.state == State::Undone || (is_rolled_back && it.is_in_place());
-        let mut commits: Vec<_> = lacked().filter(is_undone).map(|it| it.commit.clone()).collect();
+        let is_undone = |change: &&Change| {
+            change.state == State::Undone || (is_rolled_back && change.is_in_place())
+        };
+        let mut commits: Vec<_> =
+            lacked().filter(is_undone).map(|change| change.commit.clone()).collect();
         let reason = if commits.is_empty() { GapReason::Behind } else { GapReason::RolledBack };
         if commits.is_empty() {
             let Some(applied) = self.applied_commit() else {
                 return Some((GapReason::NothingApplied, Vec::new()));
             };
-            let inputs = self.inputs.iter().filter(|it| it.is_upstream).flat_map(|it| &it.commit);
+            let inputs = self
+                .inputs
+                .iter()
+                .filter(|input| input.is_upstream)
+                .flat_map(|input| &input.commit);
             let inputs = inputs.filter(|commit| !later.contains(commit));
-            commits.extend(lacked().map(|it| &it.commit).chain(inputs).cloned());
+            commits.extend(lacked().map(|change| &change.commit).chain(inputs).cloned());
             // If the branch was reset to this ledger's position, the ledger never sees that commit.
-            commits.extend(later.removed.clone().filter(|it| commits.is_empty() && it != applied));
+            commits.extend(
+                later.removed.clone().filter(|removed| commits.is_empty() && removed != applied),
+            );
         }
         commits.dedup();
         (!commits.is_empty()).then_some((reason, commits))

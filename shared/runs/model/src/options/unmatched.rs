@@ -29,7 +29,10 @@ impl RunOptions {
 fn matches_any(target: &str, addresses: &BTreeSet<String>) -> bool {
     addresses.contains(target)
         || [format!("{target}."), format!("{target}[")].into_iter().any(|prefix| {
-            addresses.range(prefix.clone()..).next().is_some_and(|it| it.starts_with(&prefix))
+            addresses
+                .range(prefix.clone()..)
+                .next()
+                .is_some_and(|address| address.starts_with(&prefix))
         })
 }
 

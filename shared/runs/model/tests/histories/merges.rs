@@ -10,7 +10,7 @@ use run_model::used_paths::PlanUsage;
 
 pub(crate) fn push(log: &mut BranchLog, commit: &str, estates: &[&str]) {
     log.append(vec![Move {
-        files: estates.iter().map(|it| format!("{it}/main.tf")).collect(),
+        files: estates.iter().map(|estate| format!("{estate}/main.tf")).collect(),
         removed: Some([].into()),
         ..Move::unknown(log.head(), commit)
     }]);

@@ -100,7 +100,9 @@ impl Oracle {
     fn result(&self, stage: Stage, run: &Shown) -> Objects {
         let wanted = self.wanted(stage, run);
         let now = self.objects(stage);
-        std::array::from_fn(|it| if wanted[it] == run.basis[it] { now[it] } else { wanted[it] })
+        std::array::from_fn(|index| {
+            if wanted[index] == run.basis[index] { now[index] } else { wanted[index] }
+        })
     }
 
     /// Whether the objects that a plan changes are still as it found them.
@@ -123,7 +125,9 @@ impl Oracle {
         let is_behind = disturbed.is_some() || objects != git.objects(Stage::Staging, before);
         self.has_missed_rewrite |= git.lost.is_some() && is_behind;
         let mut files = git.diff(before, git.head);
-        files.extend(git.added(before, git.head).into_iter().flat_map(|it| git.changed_by(it)));
+        files.extend(
+            git.added(before, git.head).into_iter().flat_map(|commit| git.changed_by(commit)),
+        );
         for (stage, estate) in STAGES.into_iter().zip(&mut self.estates) {
             estate.has_had_its_run &= !files.iter().any(|file| stage.may_use(*file));
             if !git.contains(git.head, before) {
@@ -155,10 +159,10 @@ impl Oracle {
     /// Whether a run replaces content that was written after its commit, or on a lost branch.
     fn loses_content(&self, stage: Stage, run: &Shown) -> bool {
         let has_had = |file, content| {
-            self.git.line(run.commit).any(|it| self.git.content(it, file) == content)
+            self.git.line(run.commit).any(|commit| self.git.content(commit, file) == content)
         };
         let mut objects = stage.sources().into_iter().zip(self.objects(stage));
-        objects.any(|(file, content)| content.is_some_and(|it| !has_had(file, it)))
+        objects.any(|(file, content)| content.is_some_and(|content| !has_had(file, content)))
     }
 
     fn check_authors(&mut self, stage: Stage, run: &Shown, authors: &[Commit]) {
@@ -172,16 +176,16 @@ impl Oracle {
             files.extend((file == File::Data && old.xor(new).is_some()).then_some(stage.switch()));
         }
         let is_missing = files.into_iter().any(|file| {
-            let editor = added.iter().rfind(|it| git.changed_by(**it).contains(&file));
+            let editor = added.iter().rfind(|commit| git.changed_by(**commit).contains(&file));
             // An edit is unrelated if the estate only later begins to use the file.
-            let editor = editor.filter(|it| git.uses(stage, **it, file));
+            let editor = editor.filter(|commit| git.uses(stage, **commit, file));
             let content = git.content(run.commit, file);
             // An amended commit has the content of its original, so either may be named.
-            let wrote = |it: &Commit| {
-                git.content(*it, file) == content && git.changed_by(*it).contains(&file)
+            let wrote = |commit: &Commit| {
+                git.content(*commit, file) == content && git.changed_by(*commit).contains(&file)
             };
             let is_rewound = !git.contains(run.commit, estate.commit)
-                && git.line(estate.commit).any(|it| git.content(it, file) == content);
+                && git.line(estate.commit).any(|commit| git.content(commit, file) == content);
             let is_new = content != git.content(estate.commit, file) && !is_rewound;
             editor.is_some() && is_new && !authors.iter().any(wrote)
         });
@@ -207,7 +211,8 @@ impl Oracle {
 
     pub(crate) fn apply_begins(&mut self, stage: Stage, run: &Shown) {
         let estate = self.estates[stage as usize].clone();
-        let is_opposed = estate.objection.is_some_and(|it| run.decided < Some(it.time));
+        let is_opposed =
+            estate.objection.is_some_and(|objection| run.decided < Some(objection.time));
         self.forbid(Violation::UndoesDecision, is_opposed);
         let is_automatic = run.decided.is_none();
         self.forbid(Violation::UnlabelledRollback, is_automatic && self.loses_content(stage, run));
@@ -243,12 +248,12 @@ impl Oracle {
         let estate = &mut self.estates[stage as usize];
         let is_empty = estate.objects == wanted;
         if is_empty || run.decided.is_some() {
-            let knows = |it: &Objection| {
-                run.started >= it.time
-                    || git.contains(run.commit, it.commit)
-                    || git.objects(stage, it.commit) == wanted
+            let knows = |objection: &Objection| {
+                run.started >= objection.time
+                    || git.contains(run.commit, objection.commit)
+                    || git.objects(stage, objection.commit) == wanted
             };
-            estate.objection.take_if(|it| is_current && knows(it));
+            estate.objection.take_if(|objection| is_current && knows(objection));
             estate.disturbed.take_if(|time| run.commit == git.head && run.started >= *time);
         }
         if !is_empty || run.destroys {

@@ -144,17 +144,17 @@ impl Repository {
 
     /// A commit and its ancestors, newest first.
     pub(crate) fn line(&self, commit: Commit) -> impl Iterator<Item = Commit> {
-        std::iter::successors(Some(commit), |it| self.parent(*it))
+        std::iter::successors(Some(commit), |child| self.parent(*child))
     }
 
     pub(crate) fn contains(&self, commit: Commit, other: Commit) -> bool {
-        self.line(commit).any(|it| it == other)
+        self.line(commit).any(|ancestor| ancestor == other)
     }
 
     /// The commits that `head` has and `base` lacks, oldest first.
     pub(crate) fn added(&self, base: Commit, head: Commit) -> Vec<Commit> {
         let mut added: Vec<_> =
-            self.line(head).take_while(|it| !self.contains(base, *it)).collect();
+            self.line(head).take_while(|commit| !self.contains(base, *commit)).collect();
         added.reverse();
         added
     }
@@ -164,7 +164,10 @@ impl Repository {
     }
 
     pub(crate) fn diff(&self, one: Commit, other: Commit) -> Vec<File> {
-        FILES.into_iter().filter(|it| self.content(one, *it) != self.content(other, *it)).collect()
+        FILES
+            .into_iter()
+            .filter(|file| self.content(one, *file) != self.content(other, *file))
+            .collect()
     }
 
     pub(crate) fn changed_by(&self, commit: Commit) -> Vec<File> {

@@ -27,7 +27,7 @@ fn an_empty_or_half_failed_rollback_takes_back_the_restoring_commit() {
         let name = EstateReference(EstateName::new("staging").unwrap());
         let earlier = &[(name.clone(), staging.clone())].into();
         production.handle(&Event::StagesRead { run, earlier });
-        production.doubts(run, &name, &staging).iter().any(|it| it.head == "restore")
+        production.doubts(run, &name, &staging).iter().any(|doubt| doubt.head == "restore")
     });
     assert_eq!(counts, [true, false, false]);
 }

@@ -51,7 +51,8 @@ impl Family {
     pub(crate) fn check(mut self) {
         self.depth += usize::from(std::env::var_os("PLUMB_TEST_SOAK").is_some());
         let found = self.search(None);
-        let lines: Vec<_> = found.iter().map(|(rule, it)| format!("{rule:?}: {it:?}")).collect();
+        let lines: Vec<_> =
+            found.iter().map(|(rule, history)| format!("{rule:?}: {history:?}")).collect();
         assert!(found.is_empty(), "{}", lines.join("\n"));
     }
 }

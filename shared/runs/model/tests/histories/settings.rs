@@ -14,7 +14,7 @@ const ESTATES: [&str; 3] = ["network", "app-staging", "app-production"];
 
 fn affected(before: &str, after: &str) -> Vec<&'static str> {
     let change = SettingsChange::between(before, after);
-    ESTATES.into_iter().filter(|it| change.affects(it)).collect()
+    ESTATES.into_iter().filter(|estate| change.affects(estate)).collect()
 }
 
 #[test]
@@ -42,7 +42,7 @@ fn a_pattern_without_listed_environments_affects_the_names_that_fit_it() {
 #[test]
 fn a_dropped_environment_is_removed() {
     let change = SettingsChange::between(SETTINGS, &SETTINGS.replace(r#""staging","#, ""));
-    assert_eq!(ESTATES.map(|it| change.removes(it)), [false, true, false]);
+    assert_eq!(ESTATES.map(|estate| change.removes(estate)), [false, true, false]);
 }
 
 #[test]

@@ -43,7 +43,10 @@ impl Push {
     /// Includes the files that it changes back, and those that the estate does not use just now.
     fn touched(self, git: &Repository, stage: Stage) -> Vec<File> {
         let commits = git.added(self.before, self.after).into_iter();
-        commits.flat_map(|it| git.changed_by(it)).filter(|it| stage.may_use(*it)).collect()
+        commits
+            .flat_map(|commit| git.changed_by(commit))
+            .filter(|file| stage.may_use(*file))
+            .collect()
     }
 }
 
@@ -58,7 +61,8 @@ impl StageTable {
 
     /// Consecutive pushes count as one if no webhook has told them apart by now.
     pub(crate) fn examined(&mut self, added: &[Commit], head: Commit) {
-        self.push_ends.extend(added.iter().filter(|it| self.reported.contains(it)).chain([&head]));
+        self.push_ends
+            .extend(added.iter().filter(|commit| self.reported.contains(commit)).chain([&head]));
     }
 
     pub(crate) fn staging_succeeded(&mut self, commit: Commit, is_empty: bool) {
@@ -66,9 +70,9 @@ impl StageTable {
     }
 
     fn pushes(&self, git: &Repository, base: Commit, head: Commit) -> Vec<Push> {
-        let mut before = git.line(head).find(|it| git.contains(base, *it)).unwrap_or(0);
+        let mut before = git.line(head).find(|commit| git.contains(base, *commit)).unwrap_or(0);
         let mut ends = git.added(base, head);
-        ends.retain(|it| *it == head || self.push_ends.contains(it));
+        ends.retain(|end| *end == head || self.push_ends.contains(end));
         let push = |after| Push { before: std::mem::replace(&mut before, after), after };
         ends.into_iter().map(push).collect()
     }
@@ -77,25 +81,32 @@ impl StageTable {
     pub(crate) fn need(&self, git: &Repository, applied: Commit, planned: Commit) -> Need {
         // A commit that was rewritten counts as the one that has the same files for the estate.
         let rewritten = |stage: Stage, commit| {
-            let is_same = |it: &Commit| !git.diff(commit, *it).iter().any(|it| stage.may_use(*it));
+            let is_same =
+                |other: &Commit| !git.diff(commit, *other).iter().any(|file| stage.may_use(*file));
             let same = git.added(commit, planned).into_iter().find(is_same);
             same.filter(|_| !git.contains(planned, commit)).unwrap_or(commit)
         };
         let mut table = self.clone();
-        table.successes.iter_mut().for_each(|it| it.commit = rewritten(Staging, it.commit));
+        table
+            .successes
+            .iter_mut()
+            .for_each(|success| success.commit = rewritten(Staging, success.commit));
         table.need_of_all(git, rewritten(Production, applied), planned)
     }
 
     fn need_of_all(&self, git: &Repository, applied: Commit, planned: Commit) -> Need {
-        let staging = self.successes.last().map_or(0, |it| it.commit);
+        let staging = self.successes.last().map_or(0, |success| success.commit);
         let pushes = self.pushes(git, applied, planned);
         let lacked = self.pushes(git, staging, planned);
-        if lacked.iter().any(|it| !it.touched(git, Staging).is_empty()) {
+        if lacked.iter().any(|push| !push.touched(git, Staging).is_empty()) {
             let wanted = git.objects(Staging, planned);
             let differs = git.objects(Staging, staging) != wanted;
             // A force push may have removed a commit that staging had applied.
             let has_passed = git.lost.is_some()
-                && self.successes.iter().any(|it| git.objects(Staging, it.commit) == wanted);
+                && self
+                    .successes
+                    .iter()
+                    .any(|success| git.objects(Staging, success.commit) == wanted);
             let is_ahead = differs && !has_passed && !pushes.is_empty();
             return if is_ahead { Need::Override } else { Need::Either };
         }
@@ -110,22 +121,25 @@ impl StageTable {
         if touched.is_empty() || push.touched(git, Production).is_empty() {
             return Need::Continues;
         }
-        let lacking = self.successes.iter().rposition(|it| !git.contains(it.commit, push.after));
+        let lacking =
+            self.successes.iter().rposition(|success| !git.contains(success.commit, push.after));
         let since = &self.successes[lacking.map_or(0, |last| last + 1)..];
         let Some(first) = since.first() else { return Need::Either };
         let later = self.pushes(git, push.after, first.commit);
-        if later.iter().all(|it| it.touched(git, Staging).is_empty()) {
+        if later.iter().all(|push| push.touched(git, Staging).is_empty()) {
             return Need::Continues;
         }
         let files = push.files(git, Staging);
         let own = push.files(git, Production);
-        if own.is_empty() || touched.iter().any(|it| !files.contains(it)) {
+        if own.is_empty() || touched.iter().any(|file| !files.contains(file)) {
             return Need::Either;
         }
         let left = git.diff(push.before, planned);
         let mut reverts = self.pushes(git, push.before, planned);
-        reverts.retain(|it| overlap(&it.touched(git, Production), &push.touched(git, Production)));
-        if reverts.iter().all(|it| !overlap(&left, &it.touched(git, Production))) {
+        reverts.retain(|revert| {
+            overlap(&revert.touched(git, Production), &push.touched(git, Production))
+        });
+        if reverts.iter().all(|revert| !overlap(&left, &revert.touched(git, Production))) {
             return Need::Continues;
         }
         if !overlap(&left, &own) {
@@ -136,26 +150,27 @@ impl StageTable {
         if !uses_all(first.commit) && !uses_all(self.successes[lacking.unwrap_or(0)].commit) {
             return Need::Either;
         }
-        let has_files = |it: &Success| {
-            uses_all(it.commit) && !overlap(&git.diff(push.after, it.commit), &files)
+        let has_files = |success: &Success| {
+            uses_all(success.commit) && !overlap(&git.diff(push.after, success.commit), &files)
         };
         // An apply no longer counts after staging has applied a force push that undoes it.
         let last = since.last().unwrap_or(first);
-        let is_undone = |it: &Success| {
-            let mut removed = git.added(last.commit, it.commit).into_iter();
+        let is_undone = |success: &Success| {
+            let mut removed = git.added(last.commit, success.commit).into_iter();
             let concerns_staging =
-                |commit| git.changed_by(commit).iter().any(|it| Staging.may_use(*it));
-            it.commit < last.commit && removed.any(concerns_staging) && !has_files(last)
+                |commit| git.changed_by(commit).iter().any(|file| Staging.may_use(*file));
+            success.commit < last.commit && removed.any(concerns_staging) && !has_files(last)
         };
-        if let Some(found) = since.iter().find(|it| has_files(it) && !is_undone(it)) {
-            let is_kept = !found.is_empty && since.is_sorted_by_key(|it| it.commit);
+        if let Some(found) = since.iter().find(|success| has_files(success) && !is_undone(success))
+        {
+            let is_kept = !found.is_empty && since.is_sorted_by_key(|success| success.commit);
             return if is_kept { Need::Continues } else { Need::Either };
         }
         if first.is_empty || !uses_all(first.commit) {
             return Need::Override;
         }
         let fixes: Vec<_> =
-            later.iter().filter(|it| overlap(&it.touched(git, Staging), &files)).collect();
+            later.iter().filter(|fix| overlap(&fix.touched(git, Staging), &files)).collect();
         let reaches_production = |fix: &&Push| {
             git.contains(planned, fix.after) && overlap(&fix.touched(git, Production), &own)
         };

@@ -74,7 +74,10 @@ impl Call {
         Call {
             directory,
             arguments: arguments.iter().map(text).collect(),
-            environment: environment.iter().map(|(name, it)| (text(name), text(it))).collect(),
+            environment: environment
+                .iter()
+                .map(|(name, value)| (text(name), text(value)))
+                .collect(),
         }
     }
 }
@@ -105,7 +108,8 @@ async fn pass_on(call: &Call) -> io::Result<Reply> {
 
 /// Writes a reply to the process's streams, and returns its exit code.
 pub fn print(reply: Reply, mut output: impl Write, mut errors: impl Write) -> ExitCode {
-    let written = reply.and_then(|text| write!(output, "{text}").map_err(|it| it.to_string()));
+    let written =
+        reply.and_then(|text| write!(output, "{text}").map_err(|error| error.to_string()));
     match written {
         Ok(()) => ExitCode::SUCCESS,
         Err(problem) => {

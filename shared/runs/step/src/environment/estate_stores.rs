@@ -33,7 +33,9 @@ impl EstateStores {
     pub(super) fn with_identity(self, process: &[(OsString, OsString)]) -> EstateStores {
         let identity = EstateIdentity::new(
             |name| self.variables.get(name).map(String::as_str),
-            |name| process.iter().find(|(own, _)| own == name).and_then(|(_, it)| it.to_str()),
+            |name| {
+                process.iter().find(|(own, _)| own == name).and_then(|(_, value)| value.to_str())
+            },
         );
         EstateStores { identity, ..self }
     }

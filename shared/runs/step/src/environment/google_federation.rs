@@ -55,7 +55,10 @@ impl GoogleFederation {
         environment: &BTreeMap<OsString, OsString>,
     ) -> io::Result<GoogleFederation> {
         let get = |name: &str| {
-            environment.get(OsStr::new(name)).and_then(|it| it.to_str()).filter(|it| !it.is_empty())
+            environment
+                .get(OsStr::new(name))
+                .and_then(|value| value.to_str())
+                .filter(|value| !value.is_empty())
         };
         let mut federation = GoogleFederation {
             metadata_url,
@@ -91,7 +94,7 @@ impl GoogleFederation {
             account = account.get_mut("source_credentials")?;
         }
         let source = account.get_mut("credential_source");
-        let source = source.filter(|it| it["environment_id"] == "aws1")?.as_object_mut()?;
+        let source = source.filter(|source| source["environment_id"] == "aws1")?.as_object_mut()?;
         source.insert("url".to_owned(), self.metadata_url.expose().into());
         source.remove("imdsv2_session_token_url");
         Some(configuration.to_string())
@@ -102,7 +105,9 @@ impl GoogleFederation {
             Some(rest) => self.home.as_ref()?.join(rest),
             None => self.directory.join(path),
         };
-        fs::metadata(&path).ok().filter(|it| it.is_file() && it.len() <= LARGEST_FILE)?;
+        fs::metadata(&path)
+            .ok()
+            .filter(|metadata| metadata.is_file() && metadata.len() <= LARGEST_FILE)?;
         fs::read_to_string(path).ok()
     }
 
@@ -161,7 +166,8 @@ impl Provider for FederatedProvider {
 
     async fn configure(&self, request: ConfigureRequest) -> Result<Response<()>, ProviderError> {
         let config = request.config.map_children(&mut |step, value| {
-            let is_credentials = matches!(step, PathStep::Attribute(it) if &*it == "credentials");
+            let is_credentials =
+                matches!(step, PathStep::Attribute(name) if &*name == "credentials");
             let given = value.as_str().filter(|_| is_credentials);
             match given.and_then(|given| self.federation.redirected(given)) {
                 Some(text) => Value::string(text).with_marks(value.marks()),

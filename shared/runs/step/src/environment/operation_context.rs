@@ -272,7 +272,7 @@ fn name_of_records(
     let name = inputs.workspace.estate(estate, &known)?;
     known
         .estates
-        .extend(bundle.estates.get(name.as_str()).map(|it| (name.to_string(), it.clone())));
+        .extend(bundle.estates.get(name.as_str()).map(|entry| (name.to_string(), entry.clone())));
     Ok(inputs.workspace.estate(estate, &known)?)
 }
 

@@ -28,7 +28,7 @@ impl Reader {
         let key = keys::shared_outputs(estate.as_str())?;
         let records = self.function.stores(&self.estate).await?.records;
         let record = records.get(&key).await?;
-        Ok(record.map(|it| serde_json::from_slice(&it.body)).transpose()?)
+        Ok(record.map(|record| serde_json::from_slice(&record.body)).transpose()?)
     }
 }
 

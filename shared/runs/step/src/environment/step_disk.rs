@@ -34,14 +34,15 @@ impl StepDisk {
     pub fn outside(&self, path: &Path) -> Option<PathBuf> {
         let real = resolve(&self.directory.join(path));
         let mut names = real.strip_prefix(&self.scratch).into_iter().flatten();
-        let is_unpacked = names.any(|name| UNPACKED.iter().any(|it| name == *it));
+        let is_unpacked = names.any(|name| UNPACKED.iter().any(|unpacked| name == *unpacked));
         (!is_unpacked && !real.starts_with(&self.root)).then_some(real)
     }
 }
 
 /// Resolves links and `..` in a path that need not exist.
 fn resolve(path: &Path) -> PathBuf {
-    let below = |it: &Path| Some(it.canonicalize().ok()?.join(path.strip_prefix(it).ok()?));
+    let below =
+        |folder: &Path| Some(folder.canonicalize().ok()?.join(path.strip_prefix(folder).ok()?));
     normalize(path.ancestors().find_map(below).as_deref().unwrap_or(path))
 }
 

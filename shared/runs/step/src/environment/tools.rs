@@ -188,12 +188,15 @@ fn program_folders(tool: &Tool, folder: &Path) -> Result<Vec<PathBuf>, ToolError
         [only] if only.is_dir() => only,
         _ => folder,
     };
-    Ok([top.to_owned(), top.join("bin")].into_iter().filter(|it| it.is_dir()).collect())
+    Ok([top.to_owned(), top.join("bin")]
+        .into_iter()
+        .filter(|directory| directory.is_dir())
+        .collect())
 }
 
 fn remove_except(root: &Path, kept: &[PathBuf]) -> io::Result<()> {
     fs::create_dir_all(root)?;
-    entries(root)?.iter().filter(|it| !kept.contains(it)).try_for_each(fs::remove_dir_all)
+    entries(root)?.iter().filter(|entry| !kept.contains(entry)).try_for_each(fs::remove_dir_all)
 }
 
 fn entries(folder: &Path) -> io::Result<Vec<PathBuf>> {

@@ -103,7 +103,11 @@ impl<'p> Usage<'p> {
     /// The read set does not cover outputs, so every identity that the plan has read counts.
     pub(super) fn of_outputs(saved: &'p SavedPlan) -> Usage<'p> {
         static WHOLE: LookedAt = LookedAt::Whole;
-        Usage::new(saved, User::Outputs, saved.plan.refreshed.keys().map(|it| (it, &WHOLE)))
+        Usage::new(
+            saved,
+            User::Outputs,
+            saved.plan.refreshed.keys().map(|address| (address, &WHOLE)),
+        )
     }
 
     fn new(
@@ -115,7 +119,7 @@ impl<'p> Usage<'p> {
             members.filter(|(address, _)| is_identity(address)).map(|(address, looked_at)| {
                 let object =
                     saved.plan.refreshed.get(address).and_then(|read| read.current.as_ref());
-                IdentityRead { address, looked_at, value: object.map(|it| &it.value) }
+                IdentityRead { address, looked_at, value: object.map(|object| &object.value) }
             });
         let reads: Vec<_> = reads.collect();
         let contexts = reads.iter().filter(|read| read.ty() == SESSION_CONTEXT);
@@ -135,7 +139,7 @@ impl<'p> Usage<'p> {
         Uses {
             reaching: select(reads, attributes, |read, attribute| {
                 read.covers(attribute)
-                    && read.text(attribute).is_some_and(|it| self.is_in_change(it))
+                    && read.text(attribute).is_some_and(|text| self.is_in_change(text))
             }),
             read: select(reads, attributes, IdentityRead::names),
         }
@@ -166,7 +170,9 @@ impl<'p> Usage<'p> {
                 read.clone()
             }
         } else if !read.is_empty() && !self.changed_values().all(Value::is_wholly_known) {
-            select(reads, attributes, |read, it| is_named(read, it) && !read.only_configures())
+            select(reads, attributes, |read, attribute| {
+                is_named(read, attribute) && !read.only_configures()
+            })
         } else {
             Vec::new()
         };
@@ -186,9 +192,10 @@ impl<'p> Usage<'p> {
     fn changed_values(&self) -> impl Iterator<Item = &'p Value> {
         let changes = &self.saved.plan.changes;
         let resources = changes.resources.iter();
-        let changed = resources.filter(|it| it.action != Action::NoOp && !is_identity(&it.address));
-        let arguments = changes.actions.all.iter().map(|it| &it.config);
-        let outputs = changes.outputs.values().filter(|it| it.action != Action::NoOp);
+        let changed = resources
+            .filter(|change| change.action != Action::NoOp && !is_identity(&change.address));
+        let arguments = changes.actions.all.iter().map(|action| &action.config);
+        let outputs = changes.outputs.values().filter(|output| output.action != Action::NoOp);
         let values: Vec<_> = match self.user {
             User::Changes => changed.map(|change| &change.after).chain(arguments).collect(),
             User::Outputs => outputs.map(|output| &output.after).collect(),
@@ -207,7 +214,7 @@ pub fn needs_fixed_session(saved: &SavedPlan) -> bool {
             && SESSION_ATTRIBUTES.iter().any(|attribute| read.covers(attribute))
     };
     let resources = saved.plan.changes.resources.iter();
-    let managed = resources.filter(|it| it.address.resource.mode == ResourceMode::Managed);
+    let managed = resources.filter(|change| change.address.resource.mode == ResourceMode::Managed);
     let objects = managed.flat_map(|change| [&change.before, &change.after]);
     Usage::from_plan(saved).reads.iter().any(reads_name)
         || strings(objects).any(|text| text.contains(FIXED_SESSION))
@@ -225,7 +232,8 @@ fn select<'p>(
     attributes: &[&str],
     is_selected: impl Fn(&IdentityRead<'p>, &str) -> bool,
 ) -> Vec<String> {
-    let pairs = reads.iter().flat_map(|read| attributes.iter().map(move |it| (*read, *it)));
+    let pairs =
+        reads.iter().flat_map(|read| attributes.iter().map(move |attribute| (*read, *attribute)));
     let selected = pairs.filter(|(read, attribute)| is_selected(read, attribute));
     selected.map(|(read, attribute)| format!("{}.{attribute}", read.address)).collect()
 }

@@ -73,7 +73,7 @@ impl<'a> Reader<'a> {
             if let Some(settings) = settings.clone().filter(|_| is_merged) {
                 merge(&mut merged, settings, 0);
             }
-            let label = block.labels.first().map_or_else(|| "".into(), |it| it.text.clone());
+            let label = block.labels.first().map_or_else(|| "".into(), |label| label.text.clone());
             own.parents.push((label.clone(), path.clone()));
             exposed.insert(label, settings.map_or(Value::dynamic(), Value::object));
             includes.push(path);
@@ -139,7 +139,9 @@ fn merge(merged: &mut Object, later: Object, depth: usize) {
                 Value::object(old)
             }
             // Unknown inputs may set any variable that the later ones do not.
-            None if &*name == "inputs" && merged.get(&name).is_some_and(|it| !it.is_known()) => {
+            None if &*name == "inputs"
+                && merged.get(&name).is_some_and(|inputs| !inputs.is_known()) =>
+            {
                 continue;
             }
             None if &*name == "dependencies" => {
@@ -184,11 +186,14 @@ impl<'a> File<'a> {
     }
 
     fn object(&self, body: &Body) -> Object {
-        let attributes = body.attributes.iter().map(|it| (it.name.clone(), self.attribute(it)));
+        let attributes = body
+            .attributes
+            .iter()
+            .map(|attribute| (attribute.name.clone(), self.attribute(attribute)));
         let mut object: Object = attributes.collect();
         let mut labelled = BTreeMap::<Arc<str>, Object>::new();
         for block in
-            body.blocks.iter().filter(|it| !["locals", "include"].contains(&&*it.type_name))
+            body.blocks.iter().filter(|block| !["locals", "include"].contains(&&*block.type_name))
         {
             let mut content = with_stack(|| self.object(&block.body));
             if &*block.type_name == "dependency" {
@@ -252,7 +257,7 @@ impl<'a> File<'a> {
         self.locals.borrow_mut().insert(name.clone(), Value::dynamic());
         let local = blocks(self.body, "locals").find_map(|block| block.body.attribute(name));
         let value =
-            local.map_or(Value::dynamic(), |it| with_stack(|| self.evaluate(&it.expression)));
+            local.map_or(Value::dynamic(), |local| with_stack(|| self.evaluate(&local.expression)));
         self.locals.borrow_mut().insert(name.clone(), value.clone());
         value
     }
@@ -312,7 +317,7 @@ impl Scope for File<'_> {
         };
         let result = caller.call(name.written, &arguments);
         result
-            .map(|it| it.unwrap_or(Value::dynamic()))
+            .map(|value| value.unwrap_or(Value::dynamic()))
             .map_err(|message| CallError::Other { message })
     }
 

@@ -117,11 +117,12 @@ impl Caller<'_> {
     }
 
     fn find_above(&self, name: &str) -> Option<PathBuf> {
-        let folders = self.directory.ancestors().skip(1).take_while(|it| it.starts_with(self.root));
+        let folders =
+            self.directory.ancestors().skip(1).take_while(|folder| folder.starts_with(self.root));
         let exists = |path: &Path| self.files.kind(path).is_ok();
         let as_json = |path: &Path| (name == FILE).then(|| path.with_extension("hcl.json"));
         folders.map(|folder| normalize(&folder.join(name))).find_map(|path| {
-            as_json(&path).filter(|it| exists(it)).or_else(|| exists(&path).then_some(path))
+            as_json(&path).filter(|json| exists(json)).or_else(|| exists(&path).then_some(path))
         })
     }
 
@@ -132,8 +133,10 @@ impl Caller<'_> {
             return String::from_utf8(text).ok();
         }
         let (body, found) = parse_body(&sources, sources.add("variables", text));
-        let variables =
-            body.attributes.iter().map(|it| (it.name.clone(), constant(&it.expression).0));
+        let variables = body
+            .attributes
+            .iter()
+            .map(|attribute| (attribute.name.clone(), constant(&attribute.expression).0));
         values::json::encode(&Value::object(variables)).ok().filter(|_| !found.has_errors())
     }
 

@@ -73,8 +73,9 @@ impl Unit {
     /// The directories of the enabled `dependency` blocks whose paths are known.
     fn dependencies(&self) -> Vec<PathBuf> {
         let blocks = self.blocks(&["dependency"]).into_iter().map(|(_, block)| block);
-        let enabled =
-            blocks.filter(|it| it.attribute("enabled").and_then(|it| it.as_bool()) != Some(false));
+        let enabled = blocks.filter(|block| {
+            block.attribute("enabled").and_then(|enabled| enabled.as_bool()) != Some(false)
+        });
         enabled.filter_map(|block| self.unit_at(&block.attribute("config_path")?)).collect()
     }
 

@@ -62,9 +62,10 @@ impl UnitSource {
             Some(folder) if folder == root || folder == root.join(".git") => GitRepository::Own,
             Some(folder) => GitRepository::Folder(folder),
             None => {
-                let remote =
-                    RemoteModule::parse(address).ok().filter(|it| it.subdirectory.is_empty());
-                match remote.as_ref().and_then(|it| it.package.strip_prefix(GIT)) {
+                let remote = RemoteModule::parse(address)
+                    .ok()
+                    .filter(|module| module.subdirectory.is_empty());
+                match remote.as_ref().and_then(|module| module.package.strip_prefix(GIT)) {
                     Some(url) => GitRepository::Url(url.to_owned()),
                     None => return Some(UnitSource::Other),
                 }
@@ -75,7 +76,7 @@ impl UnitSource {
             address: address.to_owned(),
             repository,
             subdirectory: subdirectory.map(str::to_owned),
-            reference: reference.filter(|it| !it.is_empty()).map(query_decoded),
+            reference: reference.filter(|reference| !reference.is_empty()).map(query_decoded),
         }))
     }
 }
@@ -89,5 +90,8 @@ impl GitSource {
 
 /// The branch that a `ref` names, if it names one.
 pub fn branch_name(revision: &str) -> &str {
-    ["refs/heads/", "origin/"].iter().find_map(|it| revision.strip_prefix(it)).unwrap_or(revision)
+    ["refs/heads/", "origin/"]
+        .iter()
+        .find_map(|prefix| revision.strip_prefix(prefix))
+        .unwrap_or(revision)
 }

@@ -37,7 +37,7 @@ struct ObservedProvider {
 impl ObservedProvider {
     /// A refused resource is not in the plan, although a file that it names may be the cause.
     fn add_if_refused<T>(&self, config: &Value, response: &Result<Response<T>, ProviderError>) {
-        let is_accepted = response.as_ref().is_ok_and(|it| !it.has_errors());
+        let is_accepted = response.as_ref().is_ok_and(|response| !response.has_errors());
         if !is_accepted {
             self.recorder.add_arguments(config);
         }

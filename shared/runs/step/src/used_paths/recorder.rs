@@ -60,7 +60,11 @@ impl Recorder {
         let prefix = value.refinement().and_then(|known| known.string_prefix.as_deref());
         match value.as_str().or_else(|| Some(prefix?.rsplit_once('/')?.0)) {
             Some(text) => self.add_argument(text),
-            None => value.elements().into_iter().flatten().for_each(|it| self.add_arguments(it.1)),
+            None => value
+                .elements()
+                .into_iter()
+                .flatten()
+                .for_each(|element| self.add_arguments(element.1)),
         }
     }
 
@@ -81,7 +85,8 @@ impl Recorder {
         }
         // A command line or JSON can name paths too. Its words count only if they exist, and
         // `cd ..` uses no file.
-        let words = text.split(|it: char| it.is_whitespace() || "\"',;=".contains(it));
+        let words =
+            text.split(|character: char| character.is_whitespace() || "\"',;=".contains(character));
         for word in words.filter(|word| may_leave(word)) {
             let path = self.resolve_parents(&without_pattern(word));
             if !self.directory.starts_with(&path) && path.starts_with(&self.root) && path.exists() {
@@ -93,10 +98,11 @@ impl Recorder {
     /// The absolute path without `..`. After a link, `..` leads to the parent of the link's target.
     fn resolve_parents(&self, path: &Path) -> PathBuf {
         let path = self.directory.join(path);
-        let resolved = path.ancestors().find(|it| it.ends_with("..")).and_then(|start| {
-            let real = self.root.join(real_path_in(&self.root, start)?);
-            Some(real.join(path.strip_prefix(start).ok()?))
-        });
+        let resolved =
+            path.ancestors().find(|ancestor| ancestor.ends_with("..")).and_then(|start| {
+                let real = self.root.join(real_path_in(&self.root, start)?);
+                Some(real.join(path.strip_prefix(start).ok()?))
+            });
         normalize(resolved.as_deref().unwrap_or(&path))
     }
 

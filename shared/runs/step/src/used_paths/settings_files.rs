@@ -44,6 +44,6 @@ pub fn of_others(bundle: &OpenBundle, links: &Links) -> BTreeSet<PathBuf> {
         .estates
         .values()
         .flat_map(for_estate)
-        .filter(|it| !own.contains(it) && !is_loaded(it))
+        .filter(|file| !own.contains(file) && !is_loaded(file))
         .collect()
 }

@@ -93,7 +93,10 @@ async fn a_retry_that_has_become_a_rollback_is_the_request_of_the_person_who_ret
     let states = scene.environment.run_states().await.unwrap();
     let estate = reference("network");
     let id = RunId::from_stored(&*retry);
-    states.change_origin(&estate, &id, |it| it.rollback = Some("b".repeat(40))).await.unwrap();
+    states
+        .change_origin(&estate, &id, |origin| origin.rollback = Some("b".repeat(40)))
+        .await
+        .unwrap();
     assert_eq!(scene.approval_by(ADA, &retry).await.status, 403);
 }
 

@@ -71,9 +71,13 @@ pub(crate) fn check_response(request: &ApiRequest, response: &ApiResponse) {
     let matches = |template: &str| {
         let parts: Vec<&str> = template.split('/').collect();
         parts.len() == segments.len()
-            && parts.iter().zip(&segments).all(|(part, it)| part.starts_with('{') || part == it)
+            && parts
+                .iter()
+                .zip(&segments)
+                .all(|(part, segment)| part.starts_with('{') || part == segment)
     };
-    let described = match ROUTES.iter().find(|it| it.0 == request.method && matches(it.1)) {
+    let described = match ROUTES.iter().find(|route| route.0 == request.method && matches(route.1))
+    {
         Some((method, path)) if response.status < 400 => {
             &DESCRIPTION["paths"][path][method.to_lowercase()]["responses"]
                 [response.status.to_string()]

@@ -73,7 +73,10 @@ async fn a_forged_state_cannot_hide_a_rollback_from_its_page() {
     let states = scene.environment.run_states().await.unwrap();
     let estate = reference("network");
     let id = RunId::from_stored(&*run);
-    states.change_origin(&estate, &id, |it| it.rollback = Some("b".repeat(40))).await.unwrap();
+    states
+        .change_origin(&estate, &id, |origin| origin.rollback = Some("b".repeat(40)))
+        .await
+        .unwrap();
     change(&scene, &run, |state| state.order.rollback = None).await;
     for path in [format!("/runs/{run}"), format!("/rollouts/{}", "a".repeat(40))] {
         let page = scene.page(GRACE, &path, None).await.body;
@@ -177,8 +180,9 @@ async fn a_page_can_poll_for_changes_until_its_run_has_ended() {
         };
         scene.answer(&request).await
     };
-    let allows =
-        |page: &ApiResponse, what: &str| page.headers().iter().any(|it| it.1.contains(what));
+    let allows = |page: &ApiResponse, what: &str| {
+        page.headers().iter().any(|header| header.1.contains(what))
+    };
     let run_path = format!("/runs/{run}");
     let mut pages = Vec::new();
     for path in ["/", "/estates/network", &run_path] {

@@ -121,7 +121,11 @@ impl Gateway {
             method: head.method.to_string(),
             path: head.uri.path().to_owned(),
             query: parse_query(head.uri.query().unwrap_or_default()),
-            headers: head.headers.keys().map(|it| (it.to_string(), text(it.as_str()))).collect(),
+            headers: head
+                .headers
+                .keys()
+                .map(|name| (name.to_string(), text(name.as_str())))
+                .collect(),
             body,
             principal: Some(Principal::from_stored(text("authorization").replace("Bearer ", ""))),
             ..ApiRequest::default()
@@ -181,7 +185,7 @@ async fn outcome(command: &str, fault: Fault) -> Outcome {
 #[tokio::test]
 async fn a_throttled_or_unanswered_request_takes_effect_once() {
     // An invocation can occupy its part of the quota for this long.
-    let throttled = [429, 500, 503].map(|it| Fault::Throttled(it, Duration::from_mins(15)));
+    let throttled = [429, 500, 503].map(|status| Fault::Throttled(status, Duration::from_mins(15)));
     for command in ["list", "submit", "approve", "reject", "apply", "cancel", "stop", "retry"] {
         let expected = outcome(command, Fault::None).await;
         assert!(expected.response.is_ok(), "{command}: {expected:?}");
@@ -257,7 +261,7 @@ async fn runs_get_half_of_the_quota_that_they_share_with_the_api() {
         (Some("0"), None, Some(5)),
         (Some("50"), Some(950), None),
     ] {
-        let variable = reserved.map(|it| ("PLUMB_API_CONCURRENCY".to_owned(), it.to_owned()));
+        let variable = reserved.map(|count| ("PLUMB_API_CONCURRENCY".to_owned(), count.to_owned()));
         scene.environment.variables.extend(variable);
         let limit = json!({"ConcurrentExecutions": quota, "UnreservedConcurrentExecutions": quota});
         let settings = json!({"AccountLimit": limit}).to_string();

@@ -372,7 +372,7 @@ async fn a_run_shows_the_title_of_its_commit_or_pull_request_as_text() {
 
     let list = body(&scene.get(Some(ADA), "/runs", Some("network")).await);
     let mut titles: Vec<&str> =
-        list["runs"].as_array().unwrap().iter().map(|it| it["title"].as_str().unwrap()).collect();
+        list["runs"].as_array().unwrap().iter().map(|run| run["title"].as_str().unwrap()).collect();
     titles.sort_unstable();
     assert_eq!(titles, ["<b>Add a queue", &format!("{}…", "x".repeat(119))]);
     let path = format!("/runs/{run}");

@@ -18,7 +18,8 @@ use stack::Function;
 use team::Team;
 
 fn size_or(estates: usize, hours: usize) -> Size {
-    let variable = |name, default| std::env::var(name).map_or(default, |it| it.parse().unwrap());
+    let variable =
+        |name, default| std::env::var(name).map_or(default, |text| text.parse().unwrap());
     Size {
         estates: variable("DAY_ESTATES", estates),
         hours: variable("DAY_HOURS", hours),

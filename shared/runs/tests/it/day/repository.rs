@@ -171,7 +171,8 @@ impl Repository {
     /// The fields of a commit, both by itself and in a list.
     fn describe(&self, commit: usize) -> Value {
         let author = json!({"login": "ada", "email": "ada@example.com"});
-        let parents = self.commits[commit].parents.iter().map(|it| json!({"sha": sha(*it)}));
+        let parents =
+            self.commits[commit].parents.iter().map(|parent| json!({"sha": sha(*parent)}));
         json!({
             "sha": sha(commit), "author": author, "message": "Edit", "tree": {"sha": sha(commit)},
             "commit": {"author": author, "message": "Edit"}, "parents": parents.collect::<Value>(),
@@ -200,8 +201,8 @@ impl Repository {
                 return Response::new(files.collect::<BundleFiles>().to_archive().unwrap());
             }
             ["git", "ref", "heads", "main"] => pointer(self.main),
-            ["git", "ref", "pull", it, "merge"] => {
-                pointer(self.pull_requests[number(it)].test_merge)
+            ["git", "ref", "pull", id, "merge"] => {
+                pointer(self.pull_requests[number(id)].test_merge)
             }
             ["git", "commits", commit] => self.describe(position(commit)),
             // The tree is read only for the files that an archive lacks.
@@ -209,17 +210,17 @@ impl Repository {
             ["compare", range] => self.comparison(range),
             ["commits", commit, "pulls"] => {
                 let merge = Some(position(commit));
-                let found = self.pull_requests.iter().position(|it| it.merge == merge);
+                let found = self.pull_requests.iter().position(|request| request.merge == merge);
                 found.into_iter().map(|number| self.pull_request(number)).collect()
             }
-            ["pulls", it] => self.pull_request(number(it)),
-            ["pulls", it, "commits"] => {
-                let commits = &self.pull_requests[number(it)].commits;
+            ["pulls", id] => self.pull_request(number(id)),
+            ["pulls", id, "commits"] => {
+                let commits = &self.pull_requests[number(id)].commits;
                 commits.iter().map(|commit| self.describe(*commit)).collect()
             }
             ["pulls", _, "reviews"] => json!([]),
-            ["issues", it, "comments"] => (self.comments.iter().enumerate())
-                .filter(|(_, (on, _))| *on == number(it))
+            ["issues", issue, "comments"] => (self.comments.iter().enumerate())
+                .filter(|(_, (on, _))| *on == number(issue))
                 .map(|(id, (_, body))| json!({"id": id, "body": body}))
                 .collect(),
             _ => return response(404, &[], &json!({})),
@@ -234,7 +235,7 @@ impl Repository {
                 self.statuses.entry(position(commit)).or_default().push(state);
             }
             ["issues", "comments", id] => self.comments[number(id)].1 = sent["body"].clone(),
-            ["issues", it, "comments"] => self.comments.push((number(it), sent["body"].clone())),
+            ["issues", id, "comments"] => self.comments.push((number(id), sent["body"].clone())),
             _ => panic!("GitHub does not write {path:?}"),
         }
         response(201, &[], &json!({}))

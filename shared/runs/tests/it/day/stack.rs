@@ -320,7 +320,8 @@ fn parsed<T: DeserializeOwned>(payload: Value) -> T {
 /// The function and its kind of request, such as `Report render`.
 fn step_name(function: Function, payload: &Value) -> String {
     let mut fields = payload.as_object().unwrap().keys().map(String::as_str);
-    let kind = fields.find(|it| !["run", "machine", "code", "response", "task_token"].contains(it));
+    let kind =
+        fields.find(|field| !["run", "machine", "code", "response", "task_token"].contains(field));
     let kind = payload["order"].as_str().or(kind).or(payload["run"]["mode"].as_str());
     format!("{function:?} {}", kind.unwrap())
 }

@@ -94,7 +94,7 @@ impl Team {
             counts.problems.extend(team.stack.meter.take().problems);
             counts
                 .problems
-                .extend(before.into_iter().map(|(it, n)| (format!("at first, {it}"), n)));
+                .extend(before.into_iter().map(|(problem, n)| (format!("at first, {problem}"), n)));
             counts
         }))
     }
@@ -116,7 +116,7 @@ impl Team {
             files.extend(root_module(estate, 0));
         }
         for stage in 0..size.stages {
-            let [first, end] = [stage, stage + 1].map(|it| it * size.estates / size.stages);
+            let [first, end] = [stage, stage + 1].map(|index| index * size.estates / size.stages);
             let estates: Vec<String> = (first..end).map(name).collect();
             settings += &format!("[[stages]]\nname = 's{stage}'\nestates = {estates:?}\n");
         }
@@ -175,7 +175,8 @@ impl Team {
         let estate = 1 + index % (self.size.estates - 1);
         let version = 2 * index + 2;
         self.versions.borrow_mut()[estate] = version;
-        self.change(&[version - 1, version].map(|it| root_module(estate, it)), pause * 2).await;
+        self.change(&[version - 1, version].map(|version| root_module(estate, version)), pause * 2)
+            .await;
     }
 
     /// Pushes commits to a new pull request, with a pause after each, and then rolls it out.
@@ -206,9 +207,11 @@ impl Team {
                 Some(false) => {}
                 None => break,
             }
-            let plan = |it: &Value| {
-                let digest = &it.get("approvable")?["digest"];
-                Some(json!({"estate": it["estate"], "run": it["run"]["run"], "digest": digest}))
+            let plan = |estate: &Value| {
+                let digest = &estate.get("approvable")?["digest"];
+                Some(
+                    json!({"estate": estate["estate"], "run": estate["run"]["run"], "digest": digest}),
+                )
             };
             let estates = rollout["estates"].as_array().unwrap();
             let plans: Vec<Value> = estates.iter().filter_map(plan).collect();
@@ -222,7 +225,7 @@ impl Team {
                     self.stack.meter.problem(format!("an approval of {path} leaves out plans"));
                 }
                 // A request that has made progress may leave plans for the next one.
-                refused.retain(|it| approved.is_empty() || !it.out_of_time);
+                refused.retain(|response| approved.is_empty() || !response.out_of_time);
                 self.refused.borrow_mut().extend(refused);
             }
         }
@@ -280,7 +283,7 @@ impl Team {
     }
 
     async fn run_of(&self, event: &Value) -> Value {
-        let [run, estate] = ["run", "estate"].map(|it| event[it].as_str().unwrap());
+        let [run, estate] = ["run", "estate"].map(|key| event[key].as_str().unwrap());
         self.get("run", &format!("/runs/{run}?estate={estate}")).await
     }
 
@@ -290,10 +293,10 @@ impl Team {
 
     async fn send(&self, purpose: &str, request: &ApiRequest) -> Value {
         let response = self.stack.api(purpose, async |api| api.handle(request).await).await;
-        if let Some(response) = response.as_ref().filter(|it| it.status >= 300) {
+        if let Some(response) = response.as_ref().filter(|response| response.status >= 300) {
             self.stack.meter.problem(format!("{purpose} gets the status {}", response.status));
         }
-        response.map(|it| serde_json::from_str(&it.body).unwrap()).unwrap_or_default()
+        response.map(|response| serde_json::from_str(&response.body).unwrap()).unwrap_or_default()
     }
 }
 

@@ -29,7 +29,7 @@ impl World {
     async fn scheduled_check(&self, findings: &[Finding]) -> Vec<Option<Attribution>> {
         self.clock.advance(60);
         let check = self.scene.state(&self.begin("network", Mode::Drift).await).await;
-        self.finds(&check, findings).await.into_iter().map(|it| it.attribution).collect()
+        self.finds(&check, findings).await.into_iter().map(|finding| finding.attribution).collect()
     }
 }
 

@@ -19,7 +19,12 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use tokio::sync::Notify;
 
 fn targets(check: &RunState) -> Vec<&str> {
-    check.options.targets.iter().map(|it| it.trim_start_matches("aws_security_group.")).collect()
+    check
+        .options
+        .targets
+        .iter()
+        .map(|target| target.trim_start_matches("aws_security_group."))
+        .collect()
 }
 
 #[tokio::test]
@@ -28,7 +33,8 @@ async fn a_burst_of_a_thousand_events_causes_at_most_five_checks() {
         let world = World::new(&Vec::from_iter((0..resources).map(group))).await;
         let mut checks = Vec::new();
         for batch in 0..20 {
-            let events = (batch * 50..batch * 50 + 50).map(|it| world.opened_port(it % resources));
+            let events =
+                (batch * 50..batch * 50 + 50).map(|index| world.opened_port(index % resources));
             assert_eq!(world.send(&Vec::from_iter(events)).await.matched, 50);
             world.clock.advance(seconds / 20);
             for check in world.poll().await {

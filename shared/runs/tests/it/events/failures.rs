@@ -40,9 +40,9 @@ fn targets(check: &RunState) -> Vec<String> {
 async fn failing_checks_are_announced_once_until_they_have_recovered() {
     let world = World::with_webhook().await;
     let sent = world.fail_for(1).await;
-    let fields = sent
-        .iter()
-        .map(|it| json!([it["checked_estate"], it["not_checked"], it["looks"][0]["code"]]));
+    let fields = sent.iter().map(|message| {
+        json!([message["checked_estate"], message["not_checked"], message["looks"][0]["code"]])
+    });
     assert_eq!(Value::from_iter(fields), json!([["network", 1, "credentials"]]));
     for number in [1, 2] {
         assert!(world.fail_for(number).await.is_empty());

@@ -136,7 +136,7 @@ impl World {
         let role = format!("arn:aws:iam::{ACCOUNT}:role/stack-ApplyRole");
         environment.variables.insert("PLUMB_APPLY_ROLE_ARN".to_owned(), role);
         let roles =
-            ["Plan", "Apply"].map(|it| format!("arn:aws:iam::{ACCOUNT}:role/Protected{it}"));
+            ["Plan", "Apply"].map(|step| format!("arn:aws:iam::{ACCOUNT}:role/Protected{step}"));
         environment.variables.insert("PLUMB_PROTECTED_ROLE_ARNS".to_owned(), roles.join(","));
         let store = Arc::new(CountingStore::new(put_settings(environment, DEPLOYMENT).await));
         let states = RunStates::new(store.clone(), clock.clone(), environment.random.clone());
@@ -152,10 +152,12 @@ impl World {
     async fn applied(&self, name: &str, resources: &[(String, Value)]) {
         let resource = |(address, attributes): &(String, Value)| {
             let (rest, name) = address.rsplit_once('.').unwrap();
-            let (module, ty) = rest.rsplit_once('.').map_or((None, rest), |it| (Some(it.0), it.1));
+            let (module, ty) =
+                rest.rsplit_once('.').map_or((None, rest), |parts| (Some(parts.0), parts.1));
             let marked = attributes.get("sensitive");
-            let marked =
-                Vec::from_iter(marked.map(|it| json!([{"type": "get_attr", "value": it}])));
+            let marked = Vec::from_iter(
+                marked.map(|attribute| json!([{"type": "get_attr", "value": attribute}])),
+            );
             let mut resource = json!({
                 "mode": "managed", "type": ty, "name": name,
                 "provider": "provider[\"registry.terraform.io/hashicorp/aws\"]",
@@ -230,7 +232,9 @@ impl World {
         let deployment = self.scene.environment.deployment().await.unwrap();
         let windows = Windows::new(&self.states, &deployment, &self.machine);
         let open = self.machine.windows.lock().unwrap().clone();
-        for (name, (window, _)) in open.into_iter().filter(|it| it.1.1 <= self.clock.seconds()) {
+        for (name, (window, _)) in
+            open.into_iter().filter(|entry| entry.1.1 <= self.clock.seconds())
+        {
             let answer = windows.handle(&window).await.unwrap();
             let mut open = self.machine.windows.lock().unwrap();
             open.remove(&name);
@@ -252,7 +256,7 @@ impl World {
         loop {
             let mut started = self.poll().await;
             assert!(started.len() <= 1, "{started:?}");
-            let next = self.machine.windows.lock().unwrap().values().map(|it| it.1).min();
+            let next = self.machine.windows.lock().unwrap().values().map(|window| window.1).min();
             match next.filter(|next| started.is_empty() && *next < end) {
                 Some(next) => self.clock.advance((next - self.clock.seconds()).max(0)),
                 None => return started.pop(),
@@ -273,7 +277,7 @@ impl World {
         let at = self.clock.seconds();
         let targets = &check.options.targets;
         let findings =
-            Vec::from_iter(findings.iter().map(|it| Finding { since: at, ..it.clone() }));
+            Vec::from_iter(findings.iter().map(|finding| Finding { since: at, ..finding.clone() }));
         let scope = (!targets.is_empty()).then_some(targets);
         let found = json!({"at": at, "findings": findings, "scope": scope}).to_string();
         let stores = self.scene.environment.stores(&check.estate.0).await.unwrap();

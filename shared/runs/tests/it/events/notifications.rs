@@ -93,7 +93,7 @@ async fn the_findings_of_a_requested_check_reach_the_webhook() {
     let check = world.next_check().await.unwrap();
     world.finds(&check, &[Finding::new(FindingKind::Deleted, &group(1).0, None, 0)]).await;
     let sent = messages(&world, &check).await;
-    assert_eq!(Vec::from_iter(sent.iter().map(|it| &it["new_findings"])), [1]);
+    assert_eq!(Vec::from_iter(sent.iter().map(|message| &message["new_findings"])), [1]);
 }
 
 #[tokio::test]

@@ -86,7 +86,7 @@ async fn checks_of_events_crowd_out_neither_scheduled_checks_nor_other_runs() {
 #[tokio::test]
 async fn an_estate_stops_being_drifted_when_a_check_of_events_resolves_its_last_finding() {
     let world = World::new(&[group(1), group(2)]).await;
-    let ports = [1, 2].map(|it| Finding::new(FindingKind::Changed, &group(it).0, None, 0));
+    let ports = [1, 2].map(|number| Finding::new(FindingKind::Changed, &group(number).0, None, 0));
     let scheduled = world.scene.state(&world.begin("network", Mode::Drift).await).await;
     world.finds(&scheduled, &ports).await;
     for (number, expected) in [(1, json!(["drifted", null])), (2, json!(["clean", "resolved"]))] {

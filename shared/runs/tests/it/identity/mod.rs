@@ -98,9 +98,9 @@ impl Case {
         let may_read_roles = self.may_read_roles || role == self.roles[2];
         let cloud = Cloud { role: role.into(), session: session.into(), may_read_roles };
         let providers = if role == self.roles[2] {
-            Arc::new(cloud)
+            Arc::new(cloud.providers())
         } else {
-            identities.substitute(Arc::new(cloud))
+            identities.substitute(Arc::new(cloud.providers()))
         };
         let clock = Arc::new(SetClock::at(1_000_000));
         let random = self.random.clone();
@@ -185,7 +185,7 @@ impl Case {
         let (next, later) = self.plan("fourth").await;
         assert!(!next.plan.changes_anything() && later.is_empty(), "{:?}", next.plan.changes);
         let mut changes = next.plan.changes.resources.iter();
-        let resource = changes.find(|it| &*it.address.resource.name == "a").unwrap();
+        let resource = changes.find(|change| &*change.address.resource.name == "a").unwrap();
         Deployed {
             value: resource.after.attribute("input").unwrap().as_str().unwrap().to_owned(),
             warnings: diagnostics.iter().map(|warning| warning.detail.to_string()).collect(),
@@ -201,7 +201,9 @@ impl Case {
     async fn assert_stopped(&self, attribute: &str, remedy: &str) {
         let (_, diagnostics) = self.plan("first").await;
         let names_both = |text: &str| text.contains(attribute) && text.contains(remedy);
-        let is_stopped = diagnostics.iter().any(|it| it.is_error() && names_both(&it.detail));
+        let is_stopped = diagnostics
+            .iter()
+            .any(|diagnostic| diagnostic.is_error() && names_both(&diagnostic.detail));
         assert!(is_stopped, "{}\n{diagnostics:?}", self.main);
     }
 }
@@ -344,7 +346,8 @@ async fn a_provider_that_assumes_a_role_keeps_it_unless_applying_chooses_it() {
     };
     let fixed = format!("assume_role {{\nrole_arn = \"{READER}\"\nsession_name = local.role\n}}");
     let (saved, diagnostics) = case(ISSUER_ARN, &fixed).plan("first").await;
-    let input = saved.plan.changes.resources.iter().find_map(|it| it.after.attribute("input"));
+    let input =
+        saved.plan.changes.resources.iter().find_map(|change| change.after.attribute("input"));
     assert_eq!((input.unwrap().as_str(), diagnostics.len()), (Some(READER), 0));
     assert_eq!(case(ISSUER_ARN, "assume_role { role_arn = null }").deploy().await.value, WRITER);
 
@@ -355,7 +358,7 @@ async fn a_provider_that_assumes_a_role_keeps_it_unless_applying_chooses_it() {
     }
     let output = format!("output \"runner\" {{ value = {ISSUER_ARN} }}\n");
     let (_, diagnostics) = case("\"unrelated\"", chosen).and(&output).plan("a").await;
-    let summaries: Vec<_> = diagnostics.iter().map(|it| &it.summary).collect();
+    let summaries: Vec<_> = diagnostics.iter().map(|diagnostic| &diagnostic.summary).collect();
     assert_eq!(summaries, ["An output names the planning identity"]);
     let (_, diagnostics) = case("data.aws_caller_identity.me.account_id", chosen).plan("a").await;
     assert!(diagnostics.is_empty(), "{diagnostics:?}");

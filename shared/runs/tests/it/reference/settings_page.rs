@@ -100,7 +100,8 @@ impl<'a> Page<'a> {
     /// section of their own.
     fn rows(&self, prefix: &str, table: &'a Value) -> Vec<Row> {
         let table = self.resolve(table);
-        let required_at = |key: &str| list(&table["required"]).iter().position(|it| it == key);
+        let required_at =
+            |key: &str| list(&table["required"]).iter().position(|required| required == key);
         let mut fields = Vec::new();
         for owner in std::iter::once(table).chain(forms(table)) {
             for (key, field) in owner["properties"].as_object().into_iter().flatten() {
@@ -132,7 +133,8 @@ impl<'a> Page<'a> {
         if let Some(title) = ty["title"].as_str() {
             return format!("[{title}](#{})", title.to_lowercase().replace(' ', "-"));
         }
-        let literals = list(&ty["enum"]).iter().chain(ty.get("const")).map(|it| format!("`{it}`"));
+        let literals =
+            list(&ty["enum"]).iter().chain(ty.get("const")).map(|literal| format!("`{literal}`"));
         let forms = forms(ty).into_iter().map(|form| self.type_name(form));
         let choices: Vec<String> = literals.chain(forms).collect();
         match self.element(field) {

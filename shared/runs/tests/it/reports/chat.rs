@@ -208,8 +208,9 @@ async fn text_from_users_stays_text_within_the_limits() {
     let attachment = &chats["network-failures"]["attachments"][0];
     assert_eq!(attachment["contentType"], "application/vnd.microsoft.card.adaptive");
     let body = attachment["content"]["body"].as_array().unwrap();
-    let is_plain =
-        |it: &Value| it["type"] == "RichTextBlock" && it["inlines"][0]["type"] == "TextRun";
+    let is_plain = |block: &Value| {
+        block["type"] == "RichTextBlock" && block["inlines"][0]["type"] == "TextRun"
+    };
     assert!(
         body.iter().all(is_plain) && body[0].to_string().contains("[click](https://evil.example)")
     );

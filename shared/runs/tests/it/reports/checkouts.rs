@@ -53,7 +53,7 @@ impl Rig {
         let video = "x".repeat(3 << 20);
         self.archive('a', &[files, &[("web/video", &video)]].concat());
         let links: Vec<_> = (0..100).map(|number| format!("web/copy{number}")).collect();
-        self.tree_of('a', &links.iter().map(|it| (&**it, "120000", "11")).collect::<Vec<_>>());
+        self.tree_of('a', &links.iter().map(|link| (&**link, "120000", "11")).collect::<Vec<_>>());
         self.link("11", "video");
     }
 

@@ -31,7 +31,7 @@ async fn range(rig: &Rig, status: u16) -> Result<CommitRange, HostErrorKind> {
 /// `digits` names a commit and then its parents.
 fn commit(digits: &str) -> Value {
     let hashes: Vec<String> = digits.chars().map(sha).collect();
-    let parents: Value = hashes[1..].iter().map(|it| json!({"sha": it})).collect();
+    let parents: Value = hashes[1..].iter().map(|hash| json!({"sha": hash})).collect();
     json!({"sha": hashes[0], "id": hashes[0], "parents": parents, "parent_ids": hashes[1..]})
 }
 
@@ -58,7 +58,7 @@ fn serve_trees(rig: &Rig) {
 }
 
 fn digits(commits: Option<Vec<RangeCommit>>) -> String {
-    commits.unwrap().iter().map(|it| &it.sha[..1]).collect()
+    commits.unwrap().iter().map(|commit| &commit.sha[..1]).collect()
 }
 
 #[tokio::test]

@@ -18,7 +18,7 @@ const MOVED: &str = "@@ -11,3 +11,3 @@ resource\n a\n-size = 1\n+size = 2\n b";
 type Files<'a> = &'a [(&'a str, &'a str)];
 
 fn commit(id: &str, by: &str, parents: &[char]) -> Value {
-    let parents = Vec::from_iter(parents.iter().map(|it| json!({"sha": sha(*it)})));
+    let parents = Vec::from_iter(parents.iter().map(|parent| json!({"sha": sha(*parent)})));
     json!({"sha": id, "author": {"login": by}, "parents": parents, "commit": {}})
 }
 
@@ -129,7 +129,8 @@ async fn merging_a_pull_request_makes_an_author_only_if_the_merge_was_edited_by_
 async fn the_authors_of_more_than_250_commits_are_listed() {
     let host = with_pull_request(260);
     let by = |number| if number == 259 { "bob" } else { "ada" };
-    let commits = Vec::from_iter((0..260).map(|it| commit(&it.to_string(), by(it), &['0'])));
+    let commits =
+        Vec::from_iter((0..260).map(|index| commit(&index.to_string(), by(index), &['0'])));
     for (page, listed) in (1..).zip(commits[..250].chunks(100)) {
         host.json(&format!("pulls/7/commits?per_page=100&page={page}"), &json!(listed));
     }
@@ -143,9 +144,9 @@ async fn the_authors_of_more_than_250_commits_are_listed() {
 #[tokio::test]
 async fn a_comparison_adds_to_the_authors_that_a_pull_request_lists_even_without_pages() {
     let host = with_pull_request(260);
-    let listed = Vec::from_iter((0..250).map(|it| commit(&it.to_string(), "bob", &['0'])));
+    let listed = Vec::from_iter((0..250).map(|index| commit(&index.to_string(), "bob", &['0'])));
     host.json("pulls/7/commits?per_page=100&page=1", &json!(listed));
-    let compared = Vec::from_iter((0..260).map(|it| json!({"sha": it.to_string()})));
+    let compared = Vec::from_iter((0..260).map(|index| json!({"sha": index.to_string()})));
     let path = format!("compare/{}...{}?per_page=100&page=1", sha('b'), sha('a'));
     host.json(&path, &json!({"commits": compared}));
     assert!(is_author(host, "bob").await);

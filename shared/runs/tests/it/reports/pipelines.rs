@@ -15,7 +15,7 @@ fn with_pipelines(refs: &[&str]) -> Arc<FakeHost> {
         .iter()
         .enumerate()
         .rev()
-        .map(|(at, it)| json!({"id": at + 1, "ref": it, "sha": sha('a')}));
+        .map(|(at, reference)| json!({"id": at + 1, "ref": reference, "sha": sha('a')}));
     host.json(&format!("pipelines?sha={}&per_page=100", sha('a')), &pipelines.collect());
     host
 }

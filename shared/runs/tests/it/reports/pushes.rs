@@ -150,13 +150,14 @@ async fn a_commit_that_arrives_with_the_merge_of_a_pull_belongs_to_that_push() {
     // Grace pushes b. Ada has c, merges b into it, and pushes that as d.
     let commit = |digit| {
         let parents =
-            if digit == 'd' { "cb" } else { "a" }.chars().map(|it| json!({"sha": sha(it)}));
+            if digit == 'd' { "cb" } else { "a" }.chars().map(|commit| json!({"sha": sha(commit)}));
         json!({"sha": sha(digit), "parents": parents.collect::<Vec<_>>()})
     };
     for (base, head, added) in
         [('a', 'd', "bcd"), ('a', 'b', "b"), ('a', 'c', "c"), ('b', 'd', "cd"), ('c', 'd', "bd")]
     {
-        let files = [('b', README), ('c', NETWORK)].into_iter().filter(|it| added.contains(it.0));
+        let files =
+            [('b', README), ('c', NETWORK)].into_iter().filter(|file| added.contains(file.0));
         let files: Vec<_> = files.map(|(_, files)| json!({"filename": files[0].0})).collect();
         let commits: Vec<_> = added.chars().map(commit).collect();
         let compared =

@@ -23,7 +23,7 @@ async fn a_write_is_repeated_only_at_the_same_origin_and_not_forever() {
         site.put(OLD, Page::redirect(location).with_status(307));
         let error = github.put_comment(7, Some(9), "text").await.err();
         assert_eq!(error.is_none(), arrives);
-        assert!(error.is_none_or(|it| it.problem.contains("update its name")));
+        assert!(error.is_none_or(|error| error.problem.contains("update its name")));
         let visits = site.take_visits();
         assert_eq!((visits.len(), other.take_visits().len()), (requests, 0));
         for visit in visits {

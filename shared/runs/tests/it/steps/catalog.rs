@@ -190,8 +190,9 @@ impl Estates {
     /// The estates and addresses that a search finds.
     async fn search(&self, user: &str, text: &str) -> Vec<String> {
         let (_, found) = self.get(user, &format!("/search?q={}", percent_encoded(text))).await;
-        let name =
-            |it: &Value| ["estate", "address"].map(|key| it[key].as_str().unwrap()).join(" ");
+        let name = |resource: &Value| {
+            ["estate", "address"].map(|key| resource[key].as_str().unwrap()).join(" ")
+        };
         found["resources"].as_array().unwrap().iter().map(name).collect()
     }
 
@@ -345,7 +346,7 @@ async fn a_search_finds_whole_words_within_the_permissions_of_its_reader() {
         assert_eq!(estates.get("grace", url).await.0, 400, "{url}");
     }
     let (_, journal) = estates.get("grace", "/estates/service/journal").await;
-    assert!(journal["entries"].as_array().unwrap().iter().any(|it| it["principal"] == "sam"));
+    assert!(journal["entries"].as_array().unwrap().iter().any(|entry| entry["principal"] == "sam"));
 
     assert!(estates.page("/").await.contains("action=\"./search\""));
     let results = estates.page(&format!("/search?q={}", percent_encoded(hostile))).await;

@@ -53,7 +53,7 @@ async fn a_pull_request_names_the_estates_downstream_and_changes_no_dependencies
 async fn an_output_is_used_if_any_expression_may_read_it() {
     let data = "data \"terraform_remote_state\" \"up\" { backend = \"local\" }\n";
     let named =
-        |names: &[&str]| UsedOutputs::Named(names.iter().map(|it| (*it).to_owned()).collect());
+        |names: &[&str]| UsedOutputs::Named(names.iter().map(|name| (*name).to_owned()).collect());
     for (file, text, expected) in [
         ("a.tf", "", named(&[])),
         (

@@ -218,8 +218,9 @@ async fn many_lines_take_one_write_of_the_state_for_each_interval() {
     let all: Vec<_> = (1..=6).flat_map(|i| (1..=500).map(move |n| format!("{i}-{n}"))).collect();
     assert!(lines(&during) == all && lines(&scene.log(&run).await) == all, "{during}");
     let received = bucket.take_received();
-    let writes =
-        |part: &str| received.iter().filter(|it| it.is_write() && it.key.contains(part)).count();
+    let writes = |part: &str| {
+        received.iter().filter(|request| request.is_write() && request.key.contains(part)).count()
+    };
     // The log publisher and the poll for a stop request each count intervals. The step itself
     // writes twice.
     let most = intervals.load(Ordering::SeqCst) / 2 + 3;

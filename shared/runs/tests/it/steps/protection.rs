@@ -86,7 +86,10 @@ async fn a_failed_run_says_if_its_estate_has_moved_to_the_other_workers() {
         scene.report(&run, Outcome::Failed, Some("run_state")).await;
         let text = scene.report(&run, Outcome::Failed, Some("run_state")).await.text;
         assert_eq!(text.matches("ProtectedEstates").count(), usize::from(expected.is_some()));
-        assert!(expected.is_none_or(|it| text.contains(it) && text.contains("retry")), "{text}");
+        assert!(
+            expected.is_none_or(|expected| text.contains(expected) && text.contains("retry")),
+            "{text}"
+        );
     }
 }
 

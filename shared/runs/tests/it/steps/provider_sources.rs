@@ -124,119 +124,135 @@ impl Registered {
 
 #[tokio::test]
 async fn a_locked_provider_is_downloaded_once_and_not_unpacked_by_fetch() {
-    let it = Registered::new();
-    it.fetched("r1", Mode::Deploy, Some(&it.true_lock())).await;
-    assert_eq!(it.mirrored().await, [it.key("1.0.0")]);
-    assert_eq!(it.unpacked("1.0.0"), None);
+    let registered = Registered::new();
+    registered.fetched("r1", Mode::Deploy, Some(&registered.true_lock())).await;
+    assert_eq!(registered.mirrored().await, [registered.key("1.0.0")]);
+    assert_eq!(registered.unpacked("1.0.0"), None);
 
-    it.registry.site.take_visits();
-    it.fetched("r2", Mode::Plan, Some(&it.true_lock())).await;
-    let run = it.fetched("r3", Mode::Deploy, Some(&it.true_lock())).await;
-    assert_eq!(it.registry.site.take_visits(), []);
-    it.scene.plan(&run).await;
-    assert_eq!(it.unpacked("1.0.0").as_deref(), Some("1.0.0"));
+    registered.registry.site.take_visits();
+    registered.fetched("r2", Mode::Plan, Some(&registered.true_lock())).await;
+    let run = registered.fetched("r3", Mode::Deploy, Some(&registered.true_lock())).await;
+    assert_eq!(registered.registry.site.take_visits(), []);
+    registered.scene.plan(&run).await;
+    assert_eq!(registered.unpacked("1.0.0").as_deref(), Some("1.0.0"));
 }
 
 #[tokio::test]
 async fn a_package_that_a_preview_asked_for_is_never_used_by_a_run_that_applies() {
-    let it = Registered::new();
-    it.publish("1.2.0", "as the pull request saw it");
-    let preview = it.fetched("r1", Mode::Plan, None).await;
-    assert_eq!(it.mirrored().await, [format!("~previews/{}", it.key("1.2.0"))]);
-    it.scene.plan(&preview).await;
-    assert_eq!(it.unpacked("1.2.0").as_deref(), Some("as the pull request saw it"));
+    let registered = Registered::new();
+    registered.publish("1.2.0", "as the pull request saw it");
+    let preview = registered.fetched("r1", Mode::Plan, None).await;
+    assert_eq!(registered.mirrored().await, [format!("~previews/{}", registered.key("1.2.0"))]);
+    registered.scene.plan(&preview).await;
+    assert_eq!(registered.unpacked("1.2.0").as_deref(), Some("as the pull request saw it"));
 
-    it.allow("other/*", "");
-    let (code, text) = it.failure(it.fetch("r2", Mode::Deploy, None).await.unwrap()).await;
+    registered.allow("other/*", "");
+    let (code, text) =
+        registered.failure(registered.fetch("r2", Mode::Deploy, None).await.unwrap()).await;
     assert!(code == "configuration" && text.contains("[[provider_sources]]"), "{code}: {text}");
 
-    it.allow("acme/*", "");
-    it.publish("1.2.0", "as the branch sees it");
-    let run = it.fetched("r3", Mode::Deploy, None).await;
-    it.scene.plan(&run).await;
-    assert_eq!(it.unpacked("1.2.0").as_deref(), Some("as the branch sees it"));
+    registered.allow("acme/*", "");
+    registered.publish("1.2.0", "as the branch sees it");
+    let run = registered.fetched("r3", Mode::Deploy, None).await;
+    registered.scene.plan(&run).await;
+    assert_eq!(registered.unpacked("1.2.0").as_deref(), Some("as the branch sees it"));
 }
 
 #[tokio::test]
 async fn a_provider_without_an_allowed_source_is_not_requested() {
-    let it = Registered::new();
-    it.allow("acme/*", &format!("exclude = ['{}']", it.provider));
-    let run = it.fetched("r1", Mode::Deploy, Some(&it.true_lock())).await;
-    let (code, text) = it.failure(it.scene.plan(&run).await).await;
+    let registered = Registered::new();
+    registered.allow("acme/*", &format!("exclude = ['{}']", registered.provider));
+    let run = registered.fetched("r1", Mode::Deploy, Some(&registered.true_lock())).await;
+    let (code, text) = registered.failure(registered.scene.plan(&run).await).await;
     assert!(code == "providers" && text.contains("[[provider_sources]]"), "{code}: {text}");
-    assert_eq!(it.registry.site.take_visits(), []);
+    assert_eq!(registered.registry.site.take_visits(), []);
 }
 
 #[tokio::test]
 async fn a_package_that_fails_verification_is_not_stored() {
-    let it = Registered::new();
-    let other = it.lock(&format!("zh:{}", sha256(b"another package")));
-    let (code, text) = it.failure(it.fetch("r1", Mode::Deploy, Some(&other)).await.unwrap()).await;
+    let registered = Registered::new();
+    let other = registered.lock(&format!("zh:{}", sha256(b"another package")));
+    let (code, text) =
+        registered.failure(registered.fetch("r1", Mode::Deploy, Some(&other)).await.unwrap()).await;
     assert!(code == "providers" && text.contains("dependency lock file"), "{code}: {text}");
 
     // The lock file vouches for a package that the author has not signed.
     let altered = package("x", "1.0.0", "altered");
-    let lock = it.lock(&format!("zh:{}", sha256(&altered)));
-    it.registry.site.put(release("1.0.0").archive_path(&it.platform), Page::file(altered));
-    let (code, text) = it.failure(it.fetch("r2", Mode::Deploy, Some(&lock)).await.unwrap()).await;
+    let lock = registered.lock(&format!("zh:{}", sha256(&altered)));
+    registered
+        .registry
+        .site
+        .put(release("1.0.0").archive_path(&registered.platform), Page::file(altered));
+    let (code, text) =
+        registered.failure(registered.fetch("r2", Mode::Deploy, Some(&lock)).await.unwrap()).await;
     assert!(code == "providers" && text.contains("incorrect checksum"), "{code}: {text}");
-    assert_eq!(it.mirrored().await, [""; 0]);
+    assert_eq!(registered.mirrored().await, [""; 0]);
 }
 
 #[tokio::test]
 async fn an_interrupted_download_repeats_the_step() {
-    let it = Registered::new();
-    let site = &it.registry.site;
-    let path = release("1.0.0").archive_path(&it.platform);
+    let registered = Registered::new();
+    let site = &registered.registry.site;
+    let path = release("1.0.0").archive_path(&registered.platform);
     site.put(path.clone(), site.page(&path).cut_after(10));
-    assert!(it.fetch("r1", Mode::Deploy, Some(&it.true_lock())).await.unwrap_err().is_retryable());
-    assert_eq!(it.mirrored().await, [""; 0]);
+    assert!(
+        registered
+            .fetch("r1", Mode::Deploy, Some(&registered.true_lock()))
+            .await
+            .unwrap_err()
+            .is_retryable()
+    );
+    assert_eq!(registered.mirrored().await, [""; 0]);
 }
 
 #[tokio::test]
 async fn without_a_lock_file_the_versions_of_fetch_are_pinned_with_a_warning() {
-    let it = Registered::new();
-    let run = it.fetched("r1", Mode::Deploy, None).await;
-    it.publish("1.3.0", "1.3.0");
-    it.fetched("r2", Mode::Deploy, None).await;
-    assert_eq!(it.mirrored().await, [it.key("1.2.0"), it.key("1.3.0")]);
+    let registered = Registered::new();
+    let run = registered.fetched("r1", Mode::Deploy, None).await;
+    registered.publish("1.3.0", "1.3.0");
+    registered.fetched("r2", Mode::Deploy, None).await;
+    assert_eq!(registered.mirrored().await, [registered.key("1.2.0"), registered.key("1.3.0")]);
 
-    it.scene.plan(&run).await;
-    assert_eq!((it.unpacked("1.2.0").as_deref(), it.unpacked("1.3.0")), (Some("1.2.0"), None));
-    let lock = it.scene.environment.scratch.join("bundle/network/.terraform.lock.hcl");
+    registered.scene.plan(&run).await;
+    assert_eq!(
+        (registered.unpacked("1.2.0").as_deref(), registered.unpacked("1.3.0")),
+        (Some("1.2.0"), None)
+    );
+    let lock = registered.scene.environment.scratch.join("bundle/network/.terraform.lock.hcl");
     let checksum = sha256(&package("x", "1.2.0", "1.2.0"));
     assert!(std::fs::read_to_string(lock).unwrap().contains(&format!("zh:{checksum}")));
-    let text = it.scene.report(&run, Outcome::Failed, None).await.text;
+    let text = registered.scene.report(&run, Outcome::Failed, None).await.text;
     assert!(text.contains("Warning: The estate has no lock file"), "{text}");
-    assert!(text.contains(&format!("{} 1.2.0", it.provider)), "{text}");
+    assert!(text.contains(&format!("{} 1.2.0", registered.provider)), "{text}");
 
     // Without a source, the mirror's newest version is used.
-    it.allow("other/*", "");
-    it.publish("1.4.0", "1.4.0");
-    it.scene.plan(&it.fetched("r3", Mode::Deploy, None).await).await;
-    assert_eq!(it.unpacked("1.3.0").as_deref(), Some("1.3.0"));
+    registered.allow("other/*", "");
+    registered.publish("1.4.0", "1.4.0");
+    registered.scene.plan(&registered.fetched("r3", Mode::Deploy, None).await).await;
+    assert_eq!(registered.unpacked("1.3.0").as_deref(), Some("1.3.0"));
 }
 
 #[tokio::test]
 async fn a_lock_file_that_lacks_a_provider_is_not_completed() {
-    let it = Registered::new();
-    let (code, text) = it.failure(it.fetch("r1", Mode::Deploy, Some("")).await.unwrap()).await;
+    let registered = Registered::new();
+    let (code, text) =
+        registered.failure(registered.fetch("r1", Mode::Deploy, Some("")).await.unwrap()).await;
     assert!(code == "configuration" && text.contains("Provider is not locked"), "{code}: {text}");
 }
 
 #[tokio::test]
 async fn an_unpacked_folder_is_a_source_too() {
-    let it = Registered::new();
-    let root = it.scene.folder.path().join("plugins");
-    let folder = root.join(format!("{}/1.0.0/{}", it.provider, it.platform));
+    let registered = Registered::new();
+    let root = registered.scene.folder.path().join("plugins");
+    let folder = root.join(format!("{}/1.0.0/{}", registered.provider, registered.platform));
     std::fs::create_dir_all(folder.join("docs")).unwrap();
     std::fs::write(folder.join("terraform-provider-x_v1.0.0"), "from a folder").unwrap();
     std::fs::write(folder.join("docs/LICENSE"), "text").unwrap();
-    it.allow("acme/*", &format!("mirror = 'file://{}'", root.display()));
-    let lock = it.lock(PackageHash::of_directory(&folder).unwrap().as_str());
-    it.scene.plan(&it.fetched("r1", Mode::Deploy, Some(&lock)).await).await;
-    assert_eq!(it.unpacked("1.0.0").as_deref(), Some("from a folder"));
-    assert_eq!(it.registry.site.take_visits(), []);
+    registered.allow("acme/*", &format!("mirror = 'file://{}'", root.display()));
+    let lock = registered.lock(PackageHash::of_directory(&folder).unwrap().as_str());
+    registered.scene.plan(&registered.fetched("r1", Mode::Deploy, Some(&lock)).await).await;
+    assert_eq!(registered.unpacked("1.0.0").as_deref(), Some("from a folder"));
+    assert_eq!(registered.registry.site.take_visits(), []);
 }
 
 #[test]
@@ -255,7 +271,7 @@ fn a_source_names_its_providers_in_full_and_is_reached_securely() {
 
 #[tokio::test]
 async fn an_archive_with_directory_entries_matches_the_checksum_of_its_files() {
-    let it = Registered::new();
+    let registered = Registered::new();
     let folder = tempfile::tempdir().unwrap();
     let name = "terraform-provider-x_v1.0.0";
     let options = zip::write::SimpleFileOptions::default();
@@ -263,18 +279,19 @@ async fn an_archive_with_directory_entries_matches_the_checksum_of_its_files() {
     zip.add_directory("docs", options).unwrap();
     zip.start_file(name, options).unwrap();
     zip.write_all(b"a program").unwrap();
-    let packages = [(it.platform.clone(), zip.finish().unwrap().into_inner())];
-    it.registry.publish_packages(&release("1.0.0"), &packages);
+    let packages = [(registered.platform.clone(), zip.finish().unwrap().into_inner())];
+    registered.registry.publish_packages(&release("1.0.0"), &packages);
     std::fs::write(folder.path().join(name), "a program").unwrap();
-    let lock = it.lock(PackageHash::of_directory(folder.path()).unwrap().as_str());
-    it.fetched("r1", Mode::Deploy, Some(&lock)).await;
-    assert_eq!(it.mirrored().await, [it.key("1.0.0")]);
+    let lock = registered.lock(PackageHash::of_directory(folder.path()).unwrap().as_str());
+    registered.fetched("r1", Mode::Deploy, Some(&lock)).await;
+    assert_eq!(registered.mirrored().await, [registered.key("1.0.0")]);
 }
 
 #[tokio::test]
 async fn a_locked_version_that_the_configuration_does_not_allow_is_refused() {
-    let it = Registered::new();
-    let lock = it.true_lock().replace("1.0.0", "2.0.0");
-    let (_, text) = it.failure(it.fetch("r1", Mode::Deploy, Some(&lock)).await.unwrap()).await;
+    let registered = Registered::new();
+    let lock = registered.true_lock().replace("1.0.0", "2.0.0");
+    let (_, text) =
+        registered.failure(registered.fetch("r1", Mode::Deploy, Some(&lock)).await.unwrap()).await;
     assert!(text.contains("version 2.0.0, which it does not allow"), "{text}");
 }

@@ -168,7 +168,7 @@ async fn a_prefix_that_is_added_after_the_handover_names_another_state() {
     );
     let scene = scene(&format!("{DEPLOYMENT}{settings}"));
     let recorded =
-        [("type", "gcs"), ("bucket", "b")].map(|(name, it)| (name.to_owned(), it.to_owned()));
+        [("type", "gcs"), ("bucket", "b")].map(|(name, value)| (name.to_owned(), value.to_owned()));
     let estate = estate(&scene, "network").await.for_backend(BackendLocation(recorded.into()));
     let migrated = engine_model::state_file::read(state(3, "old").as_bytes()).unwrap();
     estate.take_over(&migrated, "net", &Principal::from_stored("ada")).await.unwrap();

@@ -58,7 +58,7 @@ fn an_imported_bucket_and_keys_are_not_replaced_by_the_update_that_follows() {
     let retained = super::read_template("templates/retained.yaml");
     let resources = stack["Resources"].as_object().unwrap().iter();
     for (name, resource) in
-        resources.filter(|(_, it)| it["DeletionPolicy"] == "RetainExceptOnCreate")
+        resources.filter(|(_, resource)| resource["DeletionPolicy"] == "RetainExceptOnCreate")
     {
         let imported = &retained["Resources"][name];
         assert_eq!(imported["Type"], resource["Type"], "{name}");

@@ -166,8 +166,8 @@ fn the_cli_finds_the_protected_estates_in_the_bucket_policy() {
 
 /// The workers of one set that are allowed a request.
 fn who(stack: &Stack, set: &str, account: AccountPolicy, action: &str, resource: &str) -> String {
-    let able =
-        workers().filter(|it| stack.allows(&format!("{set}{it}"), account, action, resource));
+    let able = workers()
+        .filter(|worker| stack.allows(&format!("{set}{worker}"), account, action, resource));
     able.collect::<Vec<_>>().join(" ")
 }
 
@@ -191,7 +191,7 @@ fn protected_keys_secrets_and_roles_are_divided_like_the_others_and_denied_to_th
             let original = arn(name);
             let twin = arn(&format!("Protected{name}"));
             for (action, account) in
-                actions.split(' ').flat_map(|it| POLICIES.map(|account| (it, account)))
+                actions.split(' ').flat_map(|action| POLICIES.map(|account| (action, account)))
             {
                 let who = |stack, set, resource| who(stack, set, account, action, resource);
                 let expected = who(&plain, "", &original);
@@ -270,7 +270,7 @@ fn a_protected_worker_has_the_code_of_its_twin_and_resources_of_its_own() {
         assert_eq!(function["CodeUri"], stack.resources[twin]["Properties"]["CodeUri"]);
         let build = &stack.resources[&name.replace("Function", "LongRunner")];
         let text = json!([function, build]).to_string();
-        for other in stack.resources.keys().filter(|it| text.contains(&arn(it))) {
+        for other in stack.resources.keys().filter(|name| text.contains(&arn(name))) {
             let is_common = ["Bucket", "HttpApi"].contains(&other.as_str());
             assert!(is_common || other.starts_with("Protected"), "{name} uses {other}");
         }

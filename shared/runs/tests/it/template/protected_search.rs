@@ -88,10 +88,10 @@ fn keys_of(estate: &EstateName, records: &EstateName, label: &str) -> Vec<String
     let mut all: Vec<_> = built.into_iter().map(|key| key.unwrap().to_string()).collect();
     for row in TABLE {
         let store = row.pattern.split('/').next().unwrap();
-        for format in row.formats.iter().filter(|it| it.contains("{estate}")) {
+        for format in row.formats.iter().filter(|format| format.contains("{estate}")) {
             let key = format.replace("{estate}", &encode(estate.as_str())).replace("{shard}", "2");
             let parts = key.split(['{', '}']).enumerate();
-            let key: String = parts.map(|(at, it)| if at % 2 == 0 { it } else { ID }).collect();
+            let key: String = parts.map(|(at, part)| if at % 2 == 0 { part } else { ID }).collect();
             let name = if key.ends_with('/') { ID } else { "" };
             all.push(format!("{store}/{key}{name}"));
         }
@@ -139,9 +139,12 @@ fn an_estate_has_its_keys_on_its_own_workers_only_or_is_refused() {
         let dice = &mut Dice(seed << 32);
         let mut entries: Vec<_> = (0..=seed % 7).map(|_| dice.entry()).collect();
         entries.push(dice.text(&["w-w"]));
-        let valid = accepted(entries.iter().map(|it| written(it)));
-        let entries: Vec<_> =
-            entries.iter().map(String::as_str).filter(|it| valid.contains(&written(it))).collect();
+        let valid = accepted(entries.iter().map(|entry| written(entry)));
+        let entries: Vec<_> = entries
+            .iter()
+            .map(String::as_str)
+            .filter(|entry| valid.contains(&written(entry)))
+            .collect();
         let parameter = written(&entries.join(","));
         let stack = Stack::protecting(&parameter, 1);
         let selected = ProtectedEstates::parse(&parameter);
@@ -149,14 +152,15 @@ fn an_estate_has_its_keys_on_its_own_workers_only_or_is_refused() {
             let name = dice.name(&entries);
             let workspace = dice.name(&entries);
             let records = name.clone() + &dice.pick(&["", "..="]).replace('=', &workspace);
-            let is_meant =
-                entries.iter().any(|it| matches(it, &name) || matches(&format!("{it}..*"), &name));
-            let [estate, records] = [name, records].map(|it| EstateName::new(&it).unwrap());
+            let is_meant = entries
+                .iter()
+                .any(|entry| matches(entry, &name) || matches(&format!("{entry}..*"), &name));
+            let [estate, records] = [name, records].map(|text| EstateName::new(&text).unwrap());
             let worker = Worker::new(dice.pick(&["Preview", "Plan", "Apply"]), &plain, &stack);
             let wrong = keys_of(&estate, &records, &dice.name(&entries)).into_iter().find(|key| {
                 !["s3:GetObject", "s3:PutObject"]
                     .iter()
-                    .all(|it| worker.is_right(it, key, is_meant))
+                    .all(|action| worker.is_right(action, key, is_meant))
             });
             let fault = match (selected.check(&estate, &records), wrong) {
                 (Ok(()), Some(key)) => format!("wrong access to {key}"),
@@ -175,12 +179,12 @@ fn no_part_of_a_key_is_accepted_as_a_name_if_it_would_match_other_estates() {
     let plain = Stack::protecting("", 1);
     let estate = EstateName::new("Other").unwrap();
     let mut keys = keys_of(&estate, &estate, "label");
-    keys.extend(["bundles", "notes"].map(|it| format!("artifacts/{it}/{ID}{ID}")));
+    keys.extend(["bundles", "notes"].map(|folder| format!("artifacts/{folder}/{ID}{ID}")));
     let parts = keys.iter().flat_map(|key| key.split(['/', '.']));
     let names = Vec::from_iter(accepted(parts.map(str::to_owned)));
     for entries in names.chunks(10) {
         let stack = Stack::protecting(&entries.join(","), 1);
-        for worker in ["Preview", "Plan", "Apply"].map(|it| Worker::new(it, &plain, &stack)) {
+        for worker in ["Preview", "Plan", "Apply"].map(|step| Worker::new(step, &plain, &stack)) {
             for key in &keys {
                 assert!(worker.is_right("s3:GetObject", key, false), "{entries:?}: {key}");
             }

@@ -68,7 +68,7 @@ impl Resolver<'_> {
             };
             assert!(!value.is_null(), "{name} has no default");
             let is_list = parameter["Type"] == "CommaDelimitedList";
-            return match self.values.iter().find(|(it, _)| *it == name) {
+            return match self.values.iter().find(|(key, _)| *key == name) {
                 Some((_, text)) if is_list => json!(text.split(',').collect::<Vec<_>>()),
                 Some((_, text)) => json!(text),
                 None if !is_list => value,
@@ -260,10 +260,12 @@ impl Permissions<'_> {
     pub(super) fn allow(&self, action: &str, resource: &str) -> bool {
         let is_in_bucket = resource.starts_with(&arn("Bucket"));
         let statements = self.own.iter().chain(self.of_bucket.iter().filter(|_| is_in_bucket));
-        let matching = statements
-            .filter(|it| covers(it, "Action", action) && covers(it, "Resource", resource));
+        let matching = statements.filter(|statement| {
+            covers(statement, "Action", action) && covers(statement, "Resource", resource)
+        });
         let effects: Vec<_> = matching.map(|statement| &statement["Effect"]).collect();
-        (self.is_administrator || !effects.is_empty()) && effects.iter().all(|it| *it == "Allow")
+        (self.is_administrator || !effects.is_empty())
+            && effects.iter().all(|effect| *effect == "Allow")
     }
 }
 

@@ -82,7 +82,8 @@ pub(super) async fn of_gitlab_token(
     }
     let Permissions { project_access, group_access } =
         api.get::<Project>(project).await?.permissions;
-    let level = project_access.into_iter().chain(group_access).map(|it| it.access_level).max();
+    let level =
+        project_access.into_iter().chain(group_access).map(|access| access.access_level).max();
     let is_too_low = level.is_some_and(|level| level < MAINTAINER);
     Ok(Vec::from_iter(is_too_low.then_some(AccessGap::ProtectedBranch)))
 }

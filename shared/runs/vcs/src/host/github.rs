@@ -168,7 +168,7 @@ impl Repository for GitHub {
         let body = self.api.get_bytes(&path, limit.saturating_add(limit / 2)).await?;
         // GitHub follows a link to a file. Other links and large files come without content.
         let content = serde_json::from_slice::<GitHubBlob>(&body).ok();
-        Ok(content.and_then(|it| it.decode().ok()).filter(|it| !it.is_empty()))
+        Ok(content.and_then(|content| content.decode().ok()).filter(|bytes| !bytes.is_empty()))
     }
 
     async fn describe(&self, sha: &str) -> Result<Description, HostError> {

@@ -27,8 +27,9 @@ pub(super) async fn list(
                 let own = get(api, repository, &id, "").await?.filter(|own| !own.truncated);
                 let own = own.ok_or_else(|| api.too_many_files(sha))?.tree;
                 let directories = own.iter().filter(|entry| entry.mode == TreeMode::Directory);
-                waiting
-                    .extend(directories.map(|it| (format!("{prefix}{}/", it.path), it.id.clone())));
+                waiting.extend(
+                    directories.map(|entry| (format!("{prefix}{}/", entry.path), entry.id.clone())),
+                );
                 own
             }
             None if prefix.is_empty() => return Ok(None),

@@ -141,7 +141,8 @@ impl Repository for GitLab {
             let files = diffs.into_iter().flat_map(|diff| [diff.old_path, diff.new_path]);
             Comparison::Ahead { files: (!compare_timeout).then(|| files.collect()) }
         };
-        let commits = Some(commits.into_iter().map(|it| HistoryCommit::from(it).commit).collect());
+        let commits =
+            Some(commits.into_iter().map(|listed| HistoryCommit::from(listed).commit).collect());
         Ok(Additions { comparison, commits, contains_base: false })
     }
 

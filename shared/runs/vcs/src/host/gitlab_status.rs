@@ -80,10 +80,13 @@ impl Status<'_> {
         };
         let current = match &head_pipeline {
             Some(head) if self.is_tested_by(head).await? => Some(head),
-            _ => pipelines.iter().filter(|it| it.reference == own).max_by_key(|it| it.id),
+            _ => pipelines
+                .iter()
+                .filter(|pipeline| pipeline.reference == own)
+                .max_by_key(|pipeline| pipeline.id),
         };
-        let tested = current.map_or(sha, |it| &it.sha);
-        match self.post(tested, current.map(|it| it.id)).await {
+        let tested = current.map_or(sha, |pipeline| &pipeline.sha);
+        match self.post(tested, current.map(|pipeline| pipeline.id)).await {
             // The pipeline is archived, or of a kind that takes no statuses.
             Err(error) if current.is_some() && error.kind == HostErrorKind::Absent => {
                 self.post(sha, None).await?
@@ -101,7 +104,7 @@ impl Status<'_> {
         {
             let mut others: Vec<Pipeline> =
                 self.read(&format!("merge_requests/{number}/pipelines")).await?;
-            others.retain(|it| it.id != head.id && it.is_merged_result());
+            others.retain(|pipeline| pipeline.id != head.id && pipeline.is_merged_result());
             others.truncate(MAX_MERGED_RESULTS);
             for other in &others {
                 if self.is_tested_by(other).await? {

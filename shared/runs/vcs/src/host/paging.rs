@@ -105,7 +105,7 @@ impl Api {
             let is_last = self.is_last(&page, earlier);
             earlier += page.items.len();
             found.extend(page.items.into_iter().filter_map(|Comment { id, body }| {
-                Some(MarkedComment { id, body: body.filter(|it| it.starts_with(prefix))? })
+                Some(MarkedComment { id, body: body.filter(|body| body.starts_with(prefix))? })
             }));
             if is_last || found.len() >= enough {
                 break;

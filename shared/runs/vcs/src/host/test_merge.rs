@@ -57,7 +57,7 @@ pub(super) async fn at_github(
         api.get(&format!("{repository}/git/ref/pull/{number}/merge")).await?;
     let GitHubCommit { parents } =
         api.get(&format!("{repository}/git/commits/{}", percent_encoded(&sha))).await?;
-    Ok(TestMerge::Commit { sha, parents: parents.into_iter().map(|it| it.sha).collect() })
+    Ok(TestMerge::Commit { sha, parents: parents.into_iter().map(|parent| parent.sha).collect() })
 }
 
 /// GitLab updates the merge ref during the request. It responds with 400 to a conflict, but also

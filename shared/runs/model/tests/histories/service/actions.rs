@@ -63,14 +63,14 @@ impl Service {
             }
             Action::Resume(stage) => {
                 let mut runs = self.runs.iter_mut();
-                runs.find(|it| it.stage == stage && it.is_paused())?.mishap = None;
+                runs.find(|run| run.stage == stage && run.is_paused())?.mishap = None;
             }
             Action::Approve(stage) => self.approve(self.find(stage, Phase::Approval)?)?,
             Action::ApproveNewest => self.approve_newest()?,
             Action::ApplySaved(stage) => self.apply_saved(stage)?,
             Action::Reject(stage) => self.decline(self.find(stage, Phase::Approval)?),
             Action::Cancel(stage) => {
-                let may_cancel = |it: &Run| it.stage == stage && it.phase != Phase::Apply;
+                let may_cancel = |run: &Run| run.stage == stage && run.phase != Phase::Apply;
                 self.decline(self.runs.iter().rposition(may_cancel)?);
             }
             Action::Stop(stage) => {
@@ -112,8 +112,9 @@ impl Service {
     fn submit_older(&mut self, stage: Stage) -> Option<()> {
         let git = &self.oracle.git;
         let applied = super::number(self.ledger(stage).applied_commit()?);
-        let older =
-            git.line(applied).find(|it| git.objects(stage, *it) != self.oracle.objects(stage))?;
+        let older = git
+            .line(applied)
+            .find(|commit| git.objects(stage, *commit) != self.oracle.objects(stage))?;
         self.start(stage, older, Trigger::Request);
         Some(())
     }
@@ -121,13 +122,13 @@ impl Service {
     fn approve_newest(&mut self) -> Option<()> {
         let id = self.runs.last()?.facts.id.clone();
         self.run_all();
-        let waits = |it: &Run| it.facts.id == id && it.phase == Phase::Approval;
+        let waits = |run: &Run| run.facts.id == id && run.phase == Phase::Approval;
         self.runs.iter().position(waits).map_or(Some(()), |index| self.approve(index))
     }
 
     fn apply_saved(&mut self, stage: Stage) -> Option<()> {
         let failures = &self.estate(stage).failures;
-        let made = failures.iter().rfind(|it| it.phase == Phase::Approval)?.clone();
+        let made = failures.iter().rfind(|run| run.phase == Phase::Approval)?.clone();
         let facts = RunFacts { trigger: Trigger::SavedPlan, ..made.facts };
         let rollback = self.ledger(stage).rollback_of(&facts).or(facts.rollback);
         let run = self.start(stage, made.shown.commit, Trigger::SavedPlan);

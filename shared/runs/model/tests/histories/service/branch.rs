@@ -12,7 +12,7 @@ use std::sync::LazyLock;
 
 pub(super) fn follower(stage: Stage) -> Follower<'static> {
     static PATHS: LazyLock<[[String; 1]; 2]> =
-        LazyLock::new(|| STAGES.map(|it| [it.name().into()]));
+        LazyLock::new(|| STAGES.map(|stage| [stage.name().into()]));
     Follower { name: stage.name(), paths: &PATHS[stage as usize], has_authors: true }
 }
 
@@ -29,8 +29,8 @@ impl Service {
         let git = &self.oracle.git;
         let added = git.added(before, after);
         let is_forced = !git.contains(after, before);
-        let files = added.iter().flat_map(|it| git.changed_by(*it));
-        let listed = Move::of_files(&files.map(|it| it.path().to_owned()).collect::<Vec<_>>());
+        let files = added.iter().flat_map(|commit| git.changed_by(*commit));
+        let listed = Move::of_files(&files.map(|file| file.path().to_owned()).collect::<Vec<_>>());
         let delivery = Delivery {
             before: Some(before.to_string()),
             after: after.to_string(),
@@ -67,15 +67,16 @@ impl Service {
             stops.push(git.head);
         }
         let boundaries = self.log.push_boundaries();
-        let ends_push = |it: &&Commit| {
-            boundaries.contains(&*it.to_string()) || self.fault == Some(Fault::EachCommitIsPush)
+        let ends_push = |commit: &&Commit| {
+            boundaries.contains(&*commit.to_string()) || self.fault == Some(Fault::EachCommitIsPush)
         };
         if !git.added(git.head, before).is_empty() {
-            stops.drain(..stops.iter().position(|it| ends_push(&it)).unwrap_or(stops.len() - 1));
+            stops
+                .drain(..stops.iter().position(|stop| ends_push(&stop)).unwrap_or(stops.len() - 1));
         }
-        let logged = |it: &Commit| LoggedCommit {
-            sha: it.to_string(),
-            authors: [it.to_string()].into(),
+        let logged = |commit: &Commit| LoggedCommit {
+            sha: commit.to_string(),
+            authors: [commit.to_string()].into(),
             is_merge: false,
         };
         let mut moves = Vec::new();
@@ -84,7 +85,7 @@ impl Service {
                 push: stops[index..].iter().find(ends_push).unwrap_or(&git.head).to_string(),
                 added: git.added(before, after).iter().map(logged).collect(),
                 removed: Some(git.added(after, before).iter().map(Commit::to_string).collect()),
-                files: git.diff(before, after).iter().map(|it| it.path()).collect(),
+                files: git.diff(before, after).iter().map(|file| file.path()).collect(),
                 ..Move::unknown(&before.to_string(), &after.to_string())
             });
             before = after;
@@ -113,10 +114,10 @@ impl Service {
 
     fn lacks_run(&self, stage: Stage, ledger: &Ledger) -> bool {
         let commits = [ledger.position(), ledger.unplanned_push()];
-        let is_coming = |it: &Run| {
-            it.stage == stage
-                && it.phase == Phase::Fetch
-                && commits.contains(&it.facts.commit.as_deref())
+        let is_coming = |run: &Run| {
+            run.stage == stage
+                && run.phase == Phase::Fetch
+                && commits.contains(&run.facts.commit.as_deref())
         };
         ledger.is_due() && !self.runs.iter().any(is_coming)
     }
@@ -127,7 +128,7 @@ impl Service {
             if self.lacks_run(stage, &ledger) && may_start(&ledger) {
                 let after = number(self.log.head());
                 let before =
-                    self.log.pushes().next_back().map_or(after, |it| number(&it[0].before));
+                    self.log.pushes().next_back().map_or(after, |push| number(&push[0].before));
                 self.estate(stage).pushes.push(Push { before, after });
                 self.start(stage, after, Trigger::Check);
             }

@@ -58,7 +58,7 @@ impl Service {
     }
 
     pub(super) fn find(&self, stage: Stage, phase: Phase) -> Option<usize> {
-        self.runs.iter().position(|it| it.stage == stage && it.phase == phase)
+        self.runs.iter().position(|run| run.stage == stage && run.phase == phase)
     }
 
     pub(super) fn run_all(&mut self) {
@@ -70,15 +70,15 @@ impl Service {
     fn step(&mut self) -> bool {
         let is_obsolete = |run: &Run| {
             let open = self.ledger(run.stage).open_run(&run.facts.id);
-            run.phase != Phase::Apply && open.is_some_and(|it| it.superseded_by.is_some())
+            run.phase != Phase::Apply && open.is_some_and(|open| open.superseded_by.is_some())
         };
         if let Some(index) = self.runs.iter().position(is_obsolete) {
             self.end(index, Outcome::Skipped);
             return true;
         }
         let count = self.runs.len();
-        let mut order: Vec<_> = (0..count).filter(|it| !self.runs[*it].is_paused()).collect();
-        order.sort_by_key(|it| self.runs[*it].phase != Phase::Fetch);
+        let mut order: Vec<_> = (0..count).filter(|index| !self.runs[*index].is_paused()).collect();
+        order.sort_by_key(|index| self.runs[*index].phase != Phase::Fetch);
         order.into_iter().any(|index| self.advance(index)) || self.runs.len() > count
     }
 
@@ -108,16 +108,16 @@ impl Service {
         self.record(stage, Event::BranchMoved { estate: follower(stage), log: &self.log.clone() });
         let proposal =
             self.place(stage, shown.commit).map(|place| Proposal { run: facts.clone(), place });
-        match proposal.and_then(|it| self.record(stage, Event::Proposed(&it))) {
+        match proposal.and_then(|proposal| self.record(stage, Event::Proposed(&proposal))) {
             Some(Effect::Plan { rollback, .. }) => {
                 let run = &mut self.runs[index];
                 run.phase = Phase::Plan;
                 run.facts.rollback = facts.rollback.or(rollback);
-                let others = STAGES.into_iter().filter(|it| *it != stage);
+                let others = STAGES.into_iter().filter(|other| *other != stage);
                 let configuration = &Configuration {
                     used: ["app", stage.name()].into_iter().map(PathBuf::from).collect(),
                     read: UsedPaths::from_iter([stage.vars().path().into()]),
-                    foreign: others.map(|it| it.vars().path().into()).collect(),
+                    foreign: others.map(|other| other.vars().path().into()).collect(),
                 };
                 self.record(stage, Event::Fetched { run: &facts.id, configuration });
             }
@@ -149,8 +149,12 @@ impl Service {
         run.facts.rollback = facts.rollback.clone().or(estate.ledger.rollback_of(&facts));
         run.shown.is_rollback = run.facts.rollback.is_some();
         run.shown.is_held |= estate.ledger.hold_on(&run.facts).is_some();
-        let authors = estate.ledger.contributions(&run.facts).into_iter().flat_map(|it| it.authors);
-        let authors: Vec<Commit> = authors.filter_map(|it| it.parse().ok()).collect();
+        let authors = estate
+            .ledger
+            .contributions(&run.facts)
+            .into_iter()
+            .flat_map(|contribution| contribution.authors);
+        let authors: Vec<Commit> = authors.filter_map(|author| author.parse().ok()).collect();
         self.oracle.planned(stage, &run.shown, &authors);
         let Shown { destroys, is_rollback, is_held, needs_override, .. } = run.shown;
         if estate.requires_approval || destroys || is_rollback || is_held || needs_override {
@@ -187,11 +191,11 @@ impl Service {
         self.record(stage, Event::Ended { run: &run.facts, ending });
         if outcome.is_success() {
             self.oracle.succeeded(stage, &run.shown);
-            if self.ledger(stage).applied().is_some_and(|it| it.run == run.facts.id) {
+            if self.ledger(stage).applied().is_some_and(|applied| applied.run == run.facts.id) {
                 self.oracle.shown_as_applied(stage, &run.shown);
             }
-            self.estate(stage).failures.retain(|it| {
-                it.shown.started > run.shown.started || it.shown.commit > run.shown.commit
+            self.estate(stage).failures.retain(|failed| {
+                failed.shown.started > run.shown.started || failed.shown.commit > run.shown.commit
             });
         } else if !matches!(outcome, Outcome::Skipped | Outcome::Interrupted) && !run.shown.destroys
         {

@@ -35,7 +35,8 @@ impl Service {
             return Verdict::Pass;
         }
         self.is_blocked &= run.shown.is_old;
-        let is_sibling = |it: &Run| it.stage == Staging && it.shown.commit == run.shown.commit;
+        let is_sibling =
+            |other: &Run| other.stage == Staging && other.shown.commit == run.shown.commit;
         if self.runs.iter().any(is_sibling) {
             return Verdict::Wait;
         }
@@ -47,22 +48,27 @@ impl Service {
         if gap.is_some() {
             self.catch_up(Staging);
             let is_automatic = !run.facts.trigger.is_request();
-            if self.runs.iter().any(|it| is_sibling(it) || (is_automatic && it.stage == Staging)) {
+            if self
+                .runs
+                .iter()
+                .any(|other| is_sibling(other) || (is_automatic && other.stage == Staging))
+            {
                 return Verdict::Wait;
             }
-            let failed = self.estate(Staging).failures.iter().rfind(|it| is_sibling(it)).cloned();
+            let failed =
+                self.estate(Staging).failures.iter().rfind(|failure| is_sibling(failure)).cloned();
             if let Some(failed) = failed.filter(|_| is_automatic) {
                 self.block(&run, &failed);
                 return Verdict::Block;
             }
         }
-        self.runs[index].is_ahead = gap.is_some_and(|it| it != GapReason::RolledBack);
+        self.runs[index].is_ahead = gap.is_some_and(|reason| reason != GapReason::RolledBack);
         let earlier = &[(staging(), ledger)].into();
         self.record(Production, Event::StagesRead { run: &run.facts, earlier });
         for doubt in self.ledger(Production).doubts(&run.facts, &staging(), &earlier[&staging()]) {
             let changed = self.oracle.git.diff(number(&doubt.base), number(&doubt.head));
             let DoubtedFiles::Listed(files) = &doubt.files else { panic!("{doubt:?}") };
-            if !files.overlaps(&changed.iter().map(|it| it.path()).collect()) {
+            if !files.overlaps(&changed.iter().map(|file| file.path()).collect()) {
                 self.record(Production, Event::DoubtResolved(&doubt));
             }
         }
@@ -99,14 +105,15 @@ impl Service {
 
     /// Staging has succeeded, so a run that it has blocked, or that is ahead of it, is replaced.
     pub(super) fn unblock_production(&mut self) {
-        let is_ahead =
-            |it: &Run| it.phase == Phase::Approval && it.shown.needs_override && !it.shown.is_old;
+        let is_ahead = |run: &Run| {
+            run.phase == Phase::Approval && run.shown.needs_override && !run.shown.is_old
+        };
         let is_destroyed = self.ledger(Production).hold() == Some(&HoldReason::Destroyed);
         let head = self.oracle.git.head;
-        let is_pending = |it: &Run| {
-            it.stage == Production
-                && it.shown.commit == head
-                && matches!(it.phase, Phase::Fetch | Phase::Plan)
+        let is_pending = |run: &Run| {
+            run.stage == Production
+                && run.shown.commit == head
+                && matches!(run.phase, Phase::Fetch | Phase::Plan)
         };
         let is_owed = self.is_blocked || self.runs.iter().any(is_ahead);
         if is_owed && !is_destroyed && !self.runs.iter().any(is_pending) {

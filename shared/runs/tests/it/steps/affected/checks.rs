@@ -146,7 +146,11 @@ async fn a_quiet_estate_keeps_its_position_when_the_log_is_shortened() {
     }
     assert_ne!(service.ledger("db").await.position(), Some(&*first));
     let work = service.push(&[("db/main.tf", CHANGED)]).await;
-    assert_eq!(work.requests.iter().filter(|it| it.contains("compare")).count(), 1, "{work:?}");
+    assert_eq!(
+        work.requests.iter().filter(|request| request.contains("compare")).count(),
+        1,
+        "{work:?}"
+    );
     assert_eq!(service.ledger("db").await.behind(), 0);
 }
 
@@ -160,5 +164,8 @@ async fn a_commit_counts_if_a_later_one_of_its_push_begins_to_use_its_file() {
     service.assert_check_plans_db_once().await;
     let run = service.waiting("db").await.unwrap();
     let included = service.ledger("db").await.contributions(&run.facts());
-    assert_eq!(Vec::from_iter(included.into_iter().filter_map(|it| it.commit)), commits[1..]);
+    assert_eq!(
+        Vec::from_iter(included.into_iter().filter_map(|contribution| contribution.commit)),
+        commits[1..]
+    );
 }

@@ -121,7 +121,7 @@ impl Story {
     async fn passes(&mut self, changes: &[(&str, &str)]) -> bool {
         Box::pin(self.service.propose(changes)).await;
         let statuses = self.service.statuses();
-        !statuses.is_empty() && statuses.iter().all(|it| it == "success")
+        !statuses.is_empty() && statuses.iter().all(|status| status == "success")
     }
 
     /// Merges a pull request that gives the repository these estates. Returns its comment.
@@ -158,7 +158,8 @@ impl Story {
         assert!(self.has_applied_head("live").await, "{context}");
         assert!(Box::pin(self.service.check()).await.started.is_empty(), "{context}");
         let content = self.service.repository.lock();
-        let mut statuses = content.statuses.iter().filter(|((it, _), _)| *it == content.main);
+        let mut statuses =
+            content.statuses.iter().filter(|((commit, _), _)| *commit == content.main);
         assert!(statuses.all(|(_, state)| state == "success"), "{context}: {:?}", content.statuses);
     }
 

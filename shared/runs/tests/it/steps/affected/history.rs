@@ -78,7 +78,7 @@ async fn a_rolled_back_commit_says_so_until_it_is_applied_again() {
     let runs = service.json_at("/runs?estate=e0").await["runs"].take();
     let headline = format!("Rollback from {:.7} (Break it) to {:.7}", sha(2), sha(1));
     assert_eq!(runs[0]["headline"]["what"], headline);
-    assert_eq!([0, 1, 2].map(|it| runs[it]["rolled_back"] == true), [false, true, false]);
+    assert_eq!([0, 1, 2].map(|index| runs[index]["rolled_back"] == true), [false, true, false]);
     let run = address(&runs[1]);
     let rollout = format!("/rollouts/{}", sha(2));
     let member = service.json_at(&rollout).await["estates"][0]["run"].take();

@@ -214,7 +214,7 @@ async fn assert_first_push_after_upgrade_is_held(mut service: Service) {
     let head = before.position().unwrap();
     let failed = Some(head).filter(|_| before.behind() > 0);
     let unapplied =
-        failed.map(|it| json!({"run": "r", "source": {"commit": it}, "authors": ["ada"]}));
+        failed.map(|commit| json!({"run": "r", "source": {"commit": commit}, "authors": ["ada"]}));
     let ledger = json!({
         "format": 1, "head": head, "planned": head, "applied": before.applied(), "failed": failed,
         "unapplied": Vec::from_iter(unapplied), "runs": [],

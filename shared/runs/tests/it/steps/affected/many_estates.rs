@@ -17,7 +17,8 @@ fn settings(count: usize, repository: &str, table: &str) -> String {
     let estate = |name: &str, path: &str| {
         format!("[estates.{name}]\nrepository = '{repository}'\npaths = ['{path}']\n")
     };
-    let others: String = (1..count).map(|it| estate(&format!("other{it}"), "other")).collect();
+    let others: String =
+        (1..count).map(|index| estate(&format!("other{index}"), "other")).collect();
     format!(
         "[repositories.'{repository}']\nwebhook_secret = 's'\n{table}\n[approvals]\nrequired = false\n\
          [principals.ada]\nestates = ['*']\nactions = ['plan']\ngit_logins = ['ada']\n{}{others}",
@@ -29,7 +30,7 @@ fn settings(count: usize, repository: &str, table: &str) -> String {
 /// directory with the second.
 async fn service(count: usize, is_combined: bool) -> Service {
     let table = format!("token = 't'\ncombined_status = {is_combined}");
-    let others = (1..count).map(|it| format!("[estates.other{it}]\ndirectory = 'other'\n"));
+    let others = (1..count).map(|index| format!("[estates.other{index}]\ndirectory = 'other'\n"));
     let project = format!("[estates.app]\ndirectory = 'app'\n{}", others.collect::<String>());
     let mut service = Service::new(&settings(2, NAME, &table), &[("plumb.toml", &project)]).await;
     let first = configuration("first");

@@ -16,7 +16,7 @@ fn module(input: &str) -> String {
 /// Applied estates that use one module, and that a review by Grace can approve.
 async fn service(count: usize) -> Service {
     let tables = |keys: &str| {
-        (0..count).map(|it| format!("[estates.e{it}]\n{keys}\n")).collect::<Vec<_>>().concat()
+        (0..count).map(|index| format!("[estates.e{index}]\n{keys}\n")).collect::<Vec<_>>().concat()
     };
     let estates = tables(&format!("repository = '{NAME}'\npaths = ['app']"));
     let settings = |approvals: &str| {
@@ -110,7 +110,11 @@ async fn each_further_estate_of_a_merge_costs_one_request_however_long_it_was_qu
     let many = requests_of_merge(count, 6).await;
     assert!(one.len() <= 25 && many.len() <= one.len() + count + count / 4, "{one:#?} {many:#?}");
     for end in ["/pulls", "pulls/1", "pulls/1/commits", "pulls/1/reviews"] {
-        assert_eq!(many.iter().filter(|it| it.ends_with(end)).count(), 1, "{end}: {many:#?}");
+        assert_eq!(
+            many.iter().filter(|request| request.ends_with(end)).count(),
+            1,
+            "{end}: {many:#?}"
+        );
     }
 }
 

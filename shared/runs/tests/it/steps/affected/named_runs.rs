@@ -15,7 +15,7 @@ async fn statuses(service: &Service, runs: &[String]) -> Vec<String> {
     for (number, run) in runs.iter().enumerate() {
         let found = service.json_at(&format!("/runs/{run}")).await;
         assert_eq!(found, service.json_at(&format!("/runs/{run}?estate=e{number}")).await);
-        let words = ["status", "code"].iter().filter_map(|it| found[it].as_str());
+        let words = ["status", "code"].iter().filter_map(|key| found[key].as_str());
         statuses.push(Vec::from_iter(words).join(" "));
     }
     statuses

@@ -34,10 +34,11 @@ impl Service {
         let mut project = String::new();
         let mut paths = Vec::new();
         let first = configuration("first");
-        for it in 0..count {
-            settings += &format!("[estates.e{it}]\nrepository = '{NAME}'\npaths = ['e{it}']\n");
-            project += &format!("[estates.e{it}]\ndirectory = 'e{it}'\n");
-            paths.push(format!("e{it}/main.tf"));
+        for index in 0..count {
+            settings +=
+                &format!("[estates.e{index}]\nrepository = '{NAME}'\npaths = ['e{index}']\n");
+            project += &format!("[estates.e{index}]\ndirectory = 'e{index}'\n");
+            paths.push(format!("e{index}/main.tf"));
         }
         let mut service = Service::new(&settings, &[("plumb.toml", &project)]).await;
         service.push(&Vec::from_iter(paths.iter().map(|path| (&**path, &*first)))).await;

@@ -63,19 +63,21 @@ impl Content {
     }
 
     fn history(&self, commit: usize) -> BTreeSet<usize> {
-        std::iter::successors(Some(commit), |it| self.commits[*it].0).collect()
+        std::iter::successors(Some(commit), |child| self.commits[*child].0).collect()
     }
 
     fn comparison(&self, base: usize, head: usize) -> Value {
         let of_base = self.history(base);
         let of_head = self.history(head);
         let common = &self.commits[*of_base.intersection(&of_head).last().unwrap()].1;
-        let changed =
-            self.commits[head].1.iter().filter(|(path, it)| common.get(*path) != Some(it));
+        let changed = self.commits[head]
+            .1
+            .iter()
+            .filter(|(path, content)| common.get(*path) != Some(content));
         let added = &of_head - &of_base;
         json!({
             "ahead_by": added.len(), "behind_by": (&of_base - &of_head).len(),
-            "commits": added.iter().map(|it| json!({"sha": sha(*it)})).collect::<Value>(),
+            "commits": added.iter().map(|commit| json!({"sha": sha(*commit)})).collect::<Value>(),
             "files": changed.map(|(path, _)| json!({"filename": path})).collect::<Value>(),
         })
     }

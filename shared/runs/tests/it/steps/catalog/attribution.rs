@@ -25,7 +25,7 @@ impl Estates {
 
     async fn kinds(&self) -> Vec<Value> {
         let resource = self.resource(A).await;
-        resource["history"].as_array().unwrap().iter().map(|it| it["kind"].clone()).collect()
+        resource["history"].as_array().unwrap().iter().map(|entry| entry["kind"].clone()).collect()
     }
 }
 

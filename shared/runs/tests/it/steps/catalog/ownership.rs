@@ -27,7 +27,9 @@ fn add_arn(plan: &mut Plan, arn: &str) {
         let attributes = &mut Arc::make_mut(schema).block.attributes;
         attributes.insert("arn".into(), Attribute::plain(Type::String).computed());
     }
-    for value in plan.changes.resources.iter_mut().flat_map(|it| [&mut it.before, &mut it.after]) {
+    for value in
+        plan.changes.resources.iter_mut().flat_map(|change| [&mut change.before, &mut change.after])
+    {
         if let Some(mut members) = value.as_map().cloned() {
             members.insert("arn".into(), Value::string(arn));
             *value = Value::object(members);
@@ -59,7 +61,8 @@ impl Estates {
         let run = self.plan(estate, sha, main).await;
         self.publish(run.clone()).await;
         let key = self.scene.environment.key().await.unwrap();
-        let run = self.scene.with_changed_plan(&run, &key, |it| add_arn(&mut it.plan, arn)).await;
+        let run =
+            self.scene.with_changed_plan(&run, &key, |saved| add_arn(&mut saved.plan, arn)).await;
         self.scene.render(&run).await;
         self.scene.report(&run, Outcome::Waiting, None).await
     }
@@ -157,7 +160,7 @@ async fn an_object_has_an_owner_even_if_a_sensitive_value_repeats_its_names() {
         let text = estates.shown("service", "c2", IMPORT, ARN).await.text;
         let is_about_queue = |line: &&str| !line.ends_with("as terraform_data.a");
         let mut lines = text.lines().filter(is_about_queue);
-        assert!(lines.any(|it| it.contains("also recorded by estate network")), "{text}");
+        assert!(lines.any(|line| line.contains("also recorded by estate network")), "{text}");
     }
 }
 

@@ -72,7 +72,7 @@ pub(super) fn changed(name: &str) -> Finding {
 /// Makes a plan say that an instance's `input` was recorded as `recorded`, and has changed outside.
 pub(super) fn add_drift(saved: &mut SavedPlan, name: &str, recorded: &str) {
     let mut changes = saved.plan.changes.resources.iter();
-    let change = changes.find(|it| &*it.address.resource.name == name).unwrap().clone();
+    let change = changes.find(|change| &*change.address.resource.name == name).unwrap().clone();
     let members = change.before.as_map().unwrap().iter().map(|(name, value)| match &**name {
         "input" => (name.clone(), values::Value::string(recorded)),
         _ => (name.clone(), value.clone()),
@@ -140,7 +140,7 @@ impl Estate {
     pub(super) async fn finds(&self, findings: &[Finding]) -> Option<RunReference> {
         let run = self.begin(Mode::Drift).await;
         let at = self.scene.environment.clock.seconds();
-        let findings = findings.iter().map(|it| Finding { since: at, ..it.clone() });
+        let findings = findings.iter().map(|finding| Finding { since: at, ..finding.clone() });
         let check = json!({"at": at, "findings": findings.collect::<Vec<_>>()}).to_string();
         let stores = self.scene.environment.stores(&run.estate.0).await.unwrap();
         let check = put_by_digest(&*stores.artifacts, "notes", check.into()).await.unwrap();

@@ -25,8 +25,8 @@ impl Estate {
             let rest = input.split(&format!(" {name}=\"")).nth(1).unwrap();
             rest.split('"').next().unwrap().to_owned()
         };
-        let fields =
-            inputs.map(|it| format!("{}={}", attribute(it, "name"), attribute(it, "value")));
+        let fields = inputs
+            .map(|input| format!("{}={}", attribute(input, "name"), attribute(input, "value")));
         let headers = [
             ("content-type", "application/x-www-form-urlencoded"),
             ("sec-fetch-site", "same-origin"),
@@ -139,7 +139,8 @@ async fn the_value_to_configure_is_escaped_and_never_sensitive() {
         found = classify(plan);
     };
     estate.plan(&estate.begin(Mode::Deploy).await, &main("\"old\"", "\"old\""), drifted).await;
-    let edits: Vec<&ConfigurationEdit> = found.iter().flat_map(|it| &it.configuration).collect();
+    let edits: Vec<&ConfigurationEdit> =
+        found.iter().flat_map(|finding| &finding.configuration).collect();
     assert_eq!(edits[0].hcl, Some(format!("input = {template}")));
     assert!(edits[1].hcl.is_none() && edits[1].instruction.contains("sensitive"), "{edits:?}");
     assert!(!format!("{found:?}").contains("canary"));
@@ -162,10 +163,10 @@ async fn an_edit_in_a_module_warns_of_its_other_uses() {
         for address in ["terraform_data.written", "module.m[\"a\"].terraform_data.written"] {
             let mut plan = plan.clone();
             let changes = plan.plan.changes.resources.iter_mut().chain(&mut plan.plan.drift);
-            for change in changes.filter(|it| &*it.address.resource.name == "written") {
+            for change in changes.filter(|change| &*change.address.resource.name == "written") {
                 change.address = address.parse().unwrap();
             }
-            edits.extend(classify(&plan).into_iter().filter_map(|it| it.configuration));
+            edits.extend(classify(&plan).into_iter().filter_map(|finding| finding.configuration));
         }
     };
     estate.plan(&estate.begin(Mode::Deploy).await, &branch(), drifted).await;
@@ -193,6 +194,7 @@ async fn an_outside_change_of_an_argument_whose_planned_value_is_unknown_needs_a
         found = classify(plan);
     };
     estate.plan(&estate.begin(Mode::Deploy).await, &MAIN.replace("one", "two"), drifted).await;
-    let changed = found.iter().filter(|it| it.kind == FindingKind::Changed).map(Finding::title);
+    let changed =
+        found.iter().filter(|finding| finding.kind == FindingKind::Changed).map(Finding::title);
     assert_eq!(Vec::from_iter(changed), ["terraform_data.written: input"]);
 }

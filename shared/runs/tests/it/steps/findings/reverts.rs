@@ -167,7 +167,7 @@ async fn the_plan_decides_and_not_the_findings() {
     let unknown: fn(&mut SavedPlan) = |plan| {
         drifted(plan);
         let mut changes = plan.plan.changes.resources.iter_mut();
-        let change = changes.find(|it| &*it.address.resource.name == "a").unwrap();
+        let change = changes.find(|change| &*change.address.resource.name == "a").unwrap();
         let members = change.after.as_map().unwrap().iter().map(|(name, value)| match &**name {
             "triggers_replace" => (name.clone(), values::Value::unknown(values::Type::Dynamic)),
             _ => (name.clone(), value.clone()),
@@ -212,7 +212,7 @@ async fn a_muted_or_acknowledged_change_does_not_ride_along() {
         let revert = estate.finds(&[changed("a"), changed("base")]).await.unwrap();
         estate.configure(settings).await;
         let both = |plan: &mut SavedPlan| {
-            ["a", "base"].into_iter().for_each(|it| add_drift(plan, it, "recorded"))
+            ["a", "base"].into_iter().for_each(|name| add_drift(plan, name, "recorded"))
         };
         let text = estate.refusal(&estate.plan(&revert, &main, both).await).await;
         assert!(text.contains(reason), "{reason}: {text}");
@@ -274,7 +274,7 @@ async fn a_finding_that_keeps_coming_back_is_reverted_three_times_a_day() {
     let revert = estate.finds(&[changed("a"), changed("base")]).await.unwrap();
     let main = branch().replace("\"base\" }", "\"recorded\" }");
     let both = |plan: &mut SavedPlan| {
-        ["a", "base"].into_iter().for_each(|it| add_drift(plan, it, "recorded"))
+        ["a", "base"].into_iter().for_each(|name| add_drift(plan, name, "recorded"))
     };
     let text = estate.refusal(&estate.plan(&revert, &main, both).await).await;
     assert!(text.contains("base: input, which was already reverted 3 times"), "{text}");

@@ -22,7 +22,9 @@ impl Estate {
     async fn drifted(&self) -> Vec<String> {
         let shown = self.get("/estates/network/drift").await;
         let findings = shown["findings"].as_array().unwrap().iter();
-        findings.map(|it| it["address"].as_str().unwrap().replace("terraform_data.", "")).collect()
+        findings
+            .map(|finding| finding["address"].as_str().unwrap().replace("terraform_data.", ""))
+            .collect()
     }
 }
 

@@ -36,9 +36,9 @@ fn with_mode(word: &str, program_mode: u32) -> Vec<u8> {
 
 impl Registered {
     fn with_room() -> Registered {
-        let mut it = Registered::new();
-        it.scene.environment.package_room = 32 << 20;
-        it
+        let mut registered = Registered::new();
+        registered.scene.environment.package_room = 32 << 20;
+        registered
     }
 
     /// Returns a lock file from another platform, which has only the archive's checksum.
@@ -78,37 +78,41 @@ impl Registered {
 
 #[tokio::test]
 async fn parts_give_the_files_of_the_archive_without_reading_its_content() {
-    let it = Registered::with_room();
-    let lock = it.publish_large("first");
-    let run = it.fetched("r1", Mode::Deploy, Some(&lock)).await;
-    it.overwrite(&it.key("1.0.0"), large("other")).await;
-    it.scene.plan(&run).await;
+    let registered = Registered::with_room();
+    let lock = registered.publish_large("first");
+    let run = registered.fetched("r1", Mode::Deploy, Some(&lock)).await;
+    registered.overwrite(&registered.key("1.0.0"), large("other")).await;
+    registered.scene.plan(&run).await;
 
-    let archive = it.scene.folder.path().join("archive.zip");
+    let archive = registered.scene.folder.path().join("archive.zip");
     std::fs::write(&archive, large("first")).unwrap();
-    let folder = format!("packages/{}/1.0.0/{}", it.provider, it.platform);
-    let folder = it.scene.environment.package_root().join(folder);
+    let folder = format!("packages/{}/1.0.0/{}", registered.provider, registered.platform);
+    let folder = registered.scene.environment.package_root().join(folder);
     let hash = PackageHash::of_directory(&folder).unwrap();
     assert_eq!(hash, PackageHash::of_archive_files(&archive).unwrap());
     let is_program = |name| folder.join(name).metadata().unwrap().permissions().mode() & 0o100 != 0;
     assert_eq!([PROGRAM, "last"].map(is_program), [true, false]);
 
-    let preview = it.fetched("r2", Mode::Plan, Some(&it.lock(hash.as_str()))).await;
-    assert_eq!(it.cold_program(&preview).await, "first");
+    let preview = registered.fetched("r2", Mode::Plan, Some(&registered.lock(hash.as_str()))).await;
+    assert_eq!(registered.cold_program(&preview).await, "first");
 
     // This archive matches the same lock, but the parts are not a copy of it.
-    it.overwrite(&it.key("1.0.0"), with_mode("first", 0o644)).await;
-    it.cold_program(&it.fetched("r3", Mode::Deploy, Some(&it.lock(hash.as_str()))).await).await;
+    registered.overwrite(&registered.key("1.0.0"), with_mode("first", 0o644)).await;
+    registered
+        .cold_program(
+            &registered.fetched("r3", Mode::Deploy, Some(&registered.lock(hash.as_str()))).await,
+        )
+        .await;
     assert!(!is_program(PROGRAM));
 }
 
 #[tokio::test]
 async fn a_changed_part_or_list_stops_the_step_until_the_parts_are_deleted() {
-    let it = Registered::with_room();
-    let lock = it.publish_large("first");
-    it.fetched("r", Mode::Deploy, Some(&lock)).await;
-    let mirror = it.scene.environment.provider_mirror(Mode::Deploy).await.unwrap();
-    let [key] = &it.parts().await[..] else { panic!("expected one object") };
+    let registered = Registered::with_room();
+    let lock = registered.publish_large("first");
+    registered.fetched("r", Mode::Deploy, Some(&lock)).await;
+    let mirror = registered.scene.environment.provider_mirror(Mode::Deploy).await.unwrap();
+    let [key] = &registered.parts().await[..] else { panic!("expected one object") };
     let flipped = |content: &[u8], at: usize| {
         let mut content = content.to_vec();
         content[at] ^= 1;
@@ -120,55 +124,55 @@ async fn a_changed_part_or_list_stops_the_step_until_the_parts_are_deleted() {
     let longer = [&parts[..], b"x"].concat();
     let changes = [flipped(&parts, 0), flipped(&parts, last), parts[..last].to_vec(), longer];
     for (number, changed) in changes.into_iter().enumerate() {
-        it.overwrite(key.as_str(), changed).await;
-        it.assert_refused(&format!("part{number}"), &lock).await;
+        registered.overwrite(key.as_str(), changed).await;
+        registered.assert_refused(&format!("part{number}"), &lock).await;
     }
-    it.overwrite(key.as_str(), parts.to_vec()).await;
+    registered.overwrite(key.as_str(), parts.to_vec()).await;
 
-    let runs = it.scene.environment.run_states().await.unwrap();
+    let runs = registered.scene.environment.run_states().await.unwrap();
     let list_key = keys::part_list(key.as_str().rsplit('-').next().unwrap()).unwrap();
     let mut list = runs.store().get(&list_key).await.unwrap().unwrap();
     for at in (0..list.body.len()).step_by(150) {
         let changed = flipped(&list.body, at).into();
         list.version =
             runs.store().put_if_version(&list_key, changed, &list.version).await.unwrap();
-        it.assert_refused(&format!("list{at}"), &lock).await;
+        registered.assert_refused(&format!("list{at}"), &lock).await;
     }
 
     mirror.delete(key).await.unwrap();
-    let run = it.fetched("repaired", Mode::Deploy, Some(&lock)).await;
-    assert_eq!(it.parts().await, std::slice::from_ref(key));
-    assert_eq!(it.cold_program(&run).await, "first");
+    let run = registered.fetched("repaired", Mode::Deploy, Some(&lock)).await;
+    assert_eq!(registered.parts().await, std::slice::from_ref(key));
+    assert_eq!(registered.cold_program(&run).await, "first");
 
     // Lists expire with the other records of runs.
-    let run = it.fetched("expired", Mode::Deploy, Some(&lock)).await;
+    let run = registered.fetched("expired", Mode::Deploy, Some(&lock)).await;
     let version = runs.store().get(&list_key).await.unwrap().unwrap().version;
     runs.store().delete(&list_key, &version).await.unwrap();
-    assert_eq!(it.cold_program(&run).await, "first");
+    assert_eq!(registered.cold_program(&run).await, "first");
 }
 
 #[tokio::test]
 async fn parts_are_made_only_of_a_locked_archive_and_never_for_a_preview() {
-    let it = Registered::with_room();
-    let lock = it.publish_large("first");
-    it.overwrite(&it.key("1.0.0"), large("other")).await;
-    it.fetched("r1", Mode::Deploy, Some(&lock)).await;
-    let other_lock = it.publish_large("other");
-    let preview = it.fetched("r2", Mode::Plan, Some(&other_lock)).await;
-    assert_eq!(it.cold_program(&preview).await, "other");
-    assert_eq!(it.parts().await, []);
+    let registered = Registered::with_room();
+    let lock = registered.publish_large("first");
+    registered.overwrite(&registered.key("1.0.0"), large("other")).await;
+    registered.fetched("r1", Mode::Deploy, Some(&lock)).await;
+    let other_lock = registered.publish_large("other");
+    let preview = registered.fetched("r2", Mode::Plan, Some(&other_lock)).await;
+    assert_eq!(registered.cold_program(&preview).await, "other");
+    assert_eq!(registered.parts().await, []);
 
     // An estate without a lock file accepts the other archive. Its parts still do not pass for the
     // first.
-    it.allow("other/*", "");
-    it.fetched("r3", Mode::Deploy, None).await;
-    assert_eq!(it.parts().await.len(), 1);
-    let run = it.fetched("r4", Mode::Deploy, Some(&lock)).await;
-    let (_, text) = it.failure(it.scene.plan(&run).await).await;
+    registered.allow("other/*", "");
+    registered.fetched("r3", Mode::Deploy, None).await;
+    assert_eq!(registered.parts().await.len(), 1);
+    let run = registered.fetched("r4", Mode::Deploy, Some(&lock)).await;
+    let (_, text) = registered.failure(registered.scene.plan(&run).await).await;
     assert!(text.contains("lock file"), "{text}");
-    assert_eq!(it.unpacked("1.0.0"), None);
+    assert_eq!(registered.unpacked("1.0.0"), None);
 
-    it.overwrite(&it.key("1.0.0"), large("first")).await;
-    let run = it.fetched("r5", Mode::Deploy, Some(&lock)).await;
-    assert_eq!(it.cold_program(&run).await, "first");
+    registered.overwrite(&registered.key("1.0.0"), large("first")).await;
+    let run = registered.fetched("r5", Mode::Deploy, Some(&lock)).await;
+    assert_eq!(registered.cold_program(&run).await, "first");
 }

@@ -207,7 +207,7 @@ fn applying_a_commit_ends_the_older_waiting_runs_and_releases_the_next_stage() {
             }
             team.submit(PLANNER, GUARDED, json!({"ref": "main"}));
             team.work();
-            let newer = team.waiting().into_iter().find(|it| it.run != older.run).unwrap();
+            let newer = team.waiting().into_iter().find(|run| run.run != older.run).unwrap();
             assert!(team.approve(&newer, APPROVER));
             team.work();
             assert_eq!(team.state(&older).status, Status::Superseded);

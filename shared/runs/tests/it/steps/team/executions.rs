@@ -58,7 +58,7 @@ impl Team {
         ready.retain(|(name, _)| self.slow.as_ref() != Some(name));
         // Time passes for a delayed message only if nothing else is left to do.
         let due = |next: &Next| match next {
-            Next::Deliver(it) => it.at.parse::<Timestamp>().unwrap().as_second(),
+            Next::Deliver(delivery) => delivery.at.parse::<Timestamp>().unwrap().as_second(),
             _ => 0,
         };
         let Some(first) = ready.iter().map(|(_, next)| due(next)).min() else { return false };
@@ -322,7 +322,8 @@ impl Team {
     fn check_applied(&mut self, run: &RunReference) {
         let applied = self.describe(run);
         let list = self.get("/runs", applied.estate);
-        let shown = list["runs"].as_array().unwrap().iter().find(|it| it["run"] == *applied.id);
+        let shown =
+            list["runs"].as_array().unwrap().iter().find(|listed| listed["run"] == *applied.id);
         let shown = shown.unwrap();
         let commit = &shown["commit"]["sha"];
         assert_eq!(*commit, sha(applied.commit), "the list lacks the commit of {applied:?}");
@@ -336,7 +337,7 @@ impl Team {
         code: Option<String>,
     ) -> Result<Stage, Failure> {
         let name = run.run.as_str();
-        let commit = self.state(run).commit().map(|it| position(&it.sha));
+        let commit = self.state(run).commit().map(|commit| position(&commit.sha));
         let mode = run.mode;
         let estate = &run.estate.0;
         self.note(format!("{name}, {mode} of {estate} at {commit:?}: {outcome:?} {code:?}"));
@@ -354,7 +355,9 @@ impl Team {
             self.machine.set(&format!("{name} delivery"), Next::Deliver(delivery));
         }
         // The function ends the wait of a stopped run through its task token.
-        if let Some(stopped) = self.machine.outcome(name).filter(|it| waits && *it != outcome) {
+        if let Some(stopped) =
+            self.machine.outcome(name).filter(|stopped| waits && *stopped != outcome)
+        {
             return Ok(Stage::Report(stopped, None));
         }
         if is_of_branch && is_planned {

@@ -67,7 +67,8 @@ impl Names {
 impl Layout {
     /// Sets an input, in every estate that reads it.
     pub(super) fn set(self, tree: &mut Tree, estate: usize, resource: usize, input: u64) {
-        let is_shared = |it: usize| resource == 1 && self.places[it] == InputLocation::SharedFile;
+        let is_shared =
+            |estate: usize| resource == 1 && self.places[estate] == InputLocation::SharedFile;
         for (other, inputs) in tree.iter_mut().enumerate() {
             if other == estate || (is_shared(estate) && is_shared(other)) {
                 inputs[resource] = input;
@@ -107,7 +108,8 @@ impl Git {
     }
 
     pub(super) fn archive(&self, commit: usize) -> Bytes {
-        let files = self.files(commit).into_iter().map(|(path, it)| (format!("top/{path}"), it));
+        let files =
+            self.files(commit).into_iter().map(|(path, content)| (format!("top/{path}"), content));
         files.collect::<BundleFiles>().to_archive().unwrap()
     }
 
@@ -118,7 +120,9 @@ impl Git {
             ("README.md".to_owned(), commit.to_string()),
             ("plumb.toml".to_owned(), self.project(layout)),
         ]);
-        files.extend((0..layout.generated_files).map(|it| (format!("app/{it}.js"), String::new())));
+        files.extend(
+            (0..layout.generated_files).map(|index| (format!("app/{index}.js"), String::new())),
+        );
         files.extend((layout.sandbox > 0).then(|| ("sandbox/main.tf".to_owned(), NOTE.to_owned())));
         files.extend((0..ESTATES.len()).flat_map(|estate| self.files_of(estate, commit)));
         files
@@ -131,8 +135,9 @@ impl Git {
         one: usize,
         other: usize,
     ) -> BTreeSet<String> {
-        let changed = estates.iter().filter(|it| self.differs(**it, one, other));
-        let files = changed.flat_map(|it| &self.files_of(*it, one) ^ &self.files_of(*it, other));
+        let changed = estates.iter().filter(|estate| self.differs(**estate, one, other));
+        let files = changed
+            .flat_map(|estate| &self.files_of(*estate, one) ^ &self.files_of(*estate, other));
         files.map(|(path, _)| path).collect()
     }
 
@@ -147,11 +152,11 @@ impl Git {
                 format!("directory = '{name}'\n")
             };
             if self.has_upstream(estate) || self.middle == Some(estate) {
-                let upstream = self.middle.filter(|it| *it != estate).unwrap_or(GUARDED);
+                let upstream = self.middle.filter(|middle| *middle != estate).unwrap_or(GUARDED);
                 let all = [upstream]
                     .into_iter()
                     .chain(self.second_upstream)
-                    .map(|it| names.for_estate(it));
+                    .map(|index| names.for_estate(index));
                 project += &format!("depends_on = ['{}']\n", Vec::from_iter(all).join("', '"));
             }
         }

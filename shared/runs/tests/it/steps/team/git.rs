@@ -117,7 +117,8 @@ impl Git {
     /// The commits that `head` has and `base` lacks, oldest first.
     pub(super) fn added(&self, base: usize, head: usize) -> Vec<usize> {
         let common = self.merge_base(base, head);
-        let mut added: Vec<usize> = self.ancestors(head).take_while(|it| *it != common).collect();
+        let mut added: Vec<usize> =
+            self.ancestors(head).take_while(|commit| *commit != common).collect();
         added.reverse();
         added
     }
@@ -135,7 +136,9 @@ impl Git {
     }
 
     pub(super) fn layout(&self, commit: usize) -> Layout {
-        self.ancestors(commit).find_map(|it| self.commits[it].layout).unwrap_or_default()
+        self.ancestors(commit)
+            .find_map(|ancestor| self.commits[ancestor].layout)
+            .unwrap_or_default()
     }
 
     /// Whether an estate's files, or its own settings in `plumb.toml`, differ between two commits.
@@ -149,7 +152,7 @@ impl Git {
 
     /// The commits that `head` adds to `base` and that change an estate, oldest first.
     pub(super) fn edits(&self, estate: usize, base: usize, head: usize) -> Vec<usize> {
-        self.added(base, head).into_iter().filter(|it| self.changes(*it, estate)).collect()
+        self.added(base, head).into_iter().filter(|commit| self.changes(*commit, estate)).collect()
     }
 
     pub(super) fn has_upstream(&self, estate: usize) -> bool {

@@ -152,7 +152,9 @@ fn status(code: u16) -> Response<Bytes> {
 impl Comment {
     /// Whether it is the one that shows the pull request's plans.
     pub(super) fn has_plans(&self) -> bool {
-        ["plans", "estate="].iter().any(|it| self.body.starts_with(&format!("<!-- plumbline {it}")))
+        ["plans", "estate="]
+            .iter()
+            .any(|kind| self.body.starts_with(&format!("<!-- plumbline {kind}")))
     }
 }
 
@@ -215,12 +217,16 @@ impl Hosted {
             (HostKind::GitLab, Some(_)) => gitlab::merged_result(position(&commit.sha)),
             _ => commit.sha.clone(),
         };
-        self.successes.iter().filter(|it| it.0 == sha).map(|it| it.1.clone()).collect()
+        self.successes
+            .iter()
+            .filter(|success| success.0 == sha)
+            .map(|success| success.1.clone())
+            .collect()
     }
 
     fn lacks_commit_in(&self, url: &str) -> bool {
-        let words = url.split(|it: char| !it.is_ascii_hexdigit());
-        let mut commits = words.filter(|it| it.len() == 40 && *it == sha(position(it)));
+        let words = url.split(|character: char| !character.is_ascii_hexdigit());
+        let mut commits = words.filter(|word| word.len() == 40 && *word == sha(position(word)));
         commits.any(|commit| position(commit) >= self.git.commits.len())
     }
 
@@ -230,19 +236,23 @@ impl Hosted {
 
     fn message(&self, commit: usize) -> String {
         let co_author = self.git.commits[commit].co_author;
-        let trailer = co_author.map(|it| format!("Co-authored-by: {it} <{}>", address(it)));
+        let trailer =
+            co_author.map(|person| format!("Co-authored-by: {person} <{}>", address(person)));
         format!("Edit\n\n{}", trailer.unwrap_or_default())
     }
 
     /// The pull request whose merge has created a commit, once the host has linked the two.
     fn pull_request_of(&self, commit: &str, now: i64) -> Option<usize> {
-        let is_linked = |it: &usize| self.pull_requests[*it].merge.unwrap().linked <= now;
+        let is_linked = |number: &usize| self.pull_requests[*number].merge.unwrap().linked <= now;
         self.git.commits[position(commit)].pull_request.filter(is_linked)
     }
 
     /// Plumbline's comments on a pull request, with their IDs.
     fn comments_on(&self, pull_request: usize) -> impl Iterator<Item = (usize, &Comment)> {
-        self.comments.iter().enumerate().filter(move |(_, it)| it.pull_request == pull_request)
+        self.comments
+            .iter()
+            .enumerate()
+            .filter(move |(_, comment)| comment.pull_request == pull_request)
     }
 
     fn set_status(&mut self, commit: &str, context: &Value, state: &Value) -> Response<Bytes> {
@@ -279,7 +289,7 @@ impl Https for Host {
         let now = self.clock.seconds();
         hosted.requests += 1;
         let fails = hosted.outage.contains(&hosted.requests)
-            || hosted.failing.is_some_and(|it| request.uri().path().contains(it));
+            || hosted.failing.is_some_and(|part| request.uri().path().contains(part));
         Ok(match (hosted.downtime, hosted.kind) {
             (Some(Downtime::RateLimit), _) => response(429, &[("retry-after", "120")], &json!({})),
             (Some(Downtime::ServerError), _) => status(502),

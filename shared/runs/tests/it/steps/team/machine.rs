@@ -66,14 +66,21 @@ impl Machine {
             )
         };
         let all = self.0.lock().unwrap();
-        all.iter().filter(|it| is_ready(it.1)).map(|it| (it.0.clone(), it.1.clone())).collect()
+        all.iter()
+            .filter(|execution| is_ready(execution.1))
+            .map(|execution| (execution.0.clone(), execution.1.clone()))
+            .collect()
     }
 
     /// The executions that have yet to fetch their commit, or to start the runs that will.
     pub(super) fn unfetched(&self) -> BTreeSet<String> {
         let is_unfetched =
-            |it: &Next| matches!(it, Next::Reconcile(_) | Next::Run(_, Stage::Fetch));
-        self.ready().into_iter().filter(|it| is_unfetched(&it.1)).map(|it| it.0).collect()
+            |next: &Next| matches!(next, Next::Reconcile(_) | Next::Run(_, Stage::Fetch));
+        self.ready()
+            .into_iter()
+            .filter(|execution| is_unfetched(&execution.1))
+            .map(|execution| execution.0)
+            .collect()
     }
 
     /// The names of all executions that were started.

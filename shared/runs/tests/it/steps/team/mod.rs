@@ -115,7 +115,11 @@ struct Setup {
 impl Setup {
     /// The deployment's estates in the stages before an estate's.
     fn earlier(&self, estate: usize) -> Vec<usize> {
-        self.stages.earlier(estate).into_iter().filter(|it| self.estates.contains(it)).collect()
+        self.stages
+            .earlier(estate)
+            .into_iter()
+            .filter(|earlier| self.estates.contains(earlier))
+            .collect()
     }
 
     fn requires_approval(&self, estate: usize) -> bool {
@@ -398,7 +402,7 @@ impl Team {
     /// [`Run::requester`] and [`Run::is_requested`].
     fn request_of(&self, state: &RunState) -> (Option<Person>, bool) {
         let principal = match &state.author {
-            Author::Principal(name) => PEOPLE.into_iter().find(|it| *it == name.as_str()),
+            Author::Principal(name) => PEOPLE.into_iter().find(|person| *person == name.as_str()),
             _ => None,
         };
         match (&state.order.cause, self.retries.get(state.run.as_str())) {
@@ -465,7 +469,8 @@ impl Team {
         let mut before = self.oracle.setup.earlier(estate);
         before.extend(self.host.lock().git.has_upstream(estate).then_some(GUARDED));
         let is_behind = |other: usize| self.get("/runs", other)["behind"] != 0;
-        let may_be_blocked = before.iter().any(|it| is_behind(*it) || self.oracle.was_stopped(*it));
+        let may_be_blocked =
+            before.iter().any(|other| is_behind(*other) || self.oracle.was_stopped(*other));
         let may_wait = self.waiting().iter().any(|run| {
             // An earlier stage may itself wait for the estate upstream of it.
             !before.is_empty() && estate_named(run.estate.0.as_str()) != estate

@@ -174,7 +174,7 @@ impl Oracle {
         self.moves.push(Move { pusher, before, after: git.head, was_quiet });
         let removed = git.added(git.head, before);
         if !removed.is_empty() {
-            self.examined.retain(|it| !removed.contains(it));
+            self.examined.retain(|commit| !removed.contains(commit));
             self.rewritten.extend(removed.into_iter().chain([git.head]));
             (0..ESTATES.len()).for_each(|estate| self.left_branch(estate));
         }
@@ -219,7 +219,7 @@ impl Oracle {
         }
         for push in self.pushes.iter_mut().filter(|push| push.unfetched.contains(name)) {
             push.unfetched.extend(now.difference(before).cloned());
-            push.unfetched.retain(|it| now.contains(it));
+            push.unfetched.retain(|estate| now.contains(estate));
         }
     }
 
@@ -243,7 +243,8 @@ impl Oracle {
         match commits[commit].pull_request.map(|number| &hosted.pull_requests[number]) {
             Some(request) => {
                 authors.insert(request.opener);
-                authors.extend(request.commits.iter().flat_map(|it| commits[*it].authors()));
+                authors
+                    .extend(request.commits.iter().flat_map(|commit| commits[*commit].authors()));
             }
             None => {
                 let is_known =
@@ -269,7 +270,8 @@ impl Oracle {
                 .iter()
                 .any(|first| after.iter().any(|last| inputs(git.parent(*first)) == inputs(*last)))
         };
-        let kept = (0..commits.len()).filter(|index| !is_cancelled(*index)).map(|it| commits[it]);
+        let kept =
+            (0..commits.len()).filter(|index| !is_cancelled(*index)).map(|index| commits[index]);
         kept.filter(|commit| !applied.contains(commit)).collect()
     }
 
@@ -339,9 +341,13 @@ impl Oracle {
     /// A rejected push is not planned again by itself.
     pub(super) fn planned(&mut self, run: &Run) {
         let estate = &self.estates[run.estate];
-        let is_pushed =
-            |it: &Run| !it.is_requested && !it.has_cause && !self.rewritten.contains(&it.commit);
-        let is_retry = estate.rejected.iter().any(|it| it.commit == run.commit && is_pushed(it));
+        let is_pushed = |other: &Run| {
+            !other.is_requested && !other.has_cause && !self.rewritten.contains(&other.commit)
+        };
+        let is_retry = estate
+            .rejected
+            .iter()
+            .any(|rejected| rejected.commit == run.commit && is_pushed(rejected));
         assert!(!(is_retry && is_pushed(run)), "a rejected commit is retried: {run:?}");
         self.check_related(run);
         self.history(&run.id).base = self.estates[run.estate].applied;
@@ -374,7 +380,7 @@ impl Oracle {
     /// commit's pull request if it has one. If no commit changes the estate, the run's own commit.
     fn last_merge(&self, hosted: &Hosted, run: &Run) -> usize {
         let git = &hosted.git;
-        let is_edit = |it: &usize| git.changes(*it, run.estate);
+        let is_edit = |commit: &usize| git.changes(*commit, run.estate);
         let edit = git.added(self.runs[&run.id].base, run.commit).into_iter().rfind(is_edit);
         let Some(edit) = edit else { return run.commit };
         let request = git.commits[edit].pull_request.map(|number| &hosted.pull_requests[number]);
@@ -392,16 +398,18 @@ impl Oracle {
         let is_covered = |resource: usize| {
             let edit = commits
                 .iter()
-                .rfind(|it| input(**it, resource) != input(git.parent(**it), resource));
-            let authors = edit.map(|it| self.authors_of(&hosted, *it)).unwrap_or_default();
+                .rfind(|commit| input(**commit, resource) != input(git.parent(**commit), resource));
+            let authors = edit.map(|commit| self.authors_of(&hosted, *commit)).unwrap_or_default();
             let mut reviews = commits.iter().flat_map(|merge| self.valid_reviews(&hosted, *merge));
-            reviews.any(|it| {
-                input(it.commit, resource) == input(run.commit, resource)
-                    && !authors.contains(it.by)
+            reviews.any(|review| {
+                input(review.commit, resource) == input(run.commit, resource)
+                    && !authors.contains(review.by)
             })
         };
         !self.valid_reviews(&hosted, self.last_merge(&hosted, run)).is_empty()
-            && (0..2).all(|it| input(base, it) == input(run.commit, it) || is_covered(it))
+            && (0..2).all(|resource| {
+                input(base, resource) == input(run.commit, resource) || is_covered(resource)
+            })
     }
 
     /// The reviews that count for the pull request whose merge has produced a commit.
@@ -409,18 +417,18 @@ impl Oracle {
         let Some(number) = hosted.git.commits[merge].pull_request else { return Vec::new() };
         let request = &hosted.pull_requests[number];
         let latest: BTreeMap<Person, &Review> =
-            request.reviews.iter().map(|it| (it.by, it)).collect();
+            request.reviews.iter().map(|review| (review.by, review)).collect();
         let mut reviews: Vec<&Review> =
-            latest.into_values().filter(|it| it.by != PLANNER).collect();
+            latest.into_values().filter(|review| review.by != PLANNER).collect();
         let is_usable = request.merge.unwrap().commit == merge
             && !self.used_reviews.contains(&merge)
-            && reviews.iter().all(|it| it.verdict != Verdict::ChangesRequested);
+            && reviews.iter().all(|review| review.verdict != Verdict::ChangesRequested);
         let name = format!("`{}`", hosted.git.layout(merge).names.for_estate(REVIEWED));
         let has_result = |line: &str| line.contains(&name) && !line.starts_with("**No result yet");
         let comment = (hosted.comments.iter())
-            .find(|it| it.pull_request == number && it.has_plans())
-            .filter(|it| it.body.lines().any(has_result))
-            .filter(|it| is_usable && it.body.contains(&sha(request.head())[..8]));
+            .find(|comment| comment.pull_request == number && comment.has_plans())
+            .filter(|comment| comment.body.lines().any(has_result))
+            .filter(|comment| is_usable && comment.body.contains(&sha(request.head())[..8]));
         let authors = self.authors_of(hosted, merge);
         reviews.retain(|review| {
             (review.verdict, review.commit) == (Verdict::Approved, request.head())
@@ -465,7 +473,7 @@ impl Oracle {
     ) {
         let words: Vec<&str> = command.text.split(' ').skip(2).collect();
         let is_valid = command.text.starts_with("plumb approve")
-            && words.iter().all(|it| ESTATES.contains(it));
+            && words.iter().all(|word| ESTATES.contains(word));
         for (run, is_early) in waiting {
             let history = self.history(&run.id);
             let shown = if *is_early { history.planned_early } else { history.presented };
@@ -485,8 +493,8 @@ impl Oracle {
                 && is_of_merge
                 && run.requester.is_none()
                 && shown.is_some_and(|shown| shown < command.written);
-            let approved = response.map(|it| it["approved"].as_array());
-            match approved.map(|runs| runs.is_some_and(|runs| runs.iter().any(|it| *it == *run.id)))
+            let approved = response.map(|body| body["approved"].as_array());
+            match approved.map(|runs| runs.is_some_and(|runs| runs.iter().any(|id| *id == *run.id)))
             {
                 Some(true) => {
                     assert!(is_meant, "{command:?} has approved an unrelated run: {run:?}");
@@ -578,7 +586,7 @@ impl Oracle {
         assert!(!is_rejected, "a rejected run is applied: {run:?}");
         assert!(!self.runs[&run.id].is_cancelled, "a cancelled run is applied: {run:?}");
         let stopped = &self.estates[run.estate].stopped;
-        let is_held = !run.is_requested && stopped.iter().any(|it| it.id != run.id);
+        let is_held = !run.is_requested && stopped.iter().any(|other| other.id != run.id);
         let is_waived = run.is_full
             && !is_rollback
             && !self.has_own_approval(run)
@@ -647,7 +655,8 @@ impl Oracle {
     pub(super) fn check_statuses(&self) {
         let mut hosted = self.host.lock();
         for (commit, context) in std::mem::take(&mut hosted.green) {
-            let is_proposed = hosted.pull_requests.iter().any(|it| it.commits.contains(&commit));
+            let is_proposed =
+                hosted.pull_requests.iter().any(|request| request.commits.contains(&commit));
             let inputs = |commit: usize, estate: usize| hosted.git.tree(commit)[estate];
             let has_arrived = |estate: usize| {
                 let mut others =
@@ -673,7 +682,7 @@ impl Oracle {
     /// Asserts that no comment has gone back to an earlier commit of its pull request.
     pub(super) fn check_comments(&self) {
         let hosted = self.host.lock();
-        for comment in hosted.comments.iter().filter(|it| it.has_plans()) {
+        for comment in hosted.comments.iter().filter(|comment| comment.has_plans()) {
             // After the merge, it may show the rollout instead.
             let shown = hosted.shown_in(comment).or(comment.newest_shown);
             let number = comment.pull_request;

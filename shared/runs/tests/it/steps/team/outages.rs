@@ -39,7 +39,7 @@ fn push(team: &mut Team, changed: &[usize], input: u64, stalled: &str) -> RunRef
 
 fn stall(team: &mut Team, stalled: &str) -> RunReference {
     let mut runs = team.machine.at(&Stage::Fetch).into_iter();
-    let run = runs.find(|it| it.estate.0.as_str() == stalled).unwrap();
+    let run = runs.find(|run| run.estate.0.as_str() == stalled).unwrap();
     team.machine.set(run.run.as_str(), Next::Nothing);
     run
 }
@@ -65,7 +65,7 @@ fn an_upstream_run_blocks_only_if_the_push_has_changed_its_estate() {
         team.clock.advance(60 * 60);
         team.schedule();
         team.settle();
-        assert_eq!([GUARDED, OPEN].map(|it| team.inputs(it)), [[4, 2]; 2]);
+        assert_eq!([GUARDED, OPEN].map(|estate| team.inputs(estate)), [[4, 2]; 2]);
     });
 }
 
@@ -86,7 +86,7 @@ fn an_output_that_has_changed_during_the_outage_is_still_applied() {
     scenario(None, |team| {
         let applies = |team: &Team| {
             let list = team.get("/runs", OPEN);
-            list["runs"].as_array().unwrap().iter().filter(|it| it["status"] == "applied").count()
+            list["runs"].as_array().unwrap().iter().filter(|run| run["status"] == "applied").count()
         };
         let before = applies(team);
         let run = push(team, &[GUARDED], 3, "open");
@@ -108,7 +108,7 @@ fn an_upstream_run_for_a_changed_output_blocks() {
         }
         let follow_up = stall(team, "reviewed");
         use_up_retries(team, &follow_up);
-        assert_eq!([GUARDED, OPEN].map(|it| team.inputs(it)), [[3, 2], [2, 2]]);
+        assert_eq!([GUARDED, OPEN].map(|estate| team.inputs(estate)), [[3, 2], [2, 2]]);
         team.clock.advance(60 * 60);
         team.schedule();
         team.settle();

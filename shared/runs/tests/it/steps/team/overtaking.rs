@@ -21,7 +21,7 @@ fn overtake(team: &mut Team) -> RunReference {
     team.clock.advance(60);
     team.submit(PLANNER, GUARDED, json!({"commit": sha(good)}));
     team.work();
-    let rollback = team.waiting().into_iter().find(|it| *it != old).unwrap();
+    let rollback = team.waiting().into_iter().find(|run| *run != old).unwrap();
     assert!(team.approve(&rollback, APPROVER));
     team.work();
     team.clock.advance(60);
@@ -32,7 +32,7 @@ fn assert_overtaken(team: &Team, run: &str) {
     let shown = team.get(&format!("/runs/{run}"), GUARDED);
     assert!(shown["status"] == "failed" && shown["code"] == "overtaken", "{shown}");
     assert!(shown["text"].as_str().unwrap().contains("may not match this commit"), "{shown}");
-    assert_eq!([GUARDED, OPEN].map(|it| team.inputs(it)), [[2, 4], [2, 2]]);
+    assert_eq!([GUARDED, OPEN].map(|estate| team.inputs(estate)), [[2, 4], [2, 2]]);
 }
 
 #[test]
@@ -44,7 +44,7 @@ fn the_hold_and_the_downstream_estate_wait_for_a_new_plan() {
         let rest = team.text(&team.only_waiting());
         assert!(rest.contains("rolled back"), "{rest}");
         team.approve_only();
-        assert_eq!([GUARDED, OPEN].map(|it| team.inputs(it)), [[3, 4], [2, 4]]);
+        assert_eq!([GUARDED, OPEN].map(|estate| team.inputs(estate)), [[3, 4], [2, 4]]);
     });
 }
 
@@ -76,7 +76,7 @@ fn replace(team: &mut Team, commit: usize, name: &str) -> RunReference {
     let replace = [format!("terraform_data.{name}")];
     team.submit(PLANNER, GUARDED, json!({"commit": sha(commit), "replace": replace}));
     team.work();
-    team.waiting().into_iter().find(|it| !before.contains(it)).unwrap()
+    team.waiting().into_iter().find(|run| !before.contains(run)).unwrap()
 }
 
 fn status_after_approval(team: &mut Team, run: &RunReference) -> Value {
@@ -90,7 +90,7 @@ fn an_unrelated_push_between_two_replacements_fails_neither() {
         let first = replace(team, team.head(), "note");
         team.push_own("ada", team.with(OPEN, 1, 4));
         let second = replace(team, team.head(), "b");
-        assert_eq!([first, second].map(|it| status_after_approval(team, &it)), ["applied"; 2]);
+        assert_eq!([first, second].map(|run| status_after_approval(team, &run)), ["applied"; 2]);
     });
 }
 
@@ -101,7 +101,7 @@ fn a_run_of_the_applied_commit_overtakes_the_plan_of_a_later_change() {
         team.push_own("ada", team.with(GUARDED, 1, 4));
         let head = team.only_waiting();
         let runs = [replace(team, applied, "note"), head];
-        assert_eq!(runs.map(|it| status_after_approval(team, &it)), ["applied", "failed"]);
+        assert_eq!(runs.map(|run| status_after_approval(team, &run)), ["applied", "failed"]);
     });
 }
 
@@ -119,7 +119,7 @@ fn after_a_late_stop_of_an_overtaken_run_its_downstream_estate_needs_a_person() 
         team.submit(PLANNER, GUARDED, json!({"ref": "main"}));
         team.work();
         team.approve_only();
-        assert_eq!([GUARDED, OPEN].map(|it| team.inputs(it)), [[3, 4], [2, 2]]);
+        assert_eq!([GUARDED, OPEN].map(|estate| team.inputs(estate)), [[3, 4], [2, 2]]);
         assert!(team.text(&team.only_waiting()).contains("was stopped"));
     });
 }

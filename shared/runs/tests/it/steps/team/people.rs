@@ -109,9 +109,11 @@ impl Team {
             let git = &hosted.git;
             let request = &hosted.pull_requests[number];
             let parts: Vec<(usize, Commit)> = match method {
-                Method::Rebase => {
-                    request.commits.iter().map(|it| (*it, git.commits[*it].clone())).collect()
-                }
+                Method::Rebase => request
+                    .commits
+                    .iter()
+                    .map(|commit| (*commit, git.commits[*commit].clone()))
+                    .collect(),
                 Method::Squash => {
                     let base = git.parent(request.commits[0]);
                     let head = request.head();

@@ -35,8 +35,8 @@ impl Team {
     fn offered(&self, commit: usize, who: Person) -> Vec<Value> {
         let rollout = self.rollout(commit, who);
         let estates = rollout["estates"].as_array().into_iter().flatten();
-        let offered = estates.filter(|it| it["approvable"]["needs_override"] == false);
-        let plan = |it: &Value| json!({"estate": it["estate"], "run": it["run"]["run"], "digest": it["approvable"]["digest"]});
+        let offered = estates.filter(|estate| estate["approvable"]["needs_override"] == false);
+        let plan = |estate: &Value| json!({"estate": estate["estate"], "run": estate["run"]["run"], "digest": estate["approvable"]["digest"]});
         offered.map(plan).collect()
     }
 
@@ -48,7 +48,7 @@ impl Team {
         }
         let response = self.approve_plans(commit, who, &plans);
         let approved = response["approved"].as_array().into_iter().flatten();
-        approved.map(|it| it["estate"].as_str().unwrap().to_owned()).collect()
+        approved.map(|entry| entry["estate"].as_str().unwrap().to_owned()).collect()
     }
 
     /// Approves these plans of a commit's rollout. Returns null if the `api` function dies.
@@ -66,7 +66,10 @@ impl Team {
             let run = self.describe(&reference(plan));
             let is_early = self.state(&reference(plan)).plan.is_none();
             let approved = response["approved"].as_array();
-            match (approved.map(|all| all.iter().any(|it| it["run"] == plan["run"])), is_early) {
+            match (
+                approved.map(|all| all.iter().any(|entry| entry["run"] == plan["run"])),
+                is_early,
+            ) {
                 (Some(false), _) => {}
                 (Some(true), false) => self.oracle.approved(&run, who),
                 (None, false) => self.oracle.may_have_approved(&run, who),
@@ -92,7 +95,7 @@ impl Team {
     pub(super) fn member(&self, commit: usize, estate: usize) -> Value {
         let rollout = self.rollout(commit, APPROVER);
         let mut estates = rollout["estates"].as_array().unwrap().iter();
-        estates.find(|it| it["estate"] == ESTATES[estate]).unwrap().clone()
+        estates.find(|entry| entry["estate"] == ESTATES[estate]).unwrap().clone()
     }
 
     pub(super) fn waiting_of(&self, estate: usize) -> RunReference {
@@ -327,7 +330,7 @@ fn a_stage_with_its_own_approval_is_approved_once_and_only_after_the_earlier_one
             .as_array()
             .unwrap()
             .iter()
-            .map(|it| it["estate"].clone())
+            .map(|entry| entry["estate"].clone())
             .collect();
         assert_eq!(order, ["open", "guarded", "reviewed"]);
         assert!(team.approve(&team.only_waiting(), APPROVER));
@@ -552,7 +555,7 @@ fn a_cancelled_duplicate_does_not_hide_the_run_that_will_apply() {
         let pushed = team.only_waiting();
         team.submit(PLANNER, GUARDED, json!({"ref": "main"}));
         team.work();
-        let duplicate = team.waiting().into_iter().find(|it| it.run != pushed.run).unwrap();
+        let duplicate = team.waiting().into_iter().find(|run| run.run != pushed.run).unwrap();
         let path = format!("/runs/{}/cancel", duplicate.run);
         let body = json!({"estate": "guarded"});
         team.post(PLANNER, &path, &body).unwrap().unwrap();

@@ -201,7 +201,7 @@ fn the_review_of_an_earlier_release_s_comment_still_approves() {
         team.handle(event);
         let runs = team.get("/runs", REVIEWED);
         let preview =
-            runs["runs"].as_array().unwrap().iter().find(|it| it["mode"] == "plan").unwrap();
+            runs["runs"].as_array().unwrap().iter().find(|run| run["mode"] == "plan").unwrap();
         let run = json!({"run": preview["run"], "estate": preview["estate"], "mode": "plan"});
         let invocation = serde_json::from_value(json!({"run": run, "outcome": "planned"})).unwrap();
         team.host.lock().comments.clear();
@@ -262,7 +262,10 @@ fn an_unsigned_comment_approves_unless_another_deployment_has_overwritten_it() {
     scenario(GUARDED, |team| {
         approve_unsigned_comment(team, None);
         assert_eq!(team.inputs(GUARDED), [3, 2]);
-        assert_eq!(team.host.lock().comments.iter().filter(|it| it.has_plans()).count(), 1);
+        assert_eq!(
+            team.host.lock().comments.iter().filter(|comment| comment.has_plans()).count(),
+            1
+        );
     });
     scenario(GUARDED, |team| {
         let other = "<!-- plumbline plans -->\nThe plans of development";

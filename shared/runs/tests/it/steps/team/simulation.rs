@@ -145,8 +145,9 @@ impl Team {
     fn check_recovers(&mut self) {
         let tree = [[100_000; 2]; 3];
         // This costs as much as two actions, so most seeds that have converged omit it.
-        let has_head =
-            |it: usize| self.oracle.has_records(it) && self.inputs(it) == self.tree()[it];
+        let has_head = |estate: usize| {
+            self.oracle.has_records(estate) && self.inputs(estate) == self.tree()[estate]
+        };
         if (0..ESTATES.len()).all(has_head) && self.pick(4) > 0 {
             return;
         }
@@ -227,13 +228,13 @@ fn every_estate_converges_on_its_branch_or_needs_a_person() {
     let mut reached = BTreeMap::<String, usize>::new();
     for (situations, failure) in results {
         failures.extend(failure);
-        situations.into_iter().for_each(|it| *reached.entry(it).or_default() += 1);
+        situations.into_iter().for_each(|situation| *reached.entry(situation).or_default() += 1);
     }
     for (situation, seeds) in &reached {
         eprintln!("{seeds:>5} seeds: {situation}");
     }
     let is_soak = seeds().into_iter().eq(SOAK);
-    let missed = REQUIRED.iter().filter(|it| is_soak && !reached.contains_key(**it));
+    let missed = REQUIRED.iter().filter(|situation| is_soak && !reached.contains_key(**situation));
     failures.extend(missed.map(|situation| format!("no seed has reached {situation:?}")));
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }

@@ -18,7 +18,7 @@ fn apply_upstream(team: &mut Team, commit: usize) {
     team.clock.advance(60);
     team.submit(PLANNER, GUARDED, json!({"commit": sha(commit)}));
     team.work();
-    let run = team.waiting().into_iter().find(|it| !before.contains(it)).unwrap();
+    let run = team.waiting().into_iter().find(|run| !before.contains(run)).unwrap();
     assert!(team.approve(&run, APPROVER));
     team.work();
     team.clock.advance(60);
@@ -55,7 +55,7 @@ fn check(undone: usize, changed: usize, decision: Decision) {
             team.approve_only();
         }
         assert_eq!(
-            [GUARDED, OPEN].map(|it| team.inputs(it)),
+            [GUARDED, OPEN].map(|estate| team.inputs(estate)),
             [tree[GUARDED], tree[OPEN]],
             "{story}"
         );

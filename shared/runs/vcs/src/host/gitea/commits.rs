@@ -68,7 +68,7 @@ impl Gitea {
             None => Comparison::Ahead { files: None },
         };
         let commits = history::parents_first(added.iter().map(Into::into), head);
-        let commits = Some(commits.into_iter().map(|it| it.commit).collect());
+        let commits = Some(commits.into_iter().map(|listed| listed.commit).collect());
         Ok(Additions { comparison, commits, contains_base })
     }
 

@@ -67,7 +67,7 @@ impl Gitea {
         // Gitea lists every ref that starts with the name.
         let path = self.path(&format!("git/{}", github::segments(name)));
         let refs: Vec<Ref> = self.api().get(&path).await?;
-        let Some(exact) = refs.into_iter().find(|it| it.name == name) else {
+        let Some(exact) = refs.into_iter().find(|reference| reference.name == name) else {
             return Err(self.api().failed(format!("has no {name}"), HostErrorKind::Absent));
         };
         self.common.commit_of(exact.object).await
@@ -83,7 +83,9 @@ impl Gitea {
         match result {
             Err(error) if error.kind != HostErrorKind::Forbidden => {
                 let missing = self.commit(sha).await.err();
-                Err(missing.filter(|it| it.kind == HostErrorKind::Absent).unwrap_or(error))
+                Err(missing
+                    .filter(|missing| missing.kind == HostErrorKind::Absent)
+                    .unwrap_or(error))
             }
             result => result,
         }

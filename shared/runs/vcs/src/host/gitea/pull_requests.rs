@@ -91,8 +91,8 @@ impl Gitea {
         // Without `page`, Gitea returns all events, oldest first. Its pages have no true total.
         let path = self.path(&format!("issues/{number}/timeline"));
         let events: Option<Vec<Option<TimelineEvent>>> = self.api().get(&path).await?;
-        let reviews = events.into_iter().flatten().flatten().filter(|it| it.kind == "review");
-        Ok(reviews.map(|it| (it.review_id, it.created_at)).collect())
+        let reviews = events.into_iter().flatten().flatten().filter(|event| event.kind == "review");
+        Ok(reviews.map(|review| (review.review_id, review.created_at)).collect())
     }
 
     /// The commits of a pull request, newest first.
@@ -106,7 +106,9 @@ impl Gitea {
     ) -> Result<Option<u64>, HostError> {
         let path = self.path(&format!("commits/{}/pull", percent_encoded(&commit.sha)));
         let linked: Option<PullRequest> = found(self.api().get(&path).await)?;
-        if let Some(request) = linked.as_ref().filter(|it| it.result_on(&commit.branch).is_some()) {
+        if let Some(request) =
+            linked.as_ref().filter(|request| request.result_on(&commit.branch).is_some())
+        {
             return Ok(Some(request.number));
         }
         let head = found(self.commit_at(RefKind::Branch, &commit.branch).await)?;
@@ -131,15 +133,20 @@ impl Gitea {
             format!("state=closed&sort=recentupdate&base_branch={}", percent_encoded(branch));
         let recent =
             self.api().page::<PullRequest>(&self.path(&format!("pulls?{query}")), 1).await?;
-        let merges: BTreeMap<&str, u64> =
-            recent.items.iter().filter_map(|it| Some((it.result_on(branch)?, it.number))).collect();
+        let merges: BTreeMap<&str, u64> = recent
+            .items
+            .iter()
+            .filter_map(|request| Some((request.result_on(branch)?, request.number)))
+            .collect();
         let descendants = descendants(sha, &later, head);
-        let next = once(sha).chain(&descendants).find_map(|it| merges.get_key_value(it.as_str()));
+        let next =
+            once(sha).chain(&descendants).find_map(|hash| merges.get_key_value(hash.as_str()));
         let Some((result, number)) = next else { return Ok(None) };
         let originals = self.commits_of(*number).await?;
-        let known = later.iter().chain([&own]).map(|it| (it.sha.as_str(), it)).collect();
+        let known =
+            later.iter().chain([&own]).map(|listed| (listed.sha.as_str(), listed)).collect();
         let copies = rebased_copies(&originals, result, &known);
-        Ok(originals.iter().chain(copies).any(|it| it.sha == *sha).then_some(*number))
+        Ok(originals.iter().chain(copies).any(|listed| listed.sha == *sha).then_some(*number))
     }
 }
 
@@ -147,11 +154,11 @@ impl Gitea {
 fn descendants(sha: &str, later: &[ListedCommit], head: &str) -> Vec<String> {
     let mut reached = BTreeSet::from([sha.to_owned()]);
     let mut ordered = history::parents_first(later.iter().map(Into::into), head);
-    ordered.retain(|it| {
-        it.parents.iter().any(|parent| reached.contains(parent))
-            && reached.insert(it.commit.sha.clone())
+    ordered.retain(|listed| {
+        listed.parents.iter().any(|parent| reached.contains(parent))
+            && reached.insert(listed.commit.sha.clone())
     });
-    ordered.into_iter().map(|it| it.commit.sha).collect()
+    ordered.into_iter().map(|listed| listed.commit.sha).collect()
 }
 
 /// The commits that a rebase has made from a pull request's `originals`. They must lead up to the
@@ -162,9 +169,9 @@ fn rebased_copies<'a>(
     known: &BTreeMap<&str, &'a ListedCommit>,
 ) -> Vec<&'a ListedCommit> {
     let line =
-        successors(known.get(result).copied(), |it| known.get(it.parents().last()?).copied());
-    let line = line.skip_while(|it| it.sha == result && it.is_merge());
+        successors(known.get(result).copied(), |child| known.get(child.parents().last()?).copied());
+    let line = line.skip_while(|copy| copy.sha == result && copy.is_merge());
     // A rebase keeps the order, but drops the commits whose changes the branch already has.
-    let mut originals = originals.iter().filter(|it| !it.is_merge());
+    let mut originals = originals.iter().filter(|original| !original.is_merge());
     line.take_while(|copy| originals.any(|original| copy.is_copy_of(original))).collect()
 }

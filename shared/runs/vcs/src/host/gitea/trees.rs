@@ -84,7 +84,8 @@ impl Gitea {
                 if !pair.iter().flatten().all(is_directory) {
                     paths.insert(path.clone());
                 }
-                let ids = pair.map(|entry| entry.filter(is_directory).map(|it| it.id));
+                let ids =
+                    pair.map(|entry| entry.filter(is_directory).map(|directory| directory.id));
                 if directory.depth == Depth::OneLevel && ids.iter().any(Option::is_some) {
                     let depth =
                         if ids.contains(&None) { Depth::Recursive } else { Depth::OneLevel };

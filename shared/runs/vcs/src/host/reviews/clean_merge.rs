@@ -80,7 +80,8 @@ async fn changes(api: &Api, path: &str) -> Result<Option<Changes>, HostError> {
 /// Whether the merge adds exactly the first parent's edits of a file to the second parent's
 /// version. `None` if they conflict, or a patch is missing.
 fn is_combined(path: &str, changes: [&Changes; 3]) -> Option<bool> {
-    let [by_first, by_second, from_second] = changes.map(|it| edits(it.get(path)?.as_deref()?));
+    let [by_first, by_second, from_second] =
+        changes.map(|patches| edits(patches.get(path)?.as_deref()?));
     let mut by_first = by_first?;
     let by_second = by_second?;
     for edit in &mut by_first {

@@ -56,7 +56,9 @@ impl Work {
         let hashes: BTreeSet<String> = commits.iter().map(|commit| commit.sha.clone()).collect();
         // A parent that the pull request does not list is on the base branch.
         let merges_base = |commit: &ListedCommit| {
-            commit.merged().is_some_and(|parents| parents.iter().any(|it| !hashes.contains(*it)))
+            commit
+                .merged()
+                .is_some_and(|parents| parents.iter().any(|parent| !hashes.contains(*parent)))
         };
         let (mut merges, others): (Vec<_>, Vec<_>) = commits.into_iter().partition(merges_base);
         merges.extend(merge_by_hand(api, repository, &request).await?);
@@ -79,7 +81,7 @@ impl Work {
 impl ListedCommit {
     /// Whether its author and committer are known to be among `logins`.
     fn is_by(&self, logins: &BTreeSet<String>) -> bool {
-        let is_among = |user: Option<&User>| login(user).is_some_and(|it| logins.contains(it));
+        let is_among = |user: Option<&User>| login(user).is_some_and(|name| logins.contains(name));
         is_among(self.author.as_ref()) && (self.is_by_github() || is_among(self.committer.as_ref()))
     }
 
@@ -90,7 +92,7 @@ impl ListedCommit {
     /// Anyone can name GitHub as the committer, but only GitHub can sign such a commit.
     fn is_by_github(&self) -> bool {
         login(self.committer.as_ref()) == Some(GITHUB)
-            && self.commit.verification.as_ref().is_some_and(|it| it.verified)
+            && self.commit.verification.as_ref().is_some_and(|verification| verification.verified)
     }
 }
 

@@ -66,7 +66,7 @@ pub(crate) async fn merge(api: &Api, project: &str, number: u64) -> Result<Merge
     let commits: Vec<ListedCommit> = list_all(api, &format!("{path}/commits")).await?;
     let hashes = commits.iter().filter_map(|commit| commit.id.clone()).collect();
     let mut authors: BTreeSet<String> =
-        commits.iter().flat_map(|it| co_authors(&it.message)).collect();
+        commits.iter().flat_map(|commit| co_authors(&commit.message)).collect();
     let addresses = commits.into_iter().flat_map(|by| [by.author_email, by.committer_email]);
     authors.extend(addresses.flatten());
     authors.insert(request.author.username.clone());
@@ -96,7 +96,7 @@ pub(crate) async fn discussion(
     let approvals: Approvals = api.get(&format!("{path}/approvals")).await?;
     let reviews = latest_verdicts(&notes, &approvals, &merge.url);
     let mut comments = Vec::new();
-    for note in markers::select(marker, notes, |it| &it.comment.body) {
+    for note in markers::select(marker, notes, |note| &note.comment.body) {
         comments.push(without_reactions(api, note, &reviews).await?);
     }
     Ok(Discussion { comments, reviews })

@@ -50,7 +50,7 @@ impl Merge {
             kind: HostErrorKind::Permanent,
         })?;
         let Discussion { comments, reviews } = discussion;
-        let comment = markers::select(marker, comments, |it| &it.body).into_iter().next();
+        let comment = markers::select(marker, comments, |comment| &comment.body).into_iter().next();
         Ok(MergedPullRequest { number, head, merged, authors, commits, comment, reviews })
     }
 

@@ -107,13 +107,13 @@ async fn a_failure_is_written_once_more_if_its_pull_request_is_found_late() {
 
 fn fails_around_its_comment(fleet: &Fleet) -> bool {
     let mut writes = fleet.host.requests();
-    writes.retain(|it| it.starts_with("POST https://api.github.com"));
-    let Some(comment) = writes.iter().rposition(|it| it.ends_with("/comments")) else {
+    writes.retain(|write| write.starts_with("POST https://api.github.com"));
+    let Some(comment) = writes.iter().rposition(|write| write.ends_with("/comments")) else {
         return false;
     };
-    let has_status = |writes: &[String]| writes.iter().any(|it| it.contains("/statuses/"));
-    fleet.host.comments().iter().any(|it| it.contains("e000"))
-        && fleet.states().iter().all(|it| it == "failure")
+    let has_status = |writes: &[String]| writes.iter().any(|write| write.contains("/statuses/"));
+    fleet.host.comments().iter().any(|body| body.contains("e000"))
+        && fleet.states().iter().all(|state| state == "failure")
         && has_status(&writes[..comment])
         && has_status(&writes[comment..])
 }

@@ -52,7 +52,7 @@ fn push_branches(server: &GiteaServer) -> [String; 3] {
 
 async fn a_pull_request_without_push_access_is_not_planned(server: &GiteaServer) {
     server.push_refs(READER, &format!("{}:refs/for/main/idea", server.sha(RENAME)));
-    let opened = server.webhook(|it| it["number"] == 2 && it["action"] == "opened");
+    let opened = server.webhook(|event| event["number"] == 2 && event["action"] == "opened");
     assert!(matches!(event(&opened), Event::Nothing(why) if why.contains("forks")));
     assert_eq!(server.client().pull_request_head(2).await.unwrap(), None);
 }
@@ -76,7 +76,7 @@ async fn a_merge_commit_has_only_official_approvals(server: &GiteaServer, first:
     let request = json!({"head": "wide/one", "base": "next", "title": "Add 'wide'"});
     server.call("ada", "POST ~/pulls", request).await;
     server.call("ada", "PATCH ~/pulls/3", json!({"base": "main"})).await;
-    let retargeted = server.webhook(|it| it["number"] == 3 && it["action"] == "edited");
+    let retargeted = server.webhook(|event| event["number"] == 3 && event["action"] == "edited");
     assert_eq!(trigger(&retargeted).commit.branch, "main");
     for (by, event) in [
         ("carol", "PENDING"),
@@ -89,14 +89,15 @@ async fn a_merge_commit_has_only_official_approvals(server: &GiteaServer, first:
     }
     server.call("ada", "POST ~/pulls/3/requested_reviewers", json!({"reviewers": ["bob"]})).await;
     server.call("grace", "POST ~/pulls/3/merge", json!({"Do": "merge"})).await;
-    let push = trigger(&server.webhook(|it| it["ref"] == "refs/heads/main"));
+    let push = trigger(&server.webhook(|event| event["ref"] == "refs/heads/main"));
     assert_eq!(push.title.unwrap().as_str(), "Add 'wide'");
 
     let host = server.client();
     assert_eq!(host.pull_request_of(&server.commit(first, None)).await.unwrap(), Some(3));
     let merged = host.merged_pull_request(&push.commit, PLANS).await.unwrap().unwrap();
-    let approvals = merged.reviews.iter().filter(|it| it.verdict == ReviewVerdict::Approved);
-    assert_eq!(Vec::from_iter(approvals.map(|it| &it.login)), ["grace"]);
+    let approvals =
+        merged.reviews.iter().filter(|review| review.verdict == ReviewVerdict::Approved);
+    assert_eq!(Vec::from_iter(approvals.map(|review| &review.login)), ["grace"]);
     assert!(!merged.authors.contains("grace"));
     let settings = json!({"has_pull_requests": true, "allow_manual_merge": true});
     server.call(OWNER, "PATCH ~", settings).await;

@@ -52,7 +52,8 @@ fn variable(name: &str) -> String {
 fn receive(mut stream: &TcpStream) -> ApiRequest {
     let mut reader = BufReader::new(stream);
     let lines = reader.by_ref().lines().map(Result::unwrap).skip(1);
-    let header = |line: String| line.split_once(": ").map(|it| (it.0.to_lowercase(), it.1.into()));
+    let header =
+        |line: String| line.split_once(": ").map(|parts| (parts.0.to_lowercase(), parts.1.into()));
     let headers: BTreeMap<String, String> = lines.map_while(header).collect();
     let mut body = vec![0; headers["content-length"].parse().unwrap()];
     reader.read_exact(&mut body).unwrap();
@@ -72,7 +73,8 @@ fn import_script() -> String {
         let by = commit.author;
         script += &format!("commit refs/heads/imported\nmark :{mark}\n");
         script += &format!("committer {by} <{}> {} +0000\n", address(by), 1_700_000_000 + mark);
-        let trailer = commit.co_author.map(|it| format!("\n\nCo-authored-by: <{}>", address(it)));
+        let trailer =
+            commit.co_author.map(|person| format!("\n\nCo-authored-by: <{}>", address(person)));
         script += &data(&format!("Edit{}\n", trailer.unwrap_or_default()));
         script.extend(commit.parent.map(|parent| format!("from :{}\n", parent + 1)));
         script += "deleteall\n";
@@ -126,7 +128,7 @@ impl GiteaServer {
         let root = server.sha(ROOT);
         server.git(&format!("tag -m Release v1 {root}"), "");
         server.push_refs("ada", &format!("{root}:refs/heads/main v1"));
-        server.webhook(|it| it["ref"] == "refs/heads/main");
+        server.webhook(|event| event["ref"] == "refs/heads/main");
         server
     }
 
@@ -217,7 +219,7 @@ impl Server for GiteaServer {
 
     async fn push(&self, commit: usize) -> ApiRequest {
         self.push_refs("ada", &format!("{}:refs/heads/main", self.sha(commit)));
-        self.webhook(|it| it["after"] == self.sha(commit))
+        self.webhook(|event| event["after"] == self.sha(commit))
     }
 
     async fn propose(&self, commit: usize) -> ApiRequest {
@@ -226,12 +228,12 @@ impl Server for GiteaServer {
             let request = json!({"head": "topic", "base": "main", "title": "Edit"});
             self.call("ada", "POST ~/pulls", request).await;
         }
-        self.webhook(|it| it["pull_request"]["head"]["sha"] == self.sha(commit))
+        self.webhook(|event| event["pull_request"]["head"]["sha"] == self.sha(commit))
     }
 
     async fn comment(&self, by: Person, text: &str) -> ApiRequest {
         self.call(by, "POST ~/issues/1/comments", json!({"body": text})).await;
-        self.webhook(|it| it["comment"]["body"] == text)
+        self.webhook(|event| event["comment"]["body"] == text)
     }
 
     async fn review(&self, by: Person, verdict: Verdict) {
@@ -255,8 +257,8 @@ impl Server for GiteaServer {
         let request = format!("GET ~/commits/{}/status", commit.sha);
         let shown = self.call(OWNER, &request, Value::Null).await;
         let statuses = shown["statuses"].as_array().unwrap().iter();
-        let green = statuses.filter(|it| it["status"] == "success");
-        green.map(|it| it["context"].as_str().unwrap().to_owned()).collect()
+        let green = statuses.filter(|status| status["status"] == "success");
+        green.map(|status| status["context"].as_str().unwrap().to_owned()).collect()
     }
 
     async fn rename(&self) {

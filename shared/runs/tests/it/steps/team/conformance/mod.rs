@@ -154,9 +154,9 @@ async fn serves_files(server: &impl Server) {
     assert!(files.keys().all(|path| archived.contains(path)));
     let mut tree = host.tree(&sha).await.unwrap().unwrap();
     tree.retain(|entry| entry.mode != TreeMode::Directory);
-    assert_eq!(BTreeSet::from_iter(tree.iter().map(|it| &it.path)), files.keys().collect());
+    assert_eq!(BTreeSet::from_iter(tree.iter().map(|entry| &entry.path)), files.keys().collect());
     for path in ["guarded/main.tf", "app/0.js"] {
-        let entry = tree.iter().find(|it| it.path == path).unwrap();
+        let entry = tree.iter().find(|entry| entry.path == path).unwrap();
         assert_eq!(host.blob(&entry.id, LIMIT).await.unwrap(), files[path]);
         assert_eq!(read_file(&*host, &sha, path).await.unwrap().unwrap(), files[path]);
     }
@@ -197,7 +197,11 @@ async fn compares_commits(server: &impl Server) {
         for (listed, commit) in listed.into_iter().flatten().zip(expected) {
             assert_eq!(listed.sha, server.sha(commit));
             assert_eq!(listed.parent, Some(server.sha(git.parent(commit))));
-            assert!(git.commits[commit].authors().all(|it| listed.authors.contains(&address(it))));
+            assert!(
+                git.commits[commit]
+                    .authors()
+                    .all(|author| listed.authors.contains(&address(author)))
+            );
         }
     };
     for (base, head, order) in [
@@ -264,8 +268,9 @@ async fn keeps_one_comment(server: &impl Server, number: u64) {
         host.put_comment(number, existing, &format!("{PLANS}\n{text}")).await.unwrap();
     }
     let mut marked = host.marked_comments(number).await.unwrap();
-    marked.sort_by_key(|it| it.id);
-    let signatures: Vec<_> = marked.iter().map(|it| Signature::from_comment(&it.body)).collect();
+    marked.sort_by_key(|comment| comment.id);
+    let signatures: Vec<_> =
+        marked.iter().map(|comment| Signature::from_comment(&comment.body)).collect();
     assert_eq!(signatures, [Some(signature("a1")), None]);
 }
 
@@ -283,7 +288,7 @@ async fn reports_a_merge(server: &impl Server, number: u64) {
     let host = server.client();
     let head = host.commit_at(RefKind::Branch, "main").await.unwrap();
     let added = host.additions(&server.sha(FORK), &head).await.unwrap().commits.unwrap();
-    let added: Vec<Commit> = added.iter().map(|it| server.commit(&it.sha, None)).collect();
+    let added: Vec<Commit> = added.iter().map(|commit| server.commit(&commit.sha, None)).collect();
     let [direct, first, last] = &added[..] else { panic!("{added:?}") };
     let elsewhere = Commit { branch: "next".to_owned(), ..last.clone() };
     for (commit, expected) in [(direct, None), (first, Some(number)), (&elsewhere, None)] {
@@ -292,8 +297,8 @@ async fn reports_a_merge(server: &impl Server, number: u64) {
     }
     let merged = host.merged_pull_request(last, PLANS).await.unwrap().unwrap();
     assert_eq!((merged.number, &merged.head), (number, &server.sha(PROPOSED[1])));
-    assert_eq!(merged.commits, PROPOSED.map(|it| server.sha(it)).into());
-    let authors = merged.authors.iter().filter_map(|it| it.split('@').next());
+    assert_eq!(merged.commits, PROPOSED.map(|commit| server.sha(commit)).into());
+    let authors = merged.authors.iter().filter_map(|author| author.split('@').next());
     assert_eq!(BTreeSet::from_iter(authors), ["ada", "bob", "carol"].into());
     assert_eq!(merged.comment.unwrap().body, format!("{PLANS}\nsecond"));
     // A deployment gets its own comment, or else that of an earlier release.
@@ -303,10 +308,10 @@ async fn reports_a_merge(server: &impl Server, number: u64) {
     }
     // Carol has approved an earlier commit.
     let standing = (merged.reviews.iter())
-        .filter(|it| it.verdict != ReviewVerdict::Dismissed)
-        .filter(|it| it.commit.as_ref().is_none_or(|commit| *commit == merged.head));
+        .filter(|review| review.verdict != ReviewVerdict::Dismissed)
+        .filter(|review| review.commit.as_ref().is_none_or(|commit| *commit == merged.head));
     assert_eq!(
-        Vec::from_iter(standing.map(|it| (&*it.login, it.verdict))),
+        Vec::from_iter(standing.map(|review| (&*review.login, review.verdict))),
         [("bob", ReviewVerdict::ChangesRequested), ("grace", ReviewVerdict::Approved)]
     );
 }

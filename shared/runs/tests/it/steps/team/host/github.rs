@@ -58,8 +58,8 @@ pub(super) fn respond(hosted: &mut Hosted, request: &Request<Bytes>, now: i64) -
         ("GET", ["git", "tags", "1"]) => pointer("commit", &sha(0)),
         ("GET", ["commits"] | ["commits", _] | ["git", "ref", ..]) => status(404),
         ("GET", path) => found(&read(hosted, path, now)),
-        ("POST", ["statuses", it]) => hosted.set_status(it, &sent["context"], &sent["state"]),
-        ("POST", ["issues", it, "comments"]) => hosted.add_comment(number(it), &sent, now),
+        ("POST", ["statuses", hash]) => hosted.set_status(hash, &sent["context"], &sent["state"]),
+        ("POST", ["issues", id, "comments"]) => hosted.add_comment(number(id), &sent, now),
         ("PATCH", ["issues", "comments", id]) => hosted.edit_comment(number(id), &sent, now),
         other => panic!("GitHub does not serve {other:?}"),
     }
@@ -67,22 +67,22 @@ pub(super) fn respond(hosted: &mut Hosted, request: &Request<Bytes>, now: i64) -
 
 fn read(hosted: &Hosted, path: &[&str], now: i64) -> Value {
     match *path {
-        ["git", "commits", it] => json!({
-            "sha": it, "message": hosted.message(position(it)), "tree": {"sha": it},
-            "author": {"email": address(hosted.git.commits[position(it)].author)},
-            "parents": parents(hosted, position(it)),
+        ["git", "commits", hash] => json!({
+            "sha": hash, "message": hosted.message(position(hash)), "tree": {"sha": hash},
+            "author": {"email": address(hosted.git.commits[position(hash)].author)},
+            "parents": parents(hosted, position(hash)),
         }),
         ["commits", commit, "pulls"] => {
             let request = hosted.pull_request_of(commit, now);
-            request.into_iter().map(|it| pull_request(hosted, it)).collect()
+            request.into_iter().map(|index| pull_request(hosted, index)).collect()
         }
-        ["pulls", it] => pull_request(hosted, number(it)),
-        ["pulls", it, "commits"] => commits(hosted, &hosted.pull_requests[number(it)].commits),
-        ["pulls", it, "reviews"] => {
-            hosted.pull_requests[number(it)].reviews.iter().map(review).collect()
+        ["pulls", id] => pull_request(hosted, number(id)),
+        ["pulls", id, "commits"] => commits(hosted, &hosted.pull_requests[number(id)].commits),
+        ["pulls", id, "reviews"] => {
+            hosted.pull_requests[number(id)].reviews.iter().map(review).collect()
         }
-        ["issues", it, "comments"] => (hosted.comments_on(number(it)))
-            .map(|(id, it)| json!({"id": id, "body": it.body, "updated_at": moment(it.updated)}))
+        ["issues", issue, "comments"] => (hosted.comments_on(number(issue)))
+            .map(|(id, comment)| json!({"id": id, "body": comment.body, "updated_at": moment(comment.updated)}))
             .collect(),
         _ => panic!("GitHub does not serve GET {path:?}"),
     }
@@ -94,7 +94,11 @@ fn pointer(kind: &str, sha: &str) -> Response<Bytes> {
 
 fn blob(request: &Request<Bytes>, content: Option<String>) -> Response<Bytes> {
     let Some(content) = content else { return status(404) };
-    if request.headers().get("accept").is_some_and(|it| it.to_str().unwrap().contains("raw")) {
+    if request
+        .headers()
+        .get("accept")
+        .is_some_and(|accept| accept.to_str().unwrap().contains("raw"))
+    {
         return Response::new(content.into());
     }
     found(&json!({
@@ -104,7 +108,7 @@ fn blob(request: &Request<Bytes>, content: Option<String>) -> Response<Bytes> {
 }
 
 fn parents(hosted: &Hosted, commit: usize) -> Value {
-    hosted.git.commits[commit].parent.iter().map(|it| json!({"sha": sha(*it)})).collect()
+    hosted.git.commits[commit].parent.iter().map(|parent| json!({"sha": sha(*parent)})).collect()
 }
 
 fn state(hosted: &Hosted, number: usize) -> &'static str {

@@ -47,8 +47,8 @@ pub(super) fn respond(hosted: &mut Hosted, request: &Request<Bytes>, now: i64) -
         ("GET", ["repository", "tags", "v1"]) => found(&json!({"commit": {"id": sha(0)}})),
         ("GET", ["repository", "branches" | "tags", _]) => status(404),
         ("GET", path) => found(&read(hosted, path, now)),
-        ("POST", ["statuses", it]) => hosted.set_status(it, &sent["name"], &sent["state"]),
-        ("POST", ["merge_requests", it, "notes"]) => hosted.add_comment(number(it), &sent, now),
+        ("POST", ["statuses", hash]) => hosted.set_status(hash, &sent["name"], &sent["state"]),
+        ("POST", ["merge_requests", id, "notes"]) => hosted.add_comment(number(id), &sent, now),
         ("PUT", ["merge_requests", _, "notes", id]) => hosted.edit_comment(number(id), &sent, now),
         other => panic!("GitLab does not serve {other:?}"),
     }
@@ -57,22 +57,22 @@ pub(super) fn respond(hosted: &mut Hosted, request: &Request<Bytes>, now: i64) -
 fn read(hosted: &Hosted, path: &[&str], now: i64) -> Value {
     match *path {
         ["pipelines"] => json!([]),
-        ["merge_requests", it, "pipelines"] => json!([head_pipeline(hosted, number(it))]),
-        ["repository", "commits", it] if it == merged_result(position(it)) => {
-            json!({"parent_ids": [hosted.reported_head(), sha(position(it))]})
+        ["merge_requests", id, "pipelines"] => json!([head_pipeline(hosted, number(id))]),
+        ["repository", "commits", hash] if hash == merged_result(position(hash)) => {
+            json!({"parent_ids": [hosted.reported_head(), sha(position(hash))]})
         }
-        ["repository", "commits", it] => commit(hosted, position(it)),
+        ["repository", "commits", hash] => commit(hosted, position(hash)),
         ["repository", "commits", commit, "merge_requests"] => {
             let request = hosted.pull_request_of(commit, now);
-            request.into_iter().map(|it| merge_request(hosted, it)).collect()
+            request.into_iter().map(|index| merge_request(hosted, index)).collect()
         }
-        ["merge_requests", it] => merge_request(hosted, number(it)),
-        ["merge_requests", it, "commits"] => {
-            let newest_first = hosted.pull_requests[number(it)].commits.iter().rev();
-            newest_first.map(|it| commit(hosted, *it)).collect()
+        ["merge_requests", id] => merge_request(hosted, number(id)),
+        ["merge_requests", id, "commits"] => {
+            let newest_first = hosted.pull_requests[number(id)].commits.iter().rev();
+            newest_first.map(|index| commit(hosted, *index)).collect()
         }
-        ["merge_requests", it, "approvals"] => approvals(hosted, number(it)),
-        ["merge_requests", it, "notes"] => notes(hosted, number(it)),
+        ["merge_requests", id, "approvals"] => approvals(hosted, number(id)),
+        ["merge_requests", id, "notes"] => notes(hosted, number(id)),
         _ => panic!("GitLab does not serve GET {path:?}"),
     }
 }
@@ -130,11 +130,13 @@ fn comparison(hosted: &Hosted, query: &Query) -> Value {
     let git = &hosted.git;
     let base = query.commit("from");
     let head = query.commit("to");
-    let commits: Value = git.added(base, head).into_iter().map(|it| commit(hosted, it)).collect();
+    let commits: Value =
+        git.added(base, head).into_iter().map(|index| commit(hosted, index)).collect();
     let is_straight = query.get("straight") == Some("true");
     let diff = if is_straight { git.straight_diff(base, head) } else { git.diff(base, head) };
     let files = diff.statuses();
-    let diffs = files.keys().take(MAX_FILES).map(|it| json!({"old_path": it, "new_path": it}));
+    let diffs =
+        files.keys().take(MAX_FILES).map(|path| json!({"old_path": path, "new_path": path}));
     json!({
         "commits": commits, "diffs": diffs.collect::<Value>(),
         "compare_timeout": files.len() > MAX_FILES,
@@ -144,10 +146,12 @@ fn comparison(hosted: &Hosted, query: &Query) -> Value {
 /// A push to the merge request resets its approvals.
 fn approvals(hosted: &Hosted, number: usize) -> Value {
     let request = &hosted.pull_requests[number];
-    let latest: BTreeMap<_, &Review> = request.reviews.iter().map(|it| (it.by, it)).collect();
-    let holds = |it: &&Review| (it.verdict, it.commit) == (Verdict::Approved, request.head());
+    let latest: BTreeMap<_, &Review> =
+        request.reviews.iter().map(|review| (review.by, review)).collect();
+    let holds =
+        |review: &&Review| (review.verdict, review.commit) == (Verdict::Approved, request.head());
     let approvers =
-        latest.into_values().filter(holds).map(|it| json!({"user": {"username": it.by}}));
+        latest.into_values().filter(holds).map(|review| json!({"user": {"username": review.by}}));
     json!({"approved_by": approvers.collect::<Value>()})
 }
 
@@ -158,8 +162,9 @@ fn notes(hosted: &Hosted, number: usize) -> Value {
             "created_at": moment(time), "updated_at": moment(time),
         })
     };
-    let own =
-        hosted.comments_on(number).map(|(id, it)| note(id, "plumbline", &it.body, it.updated));
+    let own = hosted
+        .comments_on(number)
+        .map(|(id, comment)| note(id, "plumbline", &comment.body, comment.updated));
     let reviews = hosted.pull_requests[number].reviews.iter().zip(FIRST_SYSTEM_NOTE..);
     let reviews = reviews.map(|(review, id)| {
         let body = match review.verdict {
@@ -218,7 +223,10 @@ pub(super) fn webhook(hosted: &Hosted, event: &Event, id: usize) -> ApiRequest {
     ApiRequest {
         method: "POST".into(),
         path: "/webhooks/gitlab".into(),
-        headers: headers.into_iter().map(|(name, it)| (name.to_owned(), it.to_owned())).collect(),
+        headers: headers
+            .into_iter()
+            .map(|(name, value)| (name.to_owned(), value.to_owned()))
+            .collect(),
         body: payload.to_string().into(),
         ..ApiRequest::default()
     }

@@ -120,9 +120,10 @@ impl Oracle {
         let wanted = inputs(git.head);
         if let Some(real) = real {
             // A stopped apply may have changed either resource.
-            let possible = history.stopped.iter().map(|it| it.commit).chain([history.applied]);
-            let is_possible =
-                |resource: usize| possible.clone().any(|it| inputs(it)[resource] == real[resource]);
+            let possible = history.stopped.iter().map(|run| run.commit).chain([history.applied]);
+            let is_possible = |resource: usize| {
+                possible.clone().any(|commit| inputs(commit)[resource] == real[resource])
+            };
             assert!(
                 (0..2).all(is_possible),
                 "{name} is not as its last apply has left it: {real:?}"
@@ -136,7 +137,7 @@ impl Oracle {
         let explanation = |run: &Value| {
             let is_of_head =
                 shown(&run["commit"]["sha"]) == Some(wanted) && run["mode"] == "deploy";
-            let is_among = |runs: &[Run]| runs.iter().any(|it| run["run"] == *it.id);
+            let is_among = |runs: &[Run]| runs.iter().any(|other| run["run"] == *other.id);
             let (explains, situation) = match run["status"].as_str().unwrap() {
                 "applied" if !run["rollback_of"].is_null() => {
                     (history.contents.rolled_back_from == Some(wanted), "behind: rolled back")

@@ -44,7 +44,7 @@ impl Oracle {
 
     /// Every execution waits or has ended, so the deployment has recorded the end of each hold.
     pub(in super::super) fn rested(&mut self) {
-        for holds in self.estates.iter_mut().map(|it| &mut it.holds) {
+        for holds in self.estates.iter_mut().map(|history| &mut history.holds) {
             let settled = holds.head_settled;
             holds.possible_since.take_if(|since| *since < settled);
         }
@@ -60,7 +60,7 @@ impl Oracle {
             && !self.rewritten.contains(&run.commit)
             && !git.contains(history.applied, run.commit);
         if applies_branch {
-            let heads = [run.commit, git.head].map(|it| git.tree(it)[run.estate]).into();
+            let heads = [run.commit, git.head].map(|commit| git.tree(commit)[run.estate]).into();
             history.holds.decision =
                 Some(Decision { verb, made: self.now, effective: self.now, heads });
         }

@@ -29,10 +29,10 @@ impl Oracle {
     /// Each span that may be the push of a commit in a run's history.
     fn spans(&self, git: &Git, run: &Run, commit: usize) -> Vec<Span> {
         let ends = |mut commits: Vec<usize>| {
-            let last = commits.iter().position(|it| self.examined.contains(it));
-            commits.truncate(last.map_or(commits.len(), |it| it + 1));
-            let is_end = |commit: usize| self.moves.iter().any(|it| it.after == commit);
-            commits.retain(|it| *it == 0 || *it == run.commit || is_end(*it));
+            let last = commits.iter().position(|commit| self.examined.contains(commit));
+            commits.truncate(last.map_or(commits.len(), |index| index + 1));
+            let is_end = |commit: usize| self.moves.iter().any(|step| step.after == commit);
+            commits.retain(|end| *end == 0 || *end == run.commit || is_end(*end));
             commits
         };
         let head = if git.contains(git.head, run.commit) { git.head } else { run.commit };
@@ -45,7 +45,7 @@ impl Oracle {
 
     /// The estates in the stages after an estate's.
     fn later(&self, estate: usize) -> Vec<usize> {
-        (0..ESTATES.len()).filter(|it| self.setup.earlier(*it).contains(&estate)).collect()
+        (0..ESTATES.len()).filter(|other| self.setup.earlier(*other).contains(&estate)).collect()
     }
 
     /// Asserts that a change that an earlier stage has skipped is applied only with an override.
@@ -69,10 +69,12 @@ impl Oracle {
         let own = &self.estates[run.estate];
         let own_inputs = |commit: usize| inputs(git, commit, run.estate);
         let new = &own_inputs(run.commit) - &own.contents.applied_inputs;
-        let is_new = |it: Span| !(&own_inputs(it.after) - &own_inputs(it.before)).is_disjoint(&new);
+        let is_new =
+            |span: Span| !(&own_inputs(span.after) - &own_inputs(span.before)).is_disjoint(&new);
         for earlier in self.setup.earlier(run.estate) {
             for commit in git.edits(run.estate, own.applied, run.commit) {
-                let is_skipped = |it: Span| is_new(it) && !self.may_have_passed(git, it, earlier);
+                let is_skipped =
+                    |span: Span| is_new(span) && !self.may_have_passed(git, span, earlier);
                 if self.spans(git, run, commit).into_iter().all(is_skipped) {
                     return Some((commit, earlier));
                 }
@@ -88,7 +90,8 @@ impl Oracle {
         let later = self.later(estate);
         let pushed = &inputs(git, push.after, estate) - &inputs(git, push.before, estate);
         let later_files = push.files(git, &later);
-        let is_fix = |it: usize| !files_of_commit(git, &later, it).is_disjoint(&later_files);
+        let is_fix =
+            |commit: usize| !files_of_commit(git, &later, commit).is_disjoint(&later_files);
         let has_fix = |applied: &usize| {
             git.contains(*applied, push.after)
                 && git.added(push.after, *applied).into_iter().any(is_fix)
@@ -109,12 +112,12 @@ impl Oracle {
         if files.is_empty() || history.settled.contains(&push.after) {
             return true;
         }
-        let next = history.settled.iter().copied().find(|it| git.contains(*it, push.after));
+        let next = history.settled.iter().copied().find(|commit| git.contains(*commit, push.after));
         let Some(next) = next else { return false };
-        let is_harmless = |it: Span| {
-            let is_fix = git.contains(run.commit, it.after)
-                && it.files(git, &later).is_superset(&later_files);
-            it.files(git, &[estate]).is_disjoint(&files) || is_fix
+        let is_harmless = |span: Span| {
+            let is_fix = git.contains(run.commit, span.after)
+                && span.files(git, &later).is_superset(&later_files);
+            span.files(git, &[estate]).is_disjoint(&files) || is_fix
         };
         let paths = |commit: usize| {
             Vec::from_iter(git.files_of(estate, commit).into_iter().map(|(path, _)| path))
@@ -132,7 +135,7 @@ impl Oracle {
         let history = &self.runs[&run.id];
         let has_passed = |estate: usize| {
             let edits = git.edits(run.estate, history.fetched_after, run.commit);
-            let mut pushes = edits.into_iter().flat_map(|it| self.spans(git, run, it));
+            let mut pushes = edits.into_iter().flat_map(|commit| self.spans(git, run, commit));
             !self.estates[estate].has_left_branch
                 && !self.estates[run.estate].has_left_branch
                 && self.estates[estate].knowledge.is_up_to_date(git, estate, run.commit)

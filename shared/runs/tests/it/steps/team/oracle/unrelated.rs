@@ -29,7 +29,7 @@ impl Knowledge {
         let mut unplanned = git.added(self.planned, before).into_iter();
         if self.planned == 0
             || self.failed.is_some()
-            || unplanned.any(|it| self.may_affect(git, estate, it))
+            || unplanned.any(|commit| self.may_affect(git, estate, commit))
         {
             self.doubtful.extend(git.added(before, git.head));
         }
@@ -77,8 +77,8 @@ impl Oracle {
         let is_unrelated = self.is_ordinary(run)
             && !self.may_be_held(run.estate)
             && !commits.is_empty()
-            && self.moves.iter().all(|it| it.was_quiet || !commits.contains(&it.after))
-            && !commits.iter().any(|it| knowledge.may_affect(git, run.estate, *it));
+            && self.moves.iter().all(|step| step.was_quiet || !commits.contains(&step.after))
+            && !commits.iter().any(|commit| knowledge.may_affect(git, run.estate, *commit));
         assert!(!is_unrelated, "an unrelated push is planned: {run:?}");
     }
 
@@ -87,15 +87,18 @@ impl Oracle {
         let hosted = self.host.lock();
         let git = &hosted.git;
         let has_part = |commit: usize| {
-            let mut own = self.moves.iter().filter(|it| it.pusher == who);
+            let mut own = self.moves.iter().filter(|step| step.pusher == who);
             self.authors_of(&hosted, commit).contains(who)
-                || own.any(|it| git.contains(it.after, commit) && !git.contains(it.before, commit))
+                || own.any(|step| {
+                    git.contains(step.after, commit) && !git.contains(step.before, commit)
+                })
         };
         let distinct = Vec::from_iter(git.history(git.head).into_iter().take(MAX_DISTINCT_COMMITS));
         let is_involved = |estate: usize, base: usize| {
             let knowledge = &self.estates[estate].knowledge;
-            let counts =
-                |it: &usize| !distinct.contains(it) || knowledge.may_affect(git, estate, *it);
+            let counts = |commit: &usize| {
+                !distinct.contains(commit) || knowledge.may_affect(git, estate, *commit)
+            };
             git.added(base, run.commit).into_iter().filter(counts).any(has_part)
         };
         // The run may have replaced one that the estate upstream has caused.

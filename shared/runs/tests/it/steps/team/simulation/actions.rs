@@ -172,10 +172,13 @@ impl Team {
     pub(super) fn push_directly(&mut self, tree: Tree) {
         let before = self.tree();
         let places = self.layout().places;
-        let is_outside =
-            |it: usize| !matches!(places[it], InputLocation::MainFile | InputLocation::SecondFile);
-        let changes_only_outside = |it: usize| {
-            is_outside(it) && before[it][0] == tree[it][0] && before[it][1] != tree[it][1]
+        let is_outside = |estate: usize| {
+            !matches!(places[estate], InputLocation::MainFile | InputLocation::SecondFile)
+        };
+        let changes_only_outside = |estate: usize| {
+            is_outside(estate)
+                && before[estate][0] == tree[estate][0]
+                && before[estate][1] != tree[estate][1]
         };
         if (0..ESTATES.len()).any(changes_only_outside) {
             self.oracle.count("pushes outside a root module");
@@ -267,7 +270,7 @@ impl Team {
         let hosted = self.host.lock();
         let git = &hosted.git;
         let mut earlier = git.history(git.parent(head));
-        earlier.retain(|it| *it > 0 && git.layout(*it) == git.layout(head));
+        earlier.retain(|commit| *commit > 0 && git.layout(*commit) == git.layout(head));
         let mut target = earlier[self.pick(earlier.len().min(2))];
         let reverted = git.tree(earlier[0]);
         let tree = git.tree(target);
@@ -326,7 +329,8 @@ impl Team {
         let layout = self.layout();
         let resource = self.one_of(&[0, 0, 1]);
         let mut tree = before;
-        (0..ESTATES.len()).for_each(|it| layout.set(&mut tree, it, resource, self.new_input()));
+        (0..ESTATES.len())
+            .for_each(|estate| layout.set(&mut tree, estate, resource, self.new_input()));
         self.push_directly(tree);
         self.pass_time(self.one_of(&[0, 4, 12, 20]));
         if self.pick(2) == 0 {

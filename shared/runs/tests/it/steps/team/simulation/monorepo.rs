@@ -61,9 +61,9 @@ impl Team {
             let other = self.pick(ESTATES.len());
             match self.pick(5) {
                 0 => tree = self.edit_one(tree, other),
-                1 => {
-                    (0..2).for_each(|it| self.layout().set(&mut tree, other, it, before[other][it]))
-                }
+                1 => (0..2).for_each(|resource| {
+                    self.layout().set(&mut tree, other, resource, before[other][resource])
+                }),
                 _ => {
                     last = self.add_unrelated(last);
                     continue;
