@@ -3,7 +3,7 @@
 //! position-independent.
 
 fn main() {
-    let is = |name: &str, value: &str| std::env::var(name).is_ok_and(|it| it == value);
+    let is = |name: &str, value: &str| std::env::var(name).is_ok_and(|actual| actual == value);
     println!("cargo::rerun-if-changed=build.rs");
     if is("PROFILE", "debug")
         && is("CARGO_CFG_TARGET_OS", "linux")

@@ -93,7 +93,7 @@ const FIRST_OFFER: &str = "the command given for the first difference";
 
 /// The verdict, without its remedy if that only refers to the remedy of an earlier one.
 pub(crate) fn without_repeated_offer(verdict: &Verdict) -> Verdict {
-    let remedy = verdict.remedy.clone().filter(|it| !it.ends_with(FIRST_OFFER));
+    let remedy = verdict.remedy.clone().filter(|remedy| !remedy.ends_with(FIRST_OFFER));
     Verdict { remedy, ..verdict.clone() }
 }
 
@@ -110,10 +110,12 @@ impl PlanAdvice {
     pub(crate) fn combine_offers(&self, verdicts: &mut [Verdict]) {
         let refusals =
             verdicts.iter().filter(|v| v.is_reject() && v.code != Some(RejectCode::Busy));
-        let findings: Option<Vec<String>> = refusals.map(|it| self.offered_finding(it)).collect();
+        let findings: Option<Vec<String>> =
+            refusals.map(|verdict| self.offered_finding(verdict)).collect();
         let mut command = findings.as_deref().map(|findings| format!("`{}`", self.apply(findings)));
         let plan_again = self.render(Remedy::PlanAgain);
-        for verdict in verdicts.iter_mut().filter(|it| self.offered_finding(it).is_some()) {
+        for verdict in verdicts.iter_mut().filter(|verdict| self.offered_finding(verdict).is_some())
+        {
             let command = command.take();
             let command = command.as_deref().unwrap_or(FIRST_OFFER);
             verdict.remedy = Some(match findings {
@@ -137,7 +139,7 @@ impl PlanAdvice {
         let accepted = self.accepted.iter().chain(findings).filter(|finding| seen.insert(*finding));
         let accepted = accepted.map(|finding| format!("-accept-drift={}", shell_word(finding)));
         let flags: String =
-            self.repeated.iter().cloned().chain(accepted).map(|it| it + " ").collect();
+            self.repeated.iter().cloned().chain(accepted).map(|flag| flag + " ").collect();
         format!("{} apply {flags}{}", self.program, self.file)
     }
 }

@@ -52,7 +52,7 @@ impl ProcessEnvironment {
     /// `resolved`, and otherwise `resolved`. Go's `os.Getwd` does the same for Terraform.
     pub(crate) fn as_entered(&self, resolved: &Path) -> PathBuf {
         let named = self.get("PWD").map(Path::new).filter(|pwd| pwd.is_absolute()).map(normalize);
-        let named = named.filter(|pwd| pwd.canonicalize().is_ok_and(|it| it == resolved));
+        let named = named.filter(|pwd| pwd.canonicalize().is_ok_and(|path| path == resolved));
         named.unwrap_or_else(|| resolved.to_owned())
     }
 

@@ -49,7 +49,8 @@ pub(crate) fn repository(top: &Path, recorded: &Repository) -> Repository {
         run(top, &arguments).unwrap_or_default().lines().map(str::to_owned).collect()
     };
     let remotes = lines(&["remote", "-v"]);
-    let mut urls: Vec<(&str, &str)> = remotes.iter().filter_map(|it| it.split_once('\t')).collect();
+    let mut urls: Vec<(&str, &str)> =
+        remotes.iter().filter_map(|line| line.split_once('\t')).collect();
     if urls.iter().any(|(name, _)| *name == "origin") {
         urls.retain(|(name, _)| *name == "origin");
     }
@@ -67,7 +68,8 @@ pub(crate) fn repository(top: &Path, recorded: &Repository) -> Repository {
         // A shallow clone lacks its commit's parents, but knows their hashes.
         let commit = lines(&["cat-file", "commit", "HEAD"]);
         let fields = commit.iter().take_while(|line| !line.is_empty());
-        own.commits.extend(fields.filter_map(|it| Some(it.strip_prefix("parent ")?.to_owned())));
+        own.commits
+            .extend(fields.filter_map(|field| Some(field.strip_prefix("parent ")?.to_owned())));
     }
     if is_shallow == "false"
         && (recorded.roots.is_empty() || relation(&own, recorded) != Relation::Same)

@@ -101,7 +101,7 @@ pub(crate) async fn leave_pointer(
     let project = session.project()?;
     let resolution = session.locate(&session.workspace).await?;
     let store = resolution.store_in_pointer(estate);
-    let mirror = project.estate.settings.and_then(|it| it.mirror);
+    let mirror = project.estate.settings.and_then(|settings| settings.mirror);
     let mirrored = mirror.is_some_and(|mirror| {
         if let Some(path) = &mirror.path {
             let file = session.workspace.state_file(&path.to_string_lossy(), WORKSPACES_BESIDE);
@@ -125,7 +125,8 @@ pub(crate) async fn leave_pointer(
 pub(crate) async fn update_pointer(session: &Session, estate: &Estate) -> Result<(), Failure> {
     let settings = session.estate_backend()?;
     let pointer = content(session, &settings).await.and_then(|file| Pointer::find(&file));
-    let handover = estate.origin().await.map_err(RunError::from)?.and_then(|it| it.handover);
+    let handover =
+        estate.origin().await.map_err(RunError::from)?.and_then(|origin| origin.handover);
     if pointer.is_none_or(|pointer| Some(pointer.id) != handover) {
         return Ok(());
     }
@@ -146,7 +147,7 @@ pub(crate) async fn renew_pointer(
     let file = content(session, &session.estate_backend()?).await;
     let Some(file) = file.filter(|file| Pointer::find(file).is_none()) else { return Ok(()) };
     let is_own =
-        state_file::read(&file).is_ok_and(|it| it.lineage.as_ref() == Some(&header.lineage));
+        state_file::read(&file).is_ok_and(|state| state.lineage.as_ref() == Some(&header.lineage));
     if !is_own {
         return Ok(());
     }

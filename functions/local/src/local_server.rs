@@ -82,7 +82,8 @@ impl LocalServer {
         let Err(TryLockError::WouldBlock) = file.try_lock_shared() else { return None };
         let mut text = String::new();
         file.read_to_string(&mut text).ok()?;
-        let address = text.parse::<SocketAddr>().ok().filter(|it| it.ip().is_loopback())?;
+        let address =
+            text.parse::<SocketAddr>().ok().filter(|address| address.ip().is_loopback())?;
         Some(LocalServer { url: format!("http://{address}"), deployment })
     }
 

@@ -34,7 +34,8 @@ impl LocalState {
         let workspaces = settings.string("workspace_dir").unwrap_or(WORKSPACES_BESIDE);
         let name = workspace.state_file(settings.string("path").unwrap_or(STATE_FILE), workspaces);
         let path = normalize(&directory.path.join(&name));
-        let is_cached = directory.terragrunt.as_ref().is_some_and(|it| path.starts_with(&it.cache));
+        let is_cached =
+            directory.terragrunt.as_ref().is_some_and(|copy| path.starts_with(&copy.cache));
         (!is_cached).then(|| LocalState { path, name, locked: Mutex::default() })
     }
 
@@ -104,7 +105,7 @@ impl StateBackend for LocalState {
     }
 
     async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, BackendError> {
-        if self.read().await?.map(|it| it.content) != over.map(|it| it.content) {
+        if self.read().await?.map(|held| held.content) != over.map(|held| held.content) {
             return Ok(false);
         }
         self.replace(&content).map_err(|error| self.unwritable(&error))?;

@@ -39,9 +39,9 @@ impl LocatedProject {
         let project = parsed.map_err(invalid)?;
         let relative = directory.strip_prefix(&root).unwrap_or(Path::new(""));
         // The estate's `directory` may be a symbolic link to the working directory.
-        let named = name.and_then(|name| project.estates.get(name)).map(|it| &*it.directory);
+        let named = name.and_then(|name| project.estates.get(name)).map(|table| &*table.directory);
         let leads_here =
-            |path: &&Path| root.join(path).canonicalize().is_ok_and(|it| it == directory);
+            |path: &&Path| root.join(path).canonicalize().is_ok_and(|target| target == directory);
         let relative = named.filter(leads_here).unwrap_or(relative);
         let selection = EstateSelection { directory: relative, name };
         let estate = project.select(selection).map_err(|error| unselected(&file, &error))?;

@@ -174,9 +174,9 @@ impl Session {
     /// If the directory selects no estate and no valid name was given.
     pub(crate) fn deployed_estate(&self) -> Result<EstateName, Failure> {
         // A deployment finds a defined workspace in `plumb.toml` itself.
-        let project = self.default_project().and_then(|it| match it.table().workspace {
-            Some(_) => Ok(it),
-            None => it.in_workspace(&self.workspace),
+        let project = self.default_project().and_then(|project| match project.table().workspace {
+            Some(_) => Ok(project),
+            None => project.in_workspace(&self.workspace),
         });
         match (project, self.estate.as_deref()) {
             (Ok(project), _) => Ok(project.estate.name),
@@ -314,7 +314,9 @@ impl Session {
             variables: self.environment.inherited.iter().cloned().collect(),
             clock: self.clock.clone(),
             hosts: self.hosts().map_err(|failure| match failure {
-                Failure::Diagnostics(errors, _) => errors.iter().map(|it| &*it.detail).collect(),
+                Failure::Diagnostics(errors, _) => {
+                    errors.iter().map(|error| &*error.detail).collect()
+                }
                 _ => "the CLI configuration is invalid".to_owned(),
             }),
             confinement,

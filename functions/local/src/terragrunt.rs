@@ -87,7 +87,8 @@ fn unit_of(directory: &Path, cache: &Path) -> Option<PathBuf> {
     let is_for_outputs = directory.parent() == Some(cache);
     let is_copy = |name: &&str| {
         std::fs::read(unit.join(name)).is_ok_and(|original| {
-            is_for_outputs || std::fs::read(directory.join(name)).is_ok_and(|it| it == original)
+            is_for_outputs
+                || std::fs::read(directory.join(name)).is_ok_and(|content| content == original)
         })
     };
     CONFIGURATIONS.iter().any(is_copy).then(|| unit.to_owned())

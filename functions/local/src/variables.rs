@@ -138,7 +138,7 @@ async fn ask(
         let description = description.as_deref().unwrap_or_default().to_owned();
         let stop = &session.stop;
         let title = format!("var.{name}");
-        let answer = if variable.is_some_and(|it| it.sensitive || it.ephemeral)
+        let answer = if variable.is_some_and(|variable| variable.sensitive || variable.ephemeral)
             && io::stdin().is_terminal()
         {
             prompt::ask_secret(stop, session.reporter.messages, title, description).await

@@ -76,8 +76,9 @@ pub(super) fn find(
     let (root, project) = project::locate(&here, environment).ok()?;
     let directory_of = |path: &Path| root.join(path).canonicalize().ok();
     let there = directory_of(&project.estates.get(name)?.directory)?;
-    let is_in_estate =
-        || project.estates.values().any(|it| directory_of(&it.directory).as_ref() == Some(&here));
+    let is_in_estate = || {
+        project.estates.values().any(|table| directory_of(&table.directory).as_ref() == Some(&here))
+    };
     let is_in_other_module = || has_configuration(&here) && !is_in_estate();
     // The two options then name different estates, and either may be the mistake.
     let is_contradicted = invocation.directory.is_some() && is_in_estate();
@@ -85,7 +86,7 @@ pub(super) fn find(
         || command == "runs"
             && (environment.get(REMOTE_VARIABLE).is_some() || flags.switch("html", false));
     let shows_file_here =
-        command == "show" && flags.positional.first().is_some_and(|it| here.join(it).is_file());
+        command == "show" && flags.positional.first().is_some_and(|file| here.join(file).is_file());
     let needs_it = ESTATE_COMMANDS.contains(&command)
         || MODULE_COMMANDS.contains(&command) && !is_in_other_module();
     let stays = there == here

@@ -85,8 +85,9 @@ async fn init(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         return Err(invalid_configuration(session, diagnostics, sources));
     }
     let existing = if records {
-        let may_switch =
-            ["reconfigure", "keep-records", "new-estate"].iter().any(|it| flags.switch(it, false));
+        let may_switch = ["reconfigure", "keep-records", "new-estate"]
+            .iter()
+            .any(|flag| flags.switch(flag, false));
         session.initialize_storage(&mut root, &sources, may_switch)?;
         check_backend(&root.settings, &sources)?;
         configure_backend(session, &root.settings, flags).await?;

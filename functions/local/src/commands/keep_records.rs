@@ -88,7 +88,7 @@ pub(super) async fn all_workspaces(session: &Session) -> Result<Vec<WorkspaceNam
         all = workspaces(&default).await?;
         all.push(WorkspaceName::default());
     }
-    all.retain(|it| *it != session.workspace);
+    all.retain(|workspace| *workspace != session.workspace);
     all.push(session.workspace.clone());
     Ok(all)
 }

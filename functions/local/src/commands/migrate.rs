@@ -108,7 +108,7 @@ pub(super) async fn migrate(
         // only if the file has no other changes.
         let (name, file) = read(session, place).await?;
         let configured = handover::content(session, &settings).await;
-        let is_configured = configured.is_some_and(|it| have_same_lineage(&it, &file));
+        let is_configured = configured.is_some_and(|content| have_same_lineage(&content, &file));
         (if is_configured { lock().await? } else { None }, Ok((name, file)))
     } else {
         (lock().await?, read(session, place).await)
@@ -289,7 +289,7 @@ async fn hand_over(
 
 /// Fills in the backend settings that the records lack, such as the host of HCP Terraform.
 async fn record_backend(estate: &Estate, complete: BackendLocation) -> Result<(), RunError> {
-    let recorded = estate.origin().await?.and_then(|it| it.backend);
+    let recorded = estate.origin().await?.and_then(|origin| origin.backend);
     if recorded.is_some_and(|recorded| recorded != complete && recorded.may_be(&complete)) {
         estate.clone().for_backend(complete).follow_backend().await?;
     }

@@ -64,7 +64,7 @@ async fn migrate(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let migrated = migration.run().await?;
     // Records that were next to a state do not name their backend. They must now, because
     // `terraform_remote_state` in other estates finds them by it.
-    if to.origin().await.map_err(RunError::from)?.is_some_and(|it| it.backend.is_none()) {
+    if to.origin().await.map_err(RunError::from)?.is_some_and(|origin| origin.backend.is_none()) {
         to.follow_backend().await.map_err(RunError::from)?;
     }
     to.replace_owner(&module.owner()?).await.map_err(RunError::from)?;
@@ -121,7 +121,7 @@ async fn stored_name(
     let in_selected = source(module, from, Some(&selected))?;
     // Records next to a state have one location, whatever the name.
     if in_selected.is_same_as(&in_default)
-        || session.resolver().origin(&in_selected).await?.is_none_or(|it| !it.has_history)
+        || session.resolver().origin(&in_selected).await?.is_none_or(|origin| !origin.has_history)
     {
         return Ok(Some(estate.to_owned()));
     }

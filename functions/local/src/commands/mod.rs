@@ -230,8 +230,9 @@ fn begin(invocation: &Invocation, environment: ProcessEnvironment) -> Result<(Se
         };
         reporter::to_stderr(&format!("Note: -{ignored} has no effect: {why}.\n"));
     }
-    let prints =
-        command_table::command(&invocation.command).map(|it| it.prints).unwrap_or_default();
+    let prints = command_table::command(&invocation.command)
+        .map(|command| command.prints)
+        .unwrap_or_default();
     let json = flags.switch("json", false);
     let output_options = OutputOptions {
         json: json && prints == Prints::Progress,

@@ -63,7 +63,7 @@ async fn serve(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         return Err(Failure::error("plumb serve requires a shared directory store", detail));
     }
     if let StoreTable::Dir(table) = &project.store {
-        let store = table.path.as_ref().map_or_else(|| root.join(STORE), |it| root.join(it));
+        let store = table.path.as_ref().map_or_else(|| root.join(STORE), |path| root.join(path));
         session.reporter.report(local_records::file_system_warning(&store));
     }
     let local = deployment(&root, project).map_err(not_set_up)?;
@@ -351,9 +351,10 @@ fn schedules(
     // Estates with the same schedule share one scan.
     let mut together = BTreeMap::<&str, (Schedule, Vec<String>)>::new();
     let of_project = local.project.estates.iter();
-    let of_project = of_project.filter_map(|(name, it)| Some((name, it.schedule.as_ref()?)));
+    let of_project = of_project.filter_map(|(name, table)| Some((name, table.schedule.as_ref()?)));
     let deployed = settings.estates.iter();
-    let deployed = deployed.filter_map(|(name, it)| Some((name, &it.schedule.as_ref()?.text)));
+    let deployed =
+        deployed.filter_map(|(name, estate)| Some((name, &estate.schedule.as_ref()?.text)));
     for (name, text) in of_project.chain(deployed).collect::<BTreeMap<_, _>>() {
         let schedule = Schedule::parse(text).map_err(|error| {
             Failure::error(format!("Invalid {FILE}"), format!("[estates.{name}]: {error}."))

@@ -130,8 +130,9 @@ async fn select(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     if workspace == session.workspace {
         return Ok(0);
     }
-    let is_defined =
-        session.default_project().is_ok_and(|it| it.table().workspace.as_ref() == Some(&workspace));
+    let is_defined = session
+        .default_project()
+        .is_ok_and(|project| project.table().workspace.as_ref() == Some(&workspace));
     if !is_defined {
         refuse_defined(session)?;
     }

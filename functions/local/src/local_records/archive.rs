@@ -23,16 +23,17 @@ pub(super) struct Archive<'a> {
 impl Archive<'_> {
     /// The exclusions for the records that the built archive lists.
     pub(super) fn listed(&self) -> BTreeSet<String> {
-        if self.arguments.attribute("source_dir").is_none_or(|it| it.is_null()) {
+        if self.arguments.attribute("source_dir").is_none_or(|directory| directory.is_null()) {
             return BTreeSet::new();
         }
         // If the plan does not know the directory, `.plumb` is still recognised by its name.
         let source = self.path("source_dir").unwrap_or_else(|| self.root.to_owned());
-        let entries = self.path("output_path").and_then(|it| entries(&it)).unwrap_or_default();
-        let paths: BTreeSet<&Path> = entries.iter().flat_map(|it| it.ancestors()).collect();
+        let entries =
+            self.path("output_path").and_then(|archive| entries(&archive)).unwrap_or_default();
+        let paths: BTreeSet<&Path> = entries.iter().flat_map(|entry| entry.ancestors()).collect();
         let mut found: Vec<&Path> = Vec::new();
         // A folder sorts directly before its content.
-        for path in paths.into_iter().filter(|it| it.file_name().is_some()) {
+        for path in paths.into_iter().filter(|path| path.file_name().is_some()) {
             if found.last().is_none_or(|outer| !path.starts_with(outer))
                 && holds_records(&source.join(path))
             {
@@ -47,14 +48,14 @@ impl Archive<'_> {
         let mut found = BTreeSet::new();
         let Some(source) = self.path("source_dir") else { return found };
         let store = store.map(real_path);
-        if let Some(store) = store.as_deref().filter(|it| !it.exists())
+        if let Some(store) = store.as_deref().filter(|store| !store.exists())
             && let Ok(path) = store.strip_prefix(&source)
             && self.includes_secrets_of(path)
         {
             found.insert(literal_pattern(path));
         }
         let skips_links = self.arguments.attribute("exclude_symlink_directories");
-        let skips_links = skips_links.and_then(|it| it.as_bool()) == Some(true);
+        let skips_links = skips_links.and_then(|switch| switch.as_bool()) == Some(true);
         let mut pending = vec![PathBuf::new()];
         let mut followed = BTreeSet::new();
         while let Some(folder) = pending.pop() {
@@ -89,7 +90,8 @@ impl Archive<'_> {
         let mut patterns = excludes.as_slice().unwrap_or_default().iter().filter_map(Value::as_str);
         // Unlike `fileset`, the provider also negates a class with `!`.
         !excludes.is_wholly_known()
-            || patterns.any(|it| pattern_covers(&it.replace("[!", "[^"), path).unwrap_or(true))
+            || patterns
+                .any(|pattern| pattern_covers(&pattern.replace("[!", "[^"), path).unwrap_or(true))
     }
 
     fn path(&self, argument: &str) -> Option<PathBuf> {
@@ -99,9 +101,9 @@ impl Archive<'_> {
 
 /// Resolves the links in the part of a path that exists.
 fn real_path(path: &Path) -> PathBuf {
-    let resolved = path
-        .ancestors()
-        .find_map(|it| Some(it.canonicalize().ok()?.join(path.strip_prefix(it).ok()?)));
+    let resolved = path.ancestors().find_map(|ancestor| {
+        Some(ancestor.canonicalize().ok()?.join(path.strip_prefix(ancestor).ok()?))
+    });
     normalize(resolved.as_deref().unwrap_or(path))
 }
 
@@ -115,7 +117,7 @@ fn entries(path: &Path) -> Option<Vec<PathBuf>> {
     if gzip.header().is_some() {
         let mut archive = tar::Archive::new(gzip);
         let entries = archive.entries().ok()?.map_while(Result::ok);
-        return Some(entries.filter_map(|it| Some(it.path().ok()?.into_owned())).collect());
+        return Some(entries.filter_map(|entry| Some(entry.path().ok()?.into_owned())).collect());
     }
     let archive = zip::ZipArchive::new(BufReader::new(File::open(path).ok()?)).ok()?;
     Some(archive.file_names().map(PathBuf::from).collect())
@@ -125,13 +127,14 @@ fn entries(path: &Path) -> Option<Vec<PathBuf>> {
 /// of the user's files in its directory.
 fn exclusions(source: &Path, path: &Path) -> Vec<String> {
     let is_entry = |path: &Path| STORE_ENTRIES.iter().any(|name| path.ends_with(name));
-    let Some(store) = path.parent().filter(|it| is_entry(path) && is_store(&source.join(it)))
+    let Some(store) =
+        path.parent().filter(|parent| is_entry(path) && is_store(&source.join(parent)))
     else {
         return vec![literal_pattern(path)];
     };
     let mut content = std::fs::read_dir(source.join(store)).into_iter().flatten().flatten();
     if store.file_name().is_some()
-        && content.all(|it| is_entry(&it.path()) || it.file_name() == ".gitignore")
+        && content.all(|entry| is_entry(&entry.path()) || entry.file_name() == ".gitignore")
     {
         vec![literal_pattern(store)]
     } else {

@@ -29,7 +29,7 @@ pub(crate) async fn warnings(session: &Session, plan: &Plan) -> Vec<Diagnostic> 
         {
             let archive = Archive { arguments: &object.value, root };
             let mut exclusions = archive.listed();
-            if let Some(store) = store.as_deref().filter(|it| !it.exists()) {
+            if let Some(store) = store.as_deref().filter(|store| !store.exists()) {
                 exclusions.extend(archive.predicted(Some(store)));
             }
             warnings.extend(archive_warning(address, &exclusions));
@@ -74,8 +74,10 @@ async fn store_directory(session: &Session) -> Option<PathBuf> {
 
 /// The planned values of the archives that the apply builds or deletes.
 fn pending_archives(plan: &Plan) -> BTreeMap<&ResourceInstance, &Value> {
-    let changes = plan.changes.resources.iter().filter(|it| {
-        &*it.address.resource.ty == ARCHIVE && it.action != Action::NoOp && it.deposed.is_none()
+    let changes = plan.changes.resources.iter().filter(|change| {
+        &*change.address.resource.ty == ARCHIVE
+            && change.action != Action::NoOp
+            && change.deposed.is_none()
     });
     changes.map(|change| (&change.address, &change.after)).collect()
 }
@@ -87,7 +89,7 @@ fn archive_warning(
     if exclusions.is_empty() {
         return None;
     }
-    let quoted: Vec<String> = exclusions.iter().map(|it| quote(it)).collect();
+    let quoted: Vec<String> = exclusions.iter().map(|exclusion| quote(exclusion)).collect();
     let detail = format!(
         "The source_dir of {address} includes Plumbline's local records or plan key. Like a \
          Terraform state, they hold secrets in plain text. Add to its `excludes`:\n  {}\n\n\

@@ -71,7 +71,7 @@ impl Session {
             .estate
             .settings
             .as_ref()
-            .is_some_and(|it| project.project.shares_directory(&it.directory));
+            .is_some_and(|table| project.project.shares_directory(&table.directory));
         let own = BackendNote::Plumb(project.estate.name.clone());
         let has_own = self.names_estate()
             && (project.table().configures_backend()

@@ -9,7 +9,9 @@ impl Session {
     /// Refuses another workspace than the estate's own, which would be planned with this estate's
     /// variables.
     pub(super) fn require_defined_workspace(&self, table: &EstateTable) -> Result<(), Failure> {
-        let Some(defined) = table.workspace.as_ref().filter(|it| **it != self.workspace) else {
+        let Some(defined) =
+            table.workspace.as_ref().filter(|workspace| **workspace != self.workspace)
+        else {
             return Ok(());
         };
         let (cause, remedy) = if self.workspace_is_overridden {

@@ -48,7 +48,8 @@ impl Caller for CommandFacts<'_> {
     }
 
     fn repository(&self, recorded: &Repository) -> Repository {
-        let top = self.resolution.module.repository.as_ref().filter(|it| it.join(".git").exists());
+        let top =
+            self.resolution.module.repository.as_ref().filter(|top| top.join(".git").exists());
         top.map(|top| git::repository(top, recorded)).unwrap_or_default()
     }
 
@@ -71,7 +72,10 @@ impl Caller for CommandFacts<'_> {
         let Resolution { module, location } = self.resolution;
         let resolver = self.session.resolver();
         let is_local = module.backend.kind == BackendSettings::LOCAL;
-        if module.table().is_some_and(|it| it.environment.is_some() || it.workspace.is_some()) {
+        if module
+            .table()
+            .is_some_and(|table| table.environment.is_some() || table.workspace.is_some())
+        {
             return Ok(WorkspaceChoice::Derived);
         }
         if location.is_next_to_object() || is_local && !module.workspace.is_default() {
@@ -88,7 +92,7 @@ impl Caller for CommandFacts<'_> {
             return Ok(WorkspaceChoice::Confirmed);
         }
         let mut others: Vec<_> =
-            listed.iter().filter_map(|it| WorkspaceName::new(it).ok()).collect();
+            listed.iter().filter_map(|name| WorkspaceName::new(name).ok()).collect();
         others.push(WorkspaceName::default());
         for other in others {
             if resolver.records(&self.location_of(other.clone()).await?).await?.is_some() {

@@ -39,10 +39,13 @@ impl Session {
         {
             return Ok(None);
         }
-        let files = table.backend_files.iter().map(|it| module.root.join(it).display().to_string());
+        let files =
+            table.backend_files.iter().map(|file| module.root.join(file).display().to_string());
         let values = table.backend_config.keys().map(|name| format!("{name}=VALUE"));
-        let options: String =
-            files.chain(values).map(|it| format!(" -backend-config={}", shell_word(&it))).collect();
+        let options: String = files
+            .chain(values)
+            .map(|setting| format!(" -backend-config={}", shell_word(&setting)))
+            .collect();
         let init = (!options.is_empty()).then(|| format!("\n  {PLUMB} init -reconfigure{options}"));
         let select = workspace.map(|name| format!("\n  {PLUMB} workspace select {name}"));
         let detail = format!(

@@ -117,7 +117,7 @@ impl Session {
     pub(crate) async fn locate(&self, workspace: &WorkspaceName) -> Result<Resolution, Failure> {
         // Terragrunt does not set `PLUMB_UNIT_DIR` when it reads a dependency's outputs. Records
         // next to the state can be found without knowing the unit.
-        let lacks_unit = self.directory.terragrunt.as_ref().is_some_and(|it| it.unit.is_none());
+        let lacks_unit = self.directory.terragrunt.as_ref().is_some_and(|copy| copy.unit.is_none());
         if lacks_unit && self.serves_dependency {
             let module = self.unchecked_root_module()?.in_workspace(workspace.clone());
             if let Some(location) = module.next_to_state()?

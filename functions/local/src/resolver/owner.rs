@@ -70,7 +70,7 @@ impl Session {
         occasion: Occasion,
     ) -> Result<(), Failure> {
         let missing = Box::pin(self.try_to_register(workspace, occasion)).await?;
-        self.reporter.report(missing.map(|it| it.warning()));
+        self.reporter.report(missing.map(|missing| missing.warning()));
         Ok(())
     }
 

@@ -18,7 +18,7 @@ pub(super) fn find(session: &Session, module: &RootModule) -> Vec<String> {
     };
     // A workspace that `plumb.toml` gives this estate is not selected for the others.
     let selected =
-        module.table().is_none_or(|it| it.workspace.is_none()).then_some(&module.workspace);
+        module.table().is_none_or(|table| table.workspace.is_none()).then_some(&module.workspace);
     let leads_here = |table: &EstateTable| {
         let workspace = table.workspace.as_ref().or(selected).cloned().unwrap_or_default();
         state_of(session, &module.root, &module.project, table, &workspace).as_ref() == Some(&own)

@@ -122,7 +122,7 @@ async fn have_records_moved(
     let Some(origin) = session.resolver().origin(location).await? else {
         let former = module.default_store();
         return Ok(saved.answer.store == STORE
-            && location.directory().is_none_or(|it| it != former)
+            && location.directory().is_none_or(|directory| directory != former)
             && !location.is_next_to_state()
             && !estates_in(&former).is_empty());
     };
@@ -180,8 +180,9 @@ async fn is_still_empty(
     let resolver = session.resolver();
     // A migration leaves a pointer in Terraform's state, and the resolver searches next to that
     // state.
-    let is_searched =
-        module.next_to_state()?.is_some_and(|it| saved.answer.is_at(&it, &module.checkout));
+    let is_searched = module
+        .next_to_state()?
+        .is_some_and(|location| saved.answer.is_at(&location, &module.checkout));
     if saved.terraform_state || is_searched || resolver.records(location).await?.is_some() {
         return Ok(true);
     }
@@ -225,7 +226,8 @@ pub(super) fn is_accepted(session: &Session) -> bool {
 /// The lineage of the records that the estate last used here under its present name.
 pub(super) fn last_lineage(session: &Session, resolution: &Resolution) -> Option<String> {
     let name = resolution.module.name().ok()?;
-    let entry = read(session).ok()?.into_iter().rfind(|it| it.answer.estate == name.as_str())?;
+    let entry =
+        read(session).ok()?.into_iter().rfind(|entry| entry.answer.estate == name.as_str())?;
     entry.has_records().then_some(entry.lineage)
 }
 

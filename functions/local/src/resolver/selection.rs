@@ -84,7 +84,8 @@ impl Session {
         resolution: &Resolution,
         intent: Intent,
     ) -> Result<Selection, Failure> {
-        let own = self.open(&resolution.location, Opening::Existing).await?.map(|(it, _)| it);
+        let own =
+            self.open(&resolution.location, Opening::Existing).await?.map(|(estate, _)| estate);
         let terraform = self.terraform_state()?;
         let facts = CommandFacts::new(self, resolution);
         let select = || facts.lookup().select(&terraform, own.as_ref(), intent);
@@ -144,7 +145,8 @@ impl Session {
             (Some(error), Purpose::SavePlan | Purpose::Change) => return Err(error.into()),
             // A plan that is only shown creates no estate that it does not need.
             (missing, Purpose::Preview) if is_new || missing.is_some() => {
-                self.reporter.report(missing.map(|it| Diagnostic::warning(it.summary, it.detail)));
+                self.reporter
+                    .report(missing.map(|error| Diagnostic::warning(error.summary, error.detail)));
                 return in_memory(self.terraform_state()?.scratch_estate()?, false);
             }
             _ if is_new => new_estate = NewEstate::Declared,
@@ -201,9 +203,12 @@ impl Session {
         resolution: &Resolution,
     ) -> Result<Option<Diagnostic>, Failure> {
         let now = Answer::from_resolution(resolution)?;
-        let Some(planned) = Answer::of_plan(plan).filter(|it| *it != now) else { return Ok(None) };
+        let Some(planned) = Answer::of_plan(plan).filter(|planned| *planned != now) else {
+            return Ok(None);
+        };
         let origin = self.resolver().origin(&resolution.location).await?;
-        let has_same_lineage = origin.is_some_and(|it| Some(&it.lineage) == plan.lineage.as_ref());
+        let has_same_lineage =
+            origin.is_some_and(|origin| Some(&origin.lineage) == plan.lineage.as_ref());
         let is_noticed = plan.estate != *resolution.location.name()
             || plan.lineage.is_some() && !has_same_lineage;
         match planned.mismatch(&now, has_same_lineage) {

@@ -140,7 +140,8 @@ fn collect_remote_states(
 
 fn state_of(block: &ResourceBlock, scope: &EarlyScope<'_>) -> Option<RemoteState> {
     let value = |name: &str| {
-        let attribute = block.config.attributes.iter().find(|it| &*it.name == name)?;
+        let attribute =
+            block.config.attributes.iter().find(|attribute| &*attribute.name == name)?;
         Some(scope.evaluate(&attribute.expression, &Type::Dynamic).0.unmark_deep())
     };
     let mut settings = BackendSettings::empty(value("backend")?.as_str()?);

@@ -70,7 +70,8 @@ impl Unit {
             unit.note_unread_file("an included file");
         }
         for (name, block) in parsed.blocks(&["dependency"]) {
-            let is_disabled = block.attribute("enabled").and_then(|it| it.as_bool()) == Some(false);
+            let is_disabled =
+                block.attribute("enabled").and_then(|enabled| enabled.as_bool()) == Some(false);
             match block.attribute("config_path").and_then(|path| parsed.unit_at(&path)) {
                 _ if is_disabled => {}
                 Some(path) => drop(unit.dependencies.insert(path)),
@@ -103,7 +104,8 @@ fn backend(unit: &terragrunt::Unit) -> Option<BackendSettings> {
     let empty = BackendSettings::empty(kind.as_deref().unwrap_or(UNKNOWN_BACKEND));
     let mut settings = empty.clone();
     for (name, value) in unit.blocks(&["remote_state", "config"]) {
-        let text = value.as_str().map(str::to_owned).or(value.as_bool().map(|it| it.to_string()));
+        let text =
+            value.as_str().map(str::to_owned).or(value.as_bool().map(|switch| switch.to_string()));
         match (name.as_str(), text) {
             (name, Some(text)) => settings.set(name, &text),
             ("key" | "dynamodb_table" | "s3_bucket_tags" | "dynamodb_table_tags", None) => {}

@@ -38,7 +38,9 @@ fn follow(given: &str, github_responds: Page) -> (Ran, Vec<String>, usize) {
     let ran = Scene::new(&[]).run_with(&["logs", "-follow", "r1"], &environment, "");
     assert!(!ran.stdout.contains("canary") && !ran.stderr.contains("canary"), "{}", ran.stderr);
     let asked = github.take_visits();
-    assert!(asked.iter().all(|it| it.authorization.as_deref() == Some("Bearer canary-job")));
+    assert!(
+        asked.iter().all(|request| request.authorization.as_deref() == Some("Bearer canary-job"))
+    );
     let seen = api.take_visits().into_iter().map(|visit| visit.authorization.unwrap());
     let mut seen: Vec<_> = seen.map(|header| header.replace("Bearer ", "")).collect();
     seen.dedup();

@@ -26,11 +26,16 @@ fn assert_failures(scene: &Scene, environment: &[(&str, &str)], expected: &[&str
     let findings = report["findings"].as_array().unwrap().iter();
     let failed = findings.filter(|finding| finding["outcome"] == "failed");
     let failed: Vec<String> = failed
-        .map(|it| format!("{} {}", it["message"].as_str().unwrap(), it["fix"].as_str().unwrap()))
+        .map(|finding| {
+            format!("{} {}", finding["message"].as_str().unwrap(), finding["fix"].as_str().unwrap())
+        })
         .collect();
     assert_eq!(failed.len(), expected.len(), "{failed:#?}");
     for text in expected {
-        assert!(failed.iter().any(|it| it.contains(text)), "{text:?} is not in {failed:#?}");
+        assert!(
+            failed.iter().any(|finding| finding.contains(text)),
+            "{text:?} is not in {failed:#?}"
+        );
     }
     assert_eq!(
         (ran.code, &report["ok"]),
@@ -135,7 +140,9 @@ fn a_token_is_checked_without_changing_anything() {
         site.put(format!("{prefix}/statuses/{no_commit}"), Page::status(allowed));
         assert_failures(&scene, &[], &[]);
         assert!(
-            site.take_visits().iter().all(|it| it.method == "GET" || it.path.ends_with(&no_commit))
+            site.take_visits()
+                .iter()
+                .all(|visit| visit.method == "GET" || visit.path.ends_with(&no_commit))
         );
     }
 }
@@ -219,9 +226,9 @@ fn paths_and_variables_are_compared_with_the_commit() {
     let report = scene.run_with(&["doctor", "-json"], &ada(), "").json();
     let named = |outcome: &str| {
         let findings = report["findings"].as_array().unwrap().iter();
-        let found = findings.filter(|it| it["outcome"] == outcome);
+        let found = findings.filter(|finding| finding["outcome"] == outcome);
         found
-            .map(|it| it["message"].as_str().unwrap().split('"').nth(1).unwrap())
+            .map(|finding| finding["message"].as_str().unwrap().split('"').nth(1).unwrap())
             .collect::<Vec<_>>()
     };
     assert_eq!(named("warned"), ["ap", "sise", "regoin"]);

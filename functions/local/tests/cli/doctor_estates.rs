@@ -98,11 +98,17 @@ pub(crate) fn doctor(scene: &Scene, environment: &[(&str, &str)]) -> Report {
 impl Report {
     /// The findings with this outcome that are about estates: their names, and the text.
     fn with(&self, outcome: &str) -> Vec<(String, String)> {
-        let found = self.0.iter().filter(|it| it["outcome"] == outcome).filter_map(|it| {
-            let names = it["estates"].as_array()?.iter().map(|name| name.as_str().unwrap());
-            let text = format!("{} {}", it["message"].as_str()?, it["fix"].as_str().unwrap_or(""));
-            Some((names.collect::<Vec<_>>().join(" "), text))
-        });
+        let found =
+            self.0.iter().filter(|finding| finding["outcome"] == outcome).filter_map(|finding| {
+                let names =
+                    finding["estates"].as_array()?.iter().map(|name| name.as_str().unwrap());
+                let text = format!(
+                    "{} {}",
+                    finding["message"].as_str()?,
+                    finding["fix"].as_str().unwrap_or("")
+                );
+                Some((names.collect::<Vec<_>>().join(" "), text))
+            });
         found.filter(|(names, _)| !names.is_empty() || outcome == "failed").collect()
     }
 
@@ -113,7 +119,8 @@ impl Report {
         let found = self.with(outcome);
         assert_eq!(found.len(), expected.len(), "{outcome}: {:#?}", self.0);
         for (names, text) in expected {
-            let is_found = found.iter().any(|it| it.0 == *names && it.1.contains(text));
+            let is_found =
+                found.iter().any(|finding| finding.0 == *names && finding.1.contains(text));
             assert!(is_found, "{names}: {text:?} is not in {found:#?}");
         }
     }
@@ -126,7 +133,7 @@ fn each_cause_of_a_failing_run_is_found_on_the_branch() {
     site.put("/denied", Page::status(403));
     site.put("/hidden", crate::new_estates::not_found("404 Project Not Found"));
     let [full, denied, empty, hidden] =
-        ["/full", "/denied", "/empty", "/hidden"].map(|it| http_backend(&site, it));
+        ["/full", "/denied", "/empty", "/hidden"].map(|path| http_backend(&site, path));
     let estates: [Estate<'_>; _] = [
         ("sound", THING, ""),
         ("variable", "variable \"region\" {}\nvariable \"set\" {}\n", "variables.set = '1'"),
@@ -164,7 +171,11 @@ fn each_cause_of_a_failing_run_is_found_on_the_branch() {
     ];
     report.assert("failed", &failures);
     let warned = report.with("warned");
-    assert!(warned.iter().any(|it| it.0 == "unknown" && it.1.contains("not enabled yet")));
+    assert!(
+        warned
+            .iter()
+            .any(|finding| finding.0 == "unknown" && finding.1.contains("not enabled yet"))
+    );
     assert!(site.take_visits().iter().all(|visit| visit.method == "GET"));
 }
 
@@ -219,14 +230,17 @@ fn records_are_compared_with_the_state_that_they_replaced() {
 fn thirty_estates_share_one_download_and_one_finding() {
     let names: Vec<_> = (10..40).map(|number| format!("e{number}")).collect();
     let estates: Vec<_> =
-        names.iter().map(|it| (it.as_str(), "variable \"region\" {}\n", "")).collect();
+        names.iter().map(|name| (name.as_str(), "variable \"region\" {}\n", "")).collect();
     let scene = committed(STORE, &estates);
     let site = github(&scene);
     scene.write(SETTINGS, settings(&site.url(""), &estates, "").as_bytes());
     let assert_few_reads = || {
         let visits = site.take_visits();
         assert_eq!(visits.iter().filter(|visit| visit.path.contains("/tarball/")).count(), 1);
-        assert!(visits.len() <= 5 && visits.iter().all(|it| it.method == "GET"), "{visits:#?}");
+        assert!(
+            visits.len() <= 5 && visits.iter().all(|visit| visit.method == "GET"),
+            "{visits:#?}"
+        );
     };
     doctor(&scene, &[]).assert("failed", &[(&names.join(" "), ": \"region\"")]);
     assert_few_reads();
@@ -263,8 +277,8 @@ fn a_mute_rule_must_match_something() {
 
     let report = doctor(&scene, &[]);
     for (number, (_, expected)) in (1..).zip(rules) {
-        let mut messages = report.0.iter().map(|it| it["message"].as_str().unwrap());
-        let found = messages.find(|it| it.starts_with(&format!("Mute rule {number} ")));
+        let mut messages = report.0.iter().map(|finding| finding["message"].as_str().unwrap());
+        let found = messages.find(|message| message.starts_with(&format!("Mute rule {number} ")));
         assert_eq!(found.is_some(), expected.is_some(), "{number}: {found:?}");
         assert!(found.unwrap_or("").contains(expected.unwrap_or("")), "{found:?}");
     }

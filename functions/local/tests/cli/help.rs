@@ -21,9 +21,15 @@ fn help_lists_each_command_once_and_one_screen_names_them_all() {
     assert_eq!(all.len(), all.iter().collect::<BTreeSet<_>>().len(), "{overview}");
 
     let screen = Scene::new(&[]).succeed(&["-help"]).stdout;
-    assert!(screen.lines().count() <= 24 && screen.lines().all(|it| it.len() <= 80), "{screen}");
+    assert!(
+        screen.lines().count() <= 24 && screen.lines().all(|line| line.len() <= 80),
+        "{screen}"
+    );
     let words: BTreeSet<&str> = screen.split([' ', ',', '\n']).collect();
-    assert!(all.iter().flat_map(|it| it.split(' ')).all(|it| words.contains(it)), "{screen}");
+    assert!(
+        all.iter().flat_map(|command| command.split(' ')).all(|word| words.contains(word)),
+        "{screen}"
+    );
     assert!(screen.contains("\n  runs        list | show\n"), "{screen}");
 }
 

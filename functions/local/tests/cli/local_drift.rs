@@ -27,7 +27,9 @@ fn outcomes(report: &Value) -> Vec<String> {
     let estates = report["estates"].as_array().unwrap().iter();
     let text = |value: &Value| value.as_str().unwrap().to_owned();
     estates
-        .map(|it| format!("{} {}", text(&it["estate"]), text(&it["looks"][0]["outcome"])))
+        .map(|estate| {
+            format!("{} {}", text(&estate["estate"]), text(&estate["looks"][0]["outcome"]))
+        })
         .collect()
 }
 

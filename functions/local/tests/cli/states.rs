@@ -71,7 +71,7 @@ fn every_object_is_created_once_and_has_one_estate() {
         }
         if let Err(fault) = verdict {
             let action =
-                story.actions.last().map_or("the start".to_owned(), |it| format!("{it:?}"));
+                story.actions.last().map_or("the start".to_owned(), |action| format!("{action:?}"));
             faults.entry(format!("{fault:?} after {action}")).or_default().push(seed);
         }
         for action in story.actions {

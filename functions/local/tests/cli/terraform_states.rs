@@ -115,7 +115,9 @@ fn credentials_for_only_the_states_key_are_enough_to_read_it() {
     let server = BucketServer::start();
     let [state] = states(["old"]);
     server.put("net", state);
-    server.intercept(|it| (it.key != "net").then(|| Answer::s3_error(403, "AccessDenied", "No")));
+    server.intercept(|request| {
+        (request.key != "net").then(|| Answer::s3_error(403, "AccessDenied", "No"))
+    });
     let plan = checkout(&server, "key = \"net\"").succeed(&["plan", "-detailed-exitcode"]);
     assert!(plan.stderr.contains("s3://records/net.plumb is denied"), "{}", plan.stderr);
     checkout(&server, "key = \"other\"").run(&["plan"]).assert_refused("AccessDenied");
@@ -383,7 +385,9 @@ fn the_http_backend_takes_its_address_and_login_from_the_environment() {
     assert_eq!(scene.run_with(&["output", "-raw", "o"], &variables, "").stdout, "old");
     assert_eq!(scene.run_with(&["migrate"], &variables, "").code, 0);
     let visits = site.take_visits();
-    assert!(visits.iter().all(|it| it.authorization.as_deref() == Some("Basic bWU6c2VjcmV0")));
+    assert!(
+        visits.iter().all(|visit| visit.authorization.as_deref() == Some("Basic bWU6c2VjcmV0"))
+    );
 }
 
 #[test]

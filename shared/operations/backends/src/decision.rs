@@ -209,8 +209,10 @@ fn with_records(facts: RecordFacts) -> Decision {
             is_proven,
         });
     }
-    let owner_leads_here =
-        recorded.name.as_deref().is_some_and(|name| rivals.iter().any(|it| it == estate_of(name)));
+    let owner_leads_here = recorded
+        .name
+        .as_deref()
+        .is_some_and(|name| rivals.iter().any(|rival| rival == estate_of(name)));
     if let Some(owner) = facts.existing_owner.filter(|_| !is_kept || owner_leads_here) {
         return Decision::Refused(StateSourceError::OtherOwner { place, owner });
     }
@@ -275,11 +277,14 @@ fn without_records(mut facts: StateFacts) -> Decision {
 /// The decision that the first claim forces. If several former estates fit equally well, a person
 /// must choose, because an apply to the wrong one's records would replace its objects.
 fn strongest_claim(facts: &StateFacts) -> Option<Decision> {
-    let mut claims = facts.claimants.iter().filter_map(|it| Some((it, claim(it, facts)?)));
+    let mut claims =
+        facts.claimants.iter().filter_map(|claimant| Some((claimant, claim(claimant, facts)?)));
     let (first, decision) = claims.next()?;
     let others: Vec<&str> = claims
-        .filter(|(it, decision)| it.tie == first.tie && matches!(decision, Decision::Doubt(_)))
-        .map(|(it, _)| it.name.as_str())
+        .filter(|(other, decision)| {
+            other.tie == first.tie && matches!(decision, Decision::Doubt(_))
+        })
+        .map(|(other, _)| other.name.as_str())
         .collect();
     if others.is_empty() || !matches!(decision, Decision::Doubt(_)) {
         return Some(decision);

@@ -120,8 +120,10 @@ pub(crate) async fn create_pointer(
     estate: &Estate,
     store: &str,
 ) -> Result<(), HandoverError> {
-    let former =
-        held.as_ref().and_then(|held| parse::<StateVersion>(&held.content)).map(|it| it.serial);
+    let former = held
+        .as_ref()
+        .and_then(|held| parse::<StateVersion>(&held.content))
+        .map(|version| version.serial);
     let header = estate.read_header().await?.ok_or(HandoverError::NoRecords)?;
     let to_exceed = former.filter(|former| header.serial < former.saturating_add(2));
     let header = estate.begin_handover(header, to_exceed).await?;
@@ -162,7 +164,8 @@ pub async fn give_back(
     }
     let place = backend.place();
     let held = backend.read().await?;
-    let present = held.as_ref().map(|it| it.content.clone()).filter(|it| !it.is_empty());
+    let present =
+        held.as_ref().map(|held| held.content.clone()).filter(|content| !content.is_empty());
     let reading = estate.read().await?;
     let Some(header) = reading.header.clone().filter(EstateHeader::has_history) else {
         if let Some(pointer) = present.as_deref().and_then(Pointer::find) {

@@ -60,7 +60,7 @@ impl PlannedOutput {
             PlannedOutput::Sensitive
         } else {
             let encoded = to_msgpack(&value.unmark_deep(), &Type::Dynamic);
-            encoded.map_or(PlannedOutput::Unknown, |it| PlannedOutput::Value(hex::encode(it)))
+            encoded.map_or(PlannedOutput::Unknown, |bytes| PlannedOutput::Value(hex::encode(bytes)))
         }
     }
 
@@ -114,13 +114,13 @@ pub struct Overlay {
 impl Overlay {
     /// The estate whose records a read has found.
     pub(crate) fn of_records(&self, read: &BTreeSet<EstateName>) -> Option<&UpstreamOutputs> {
-        self.estates.iter().find(|it| read.contains(&it.records))
+        self.estates.iter().find(|upstream| read.contains(&upstream.records))
     }
 
     /// The estate whose preview has named this state as its own.
     pub(crate) fn of_state(&self, wanted: &StateName) -> Option<&UpstreamOutputs> {
         self.estates.iter().find(
-            |it| matches!(&it.planned, PlannedOutputs::Changed { state, .. } if state == wanted),
+            |upstream| matches!(&upstream.planned, PlannedOutputs::Changed { state, .. } if state == wanted),
         )
     }
 
@@ -128,7 +128,9 @@ impl Overlay {
     /// is not known, so it may be any state's.
     pub(crate) fn of_absent(&self, wanted: &StateName) -> Option<&UpstreamOutputs> {
         let named = self.of_state(wanted);
-        named.or_else(|| self.estates.iter().find(|it| it.planned == PlannedOutputs::Deferred))
+        named.or_else(|| {
+            self.estates.iter().find(|upstream| upstream.planned == PlannedOutputs::Deferred)
+        })
     }
 
     /// Changes recorded outputs to the planned ones, and notes that for the planner.

@@ -46,15 +46,21 @@ struct Address {
 }
 
 fn is_pointer(resource: &RawValue) -> bool {
-    serde_json::from_str::<Address>(resource.get()).is_ok_and(|it| {
-        it.module.is_none() && it.mode == "data" && it.ty == POINTER_TYPE && it.name == POINTER_NAME
+    serde_json::from_str::<Address>(resource.get()).is_ok_and(|address| {
+        address.module.is_none()
+            && address.mode == "data"
+            && address.ty == POINTER_TYPE
+            && address.name == POINTER_NAME
     })
 }
 
 impl Pointer {
     /// The pointer in a state file. One with missing fields still counts, and matches no records.
     pub fn find(file: &[u8]) -> Option<Pointer> {
-        let resource = parse::<Resources>(file)?.resources.into_iter().find(|it| is_pointer(it))?;
+        let resource = parse::<Resources>(file)?
+            .resources
+            .into_iter()
+            .find(|resource| is_pointer(resource))?;
         let resource: serde_json::Value = serde_json::from_str(resource.get()).unwrap_or_default();
         let fields = &resource["instances"][0]["attributes"]["config"]["value"];
         let field =

@@ -84,7 +84,7 @@ impl StateFiles {
     /// Applies a deployment's rules to the estates of [`StateFiles::with_estates`].
     #[must_use]
     pub fn limited_by(self, access: Arc<dyn OutputAccess>) -> StateFiles {
-        StateFiles { estates: self.estates.map(|it| it.limited_by(access)), ..self }
+        StateFiles { estates: self.estates.map(|owners| owners.limited_by(access)), ..self }
     }
 
     /// Also reads states from remote Terraform backends.
@@ -259,8 +259,9 @@ async fn current_outputs(
         Some(header) => check(estate, &header, state).await?,
         None => None,
     };
-    let warning = caveat
-        .and_then(|it| Some(ProviderDiagnostic::warning(it.summary(), it.for_reader(estate)?)));
+    let warning = caveat.and_then(|caveat| {
+        Some(ProviderDiagnostic::warning(caveat.summary(), caveat.for_reader(estate)?))
+    });
     let outputs = estate.outputs().await?.into_iter().map(|(name, output)| (name, output.value));
     Ok((outputs.collect(), warning))
 }

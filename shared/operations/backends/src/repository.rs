@@ -22,14 +22,14 @@ pub enum Relation {
 /// Compares two repositories. `own.commits` has those of the recorded ones that the clone knows.
 pub fn relation(own: &Repository, recorded: &Repository) -> Relation {
     let is_among = |names: &BTreeSet<String>| {
-        own.names.iter().any(|own| names.iter().any(|it| is_same_path(it, own)))
+        own.names.iter().any(|own| names.iter().any(|name| is_same_path(name, own)))
     };
     let have_roots = !own.roots.is_empty() && !recorded.roots.is_empty();
     if is_among(&recorded.names) {
         Relation::Same
     } else if is_among(&recorded.former_names) {
         Relation::Unrelated
-    } else if own.commits.iter().any(|it| recorded.commits.contains(it)) {
+    } else if own.commits.iter().any(|commit| recorded.commits.contains(commit)) {
         Relation::Same
     } else if have_roots && own.roots.is_disjoint(&recorded.roots) {
         Relation::Unrelated
@@ -64,7 +64,9 @@ pub(crate) fn after_apply(own: Repository, mut recorded: Repository) -> Reposito
     }
     recorded.names.extend(own.names);
     recorded.roots.extend(own.roots);
-    if let Some(head) = own.commits.into_iter().next().filter(|it| !recorded.commits.contains(it)) {
+    if let Some(head) =
+        own.commits.into_iter().next().filter(|commit| !recorded.commits.contains(commit))
+    {
         recorded.commits.insert(0, head);
         recorded.commits.truncate(COMMITS);
     }

@@ -52,7 +52,8 @@ pub(crate) async fn compare(
     // `terraform init -migrate-state` gives a state a new lineage and serial, but keeps the marker
     // that names the records.
     let is_copy = *lineage != *header.lineage.0;
-    if is_copy && Pointer::find(file).is_none_or(|it| header.handover() != Some(&*it.id)) {
+    if is_copy && Pointer::find(file).is_none_or(|pointer| header.handover() != Some(&*pointer.id))
+    {
         return Ok(Comparison::Unrelated);
     }
     if !is_copy && header.migrated_serial().is_some_and(|migrated| serial <= migrated) {
@@ -69,7 +70,9 @@ pub(crate) async fn compare(
     let is_known = |header: &EstateHeader| {
         let kinds = [KnownState::Superseded, KnownState::Mirrored];
         let mut known = kinds.into_iter().flat_map(|kind| header.known_states(kind));
-        known.any(|it| it == fingerprint || is_copy && digest_of(it) == digest_of(&fingerprint))
+        known.any(|known| {
+            known == fingerprint || is_copy && digest_of(known) == digest_of(&fingerprint)
+        })
     };
     // Another run may have written the mirror since `header` was read.
     if is_known(header) || estate.read_header().await?.as_ref().is_some_and(is_known) {
@@ -128,10 +131,12 @@ pub(crate) async fn lacks_settings(
     if !estate.lacks_backend_settings(header) {
         return Ok(false);
     }
-    let recorded = estate.origin().await?.and_then(|it| it.backend).unwrap_or_default();
+    let recorded = estate.origin().await?.and_then(|origin| origin.backend).unwrap_or_default();
     Ok(!BackendSettings::of_location(&recorded).is_hcp())
 }
 
 pub(crate) fn is_superseded(header: &EstateHeader, file: &[u8]) -> bool {
-    fingerprint(file).is_some_and(|it| header.known_states(KnownState::Superseded).contains(&&*it))
+    fingerprint(file).is_some_and(|fingerprint| {
+        header.known_states(KnownState::Superseded).contains(&&*fingerprint)
+    })
 }

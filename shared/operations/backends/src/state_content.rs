@@ -74,7 +74,10 @@ pub(crate) fn lines(file: &[u8]) -> Option<Vec<String>> {
 pub(crate) fn has_content(file: &[u8]) -> bool {
     parse::<Content<IgnoredAny>>(file).is_some_and(|content| {
         !content.outputs.is_empty()
-            || content.resources.iter().any(|it| it.mode == "managed" && !it.instances.is_empty())
+            || content
+                .resources
+                .iter()
+                .any(|resource| resource.mode == "managed" && !resource.instances.is_empty())
     })
 }
 
@@ -86,8 +89,9 @@ pub fn is_empty(file: &[u8]) -> bool {
 
 /// The next version of a state, with nothing in it.
 pub(crate) fn emptied(file: &[u8]) -> String {
-    let (serial, lineage) =
-        parse(file).map(|it: StateVersion| (it.serial, it.lineage)).unwrap_or_default();
+    let (serial, lineage) = parse(file)
+        .map(|version: StateVersion| (version.serial, version.lineage))
+        .unwrap_or_default();
     let state = json!({
         "version": 4,
         "terraform_version": "1.0.0",

@@ -86,7 +86,8 @@ pub trait MirrorPlace: Send + Sync {
 /// If the mirror or the records cannot be read.
 pub async fn recognize(estate: &Estate, place: &dyn MirrorPlace) -> Result<(), MirrorError> {
     let header = estate.read_header().await.map_err(RunError::from)?;
-    if let Some(header) = header.filter(|it| it.known_states(KnownState::Mirrored).is_empty())
+    if let Some(header) =
+        header.filter(|header| header.known_states(KnownState::Mirrored).is_empty())
         && let Some(held) = place.read().await?
     {
         compare(estate, &header, &held.content).await?;
@@ -111,7 +112,7 @@ pub async fn keep(
         let Some(header) = estate.read_header().await.map_err(RunError::from)? else {
             return Ok(());
         };
-        let present = held.as_ref().map(|held| &held.content).filter(|it| !it.is_empty());
+        let present = held.as_ref().map(|held| &held.content).filter(|content| !content.is_empty());
         let pointer = present.and_then(|file| Pointer::find(file));
         // A mirror that is also the migrated Terraform state (it has a `Pointer`) stays one serial
         // behind the records. Terraform then accepts the output of `plumb state pull` as a newer
@@ -119,7 +120,7 @@ pub async fn keep(
         let lag = u64::from(pointer.is_some());
         if let Some(present) = present
             && own_serial(estate, &header, place, present).await? + lag == header.serial
-            && (has_content(present) || pointer.as_ref().is_none_or(|it| it.mirrored))
+            && (has_content(present) || pointer.as_ref().is_none_or(|pointer| pointer.mirrored))
         {
             return Ok(());
         }

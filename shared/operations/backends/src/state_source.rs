@@ -152,7 +152,7 @@ impl TerraformState {
         let compared = async {
             let caveat = check(estate, &own, state).await?;
             self.refuse_other_state(estate, caveat.as_ref()).await?;
-            Ok::<_, RunError>(caveat.map(|it| it.for_owner()))
+            Ok::<_, RunError>(caveat.map(|caveat| caveat.for_owner()))
         };
         Ok(Examined::Records(match Box::pin(compared).await {
             Err(error) if intent == Intent::Show => {
@@ -231,7 +231,9 @@ impl TerraformState {
             }
             (_, state) => {
                 let error = state.err().filter(|_| !intent.is_declared());
-                StateSource::Records { warning: error.map(|it| Caveat::Unchecked(it).for_owner()) }
+                StateSource::Records {
+                    warning: error.map(|error| Caveat::Unchecked(error).for_owner()),
+                }
             }
         })
     }
@@ -248,7 +250,7 @@ impl TerraformState {
         if !is_unrelated && !self.backend.is_hcp() {
             return Ok(());
         }
-        let recorded = estate.origin().await?.and_then(|it| it.backend).unwrap_or_default();
+        let recorded = estate.origin().await?.and_then(|origin| origin.backend).unwrap_or_default();
         if self.is_in_other_organization(&recorded)
             || is_unrelated && self.backend.names_other_state(&recorded, self.workspace.as_str())
         {
@@ -278,7 +280,7 @@ impl TerraformState {
             let text = String::from_utf8_lossy(file);
             text.contains("terraform.workspace") || text.contains("tofu.workspace")
         };
-        if self.backend.kind != "remote" || !bundle.files.values().any(|it| uses_value(it)) {
+        if self.backend.kind != "remote" || !bundle.files.values().any(|file| uses_value(file)) {
             return None;
         }
         let own = self.workspace.as_str();
@@ -325,8 +327,8 @@ impl TerraformState {
         mirror: Box<dyn MirrorPlace>,
     ) -> Result<Box<dyn MirrorPlace>, MirrorError> {
         let workspace = self.workspace.as_str();
-        let is_state =
-            StateObjects::of(&self.backend).map(|it| it.url(workspace)) == Some(mirror.name());
+        let is_state = StateObjects::of(&self.backend).map(|objects| objects.url(workspace))
+            == Some(mirror.name());
         if !is_state || !self.backend.has_s3_locks() {
             return Ok(mirror);
         }
@@ -347,7 +349,8 @@ impl TerraformState {
         }
         // Every recorded setting is required. Without its prefix, a `gcs` backend would write the
         // state's secrets to another object.
-        let recorded = estate.origin().await.map_err(RunError::from)?.and_then(|it| it.backend);
+        let recorded =
+            estate.origin().await.map_err(RunError::from)?.and_then(|origin| origin.backend);
         if let Some(name) = self.missing_setting(&recorded.unwrap_or_default()) {
             let problem = format!("its setting {name:?} is missing; pass it with -backend-config");
             let place = "the backend".to_owned();
@@ -400,7 +403,7 @@ impl TerraformState {
             None => {
                 origin.handover.is_none()
                     && parse::<StateVersion>(&file)
-                        .is_some_and(|it| *it.lineage == *origin.lineage.0)
+                        .is_some_and(|version| *version.lineage == *origin.lineage.0)
             }
         }
     }
@@ -447,7 +450,8 @@ impl TerraformState {
     fn local_workspaces(&self) -> BTreeSet<String> {
         let folder = self.backend.string("workspace_dir").unwrap_or(WORKSPACES_BESIDE);
         let entries = self.files.read_directory(Path::new(folder)).unwrap_or_default();
-        let names = entries.iter().filter_map(|it| WorkspaceName::new(it.name.to_str()?).ok());
+        let names =
+            entries.iter().filter_map(|entry| WorkspaceName::new(entry.name.to_str()?).ok());
         names.map(|workspace| workspace.to_string()).collect()
     }
 

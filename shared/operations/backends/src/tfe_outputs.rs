@@ -86,9 +86,10 @@ impl Tfe {
             Ok(Successor::Records(outputs, warning)) => {
                 let all = |with_secrets: bool| {
                     let shown = outputs.iter();
-                    let shown = shown.filter(|(_, it)| with_secrets || !is_sensitive(it));
+                    let shown = shown.filter(|(_, output)| with_secrets || !is_sensitive(output));
                     Value::object(
-                        shown.map(|(name, it)| (name.clone(), as_served(&it.unmark_deep()))),
+                        shown
+                            .map(|(name, output)| (name.clone(), as_served(&output.unmark_deep()))),
                     )
                 };
                 let mut result = config.as_map().cloned().unwrap_or_default();
@@ -99,7 +100,7 @@ impl Tfe {
                     ("nonsensitive_values", all(false)),
                 ] {
                     // Older versions of the provider lack some attributes.
-                    result.entry(name.into()).and_modify(|it| *it = value);
+                    result.entry(name.into()).and_modify(|attribute| *attribute = value);
                 }
                 Source::Records(Response::with(Value::object(result), Vec::from_iter(warning)))
             }
@@ -128,7 +129,9 @@ fn as_served(value: &Value) -> Value {
         return Value::null(Type::String);
     }
     if let Some(members) = value.as_map() {
-        return Value::object(members.iter().map(|(name, it)| (name.clone(), as_served(it))));
+        return Value::object(
+            members.iter().map(|(name, member)| (name.clone(), as_served(member))),
+        );
     }
     let Some(items) = value.as_slice() else { return value.clone() };
     let items: Vec<Value> = items.iter().map(as_served).collect();

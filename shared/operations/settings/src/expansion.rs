@@ -24,7 +24,8 @@ impl Project {
         let entries = std::mem::take(&mut self.entries);
         let (patterns, mut single): (BTreeMap<_, _>, BTreeMap<_, _>) =
             entries.into_iter().partition(|(name, _)| name.contains(PLACEHOLDER));
-        let is_complete = files.is_some() || patterns.values().all(|it| it.environments.is_some());
+        let is_complete =
+            files.is_some() || patterns.values().all(|entry| entry.environments.is_some());
         for (name, Expansion { pattern, environment, mut entry }) in self.expand(patterns, files)? {
             if let Some(own) = single.remove(&name) {
                 if own.directory.is_some() {
@@ -40,7 +41,7 @@ impl Project {
         }
         single.retain(|_, entry| is_complete || entry.directory.is_some());
         for (name, entry) in single {
-            let has_wildcards = name.contains('*') && entry.files().any(|it| it.contains('*'));
+            let has_wildcards = name.contains('*') && entry.files().any(|file| file.contains('*'));
             if entry.directory.is_some() && (has_wildcards || entry.has_placeholder()) {
                 let problem = format!(
                     "to define an estate for each environment, write {PLACEHOLDER} in both the name and the settings, as in [estates.\"app-{PLACEHOLDER}\"]"

@@ -41,7 +41,7 @@ impl TryFrom<Written> for LimitTable {
         if concurrency.is_none() && calls_per_second.is_none() {
             return Err("this limit has no value; set concurrency, calls_per_second or both".into());
         }
-        if let Some(provider) = provider.as_ref().filter(|it| !is_provider(it)) {
+        if let Some(provider) = provider.as_ref().filter(|provider| !is_provider(provider)) {
             return Err(format!(
                 "provider = {provider:?} is not a provider; write its type or its source, such as \"github\" or \"integrations/github\". A limit is shared by all configurations of a provider"
             ));
@@ -50,7 +50,7 @@ impl TryFrom<Written> for LimitTable {
             return Err("types is empty; list a pattern, or remove it to limit all types".into());
         }
         let types = types.unwrap_or_default();
-        if let Some(pattern) = types.iter().find(|it| !is_word(&it.replace('*', "_"))) {
+        if let Some(pattern) = types.iter().find(|pattern| !is_word(&pattern.replace('*', "_"))) {
             return Err(format!(
                 "{pattern:?} in types is not a pattern of resource types; write one such as \"aws_route53_*\", without a resource's name"
             ));
@@ -69,5 +69,6 @@ fn is_provider(text: &str) -> bool {
 }
 
 fn is_word(text: &str) -> bool {
-    !text.is_empty() && text.chars().all(|it| it.is_alphanumeric() || "-_".contains(it))
+    !text.is_empty()
+        && text.chars().all(|character| character.is_alphanumeric() || "-_".contains(character))
 }

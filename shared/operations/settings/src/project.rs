@@ -99,7 +99,7 @@ impl Project {
         variables: impl IntoIterator<Item = (&'v str, &'v str)>,
     ) -> bool {
         let overrides = |name: &str| {
-            let key = name.strip_prefix(OVERRIDE_PREFIX).and_then(|it| it.split("__").next());
+            let key = name.strip_prefix(OVERRIDE_PREFIX).and_then(|path| path.split("__").next());
             key.is_some_and(|key| key.eq_ignore_ascii_case("store"))
         };
         toml::from_str::<toml::Table>(text).is_ok_and(|table| table.contains_key("store"))

@@ -35,7 +35,7 @@ impl ProjectFile {
         let definitions = project
             .estates
             .iter()
-            .map(|(name, it)| (name.clone(), EstateDefinition::from_table(it.clone())));
+            .map(|(name, table)| (name.clone(), EstateDefinition::from_table(table.clone())));
         Ok(ProjectFile {
             definitions: definitions.collect(),
             matched_paths: project.matched_paths.clone(),

@@ -134,7 +134,11 @@ impl From<working::Project> for Project {
             transactions: project.transactions,
             durations: project.durations,
             language: project.language,
-            estates: project.estates.into_iter().map(|(name, it)| (name, it.into())).collect(),
+            estates: project
+                .estates
+                .into_iter()
+                .map(|(name, table)| (name, table.into()))
+                .collect(),
         }
     }
 }
@@ -149,7 +153,8 @@ impl From<Project> for working::Project {
             artifacts: project.artifacts,
             backend_store: project.backend_store,
             plans: project.plans,
-            approvals: Some(project.approvals).filter(|it| *it != Approvals::default()),
+            approvals: Some(project.approvals)
+                .filter(|approvals| *approvals != Approvals::default()),
             transactions: project.transactions,
             durations: project.durations,
             language: project.language,

@@ -140,7 +140,8 @@ impl Findings {
 
     pub(super) fn json(&self) -> serde_json::Value {
         let findings: Vec<_> = self.all.iter().map(Finding::json).collect();
-        let [ok, complete] = [Outcome::Failed, Outcome::NotChecked].map(|it| self.count(it) == 0);
+        let [ok, complete] =
+            [Outcome::Failed, Outcome::NotChecked].map(|outcome| self.count(outcome) == 0);
         json!({ "ok": ok, "complete": complete, "findings": findings })
     }
 
@@ -154,14 +155,16 @@ impl Findings {
             text += "\n";
         }
         let [passed, warned, failed] =
-            [Outcome::Passed, Outcome::Warned, Outcome::Failed].map(|it| self.count(it));
+            [Outcome::Passed, Outcome::Warned, Outcome::Failed].map(|outcome| self.count(outcome));
         text += &format!("Checks: {passed} passed, {warned} with warnings, {failed} failed");
         text += &match self.count(Outcome::NotChecked) {
             0 => ".\n".to_owned(),
             skipped => format!(", {skipped} not checked.\n"),
         };
-        let skipped = self.all.iter().filter(|it| it.cause.outcome == Outcome::NotChecked);
-        let estates: BTreeSet<_> = skipped.flat_map(|it| it.details.values().flatten()).collect();
+        let skipped =
+            self.all.iter().filter(|finding| finding.cause.outcome == Outcome::NotChecked);
+        let estates: BTreeSet<_> =
+            skipped.flat_map(|finding| finding.details.values().flatten()).collect();
         match estates.len() {
             0 => text,
             count => format!(

@@ -50,7 +50,7 @@ async fn check(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         tools::check(session, target, &mut findings).await;
         Box::pin(stores::check_states(session, target, store, &mut findings)).await;
     }
-    let has_estates = target.as_ref().is_none_or(|it| !it.deployment.estates.is_empty());
+    let has_estates = target.as_ref().is_none_or(|target| !target.deployment.estates.is_empty());
     check_api(session, flags, has_estates, &mut findings).await?;
     match (trial_api, &target) {
         (Some(api), Some(target)) => {

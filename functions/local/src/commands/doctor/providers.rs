@@ -34,15 +34,22 @@ struct Package {
 
 impl Packages {
     pub(super) fn locked(estate: &str, locks: &Locks) -> Packages {
-        let versions = locks.0.iter().map(|(it, lock)| (it.clone(), lock.version.clone()));
-        Packages::new(estate, versions.map(|(it, version)| (it, Needed::Locked(version))))
+        let versions =
+            locks.0.iter().map(|(provider, lock)| (provider.clone(), lock.version.clone()));
+        Packages::new(
+            estate,
+            versions.map(|(provider, version)| (provider, Needed::Locked(version))),
+        )
     }
 
     /// The packages of an estate that has no lock file.
     pub(super) fn newest(estate: &str, configuration: &Configuration) -> Packages {
         // The fetch has refused invalid constraints.
         let constraints = version_constraints(configuration).unwrap_or_default().into_iter();
-        Packages::new(estate, constraints.map(|(it, allowed)| (it, Needed::Newest(allowed))))
+        Packages::new(
+            estate,
+            constraints.map(|(provider, allowed)| (provider, Needed::Newest(allowed))),
+        )
     }
 
     fn new(estate: &str, needed: impl Iterator<Item = (ProviderAddress, Needed)>) -> Packages {
@@ -53,7 +60,7 @@ impl Packages {
             };
             (shown, Package { provider, version, estate: estate.to_owned() })
         };
-        Packages(needed.filter(|(it, _)| !it.is_builtin()).map(package).collect())
+        Packages(needed.filter(|(provider, _)| !provider.is_builtin()).map(package).collect())
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -79,7 +86,7 @@ pub(super) async fn check(
             None => target.mirror.location(),
         };
         // A unit's own directory lacks the configuration that requires the providers.
-        let program = match target.project.estates.get(&estate).filter(|it| it.terragrunt) {
+        let program = match target.project.estates.get(&estate).filter(|table| table.terragrunt) {
             Some(unit) => {
                 let directory = shell_word(&unit.directory.to_string_lossy());
                 format!("terragrunt run --tf-path {COMMAND} --working-dir {directory} --")

@@ -49,7 +49,7 @@ pub(super) fn check(target: &Target, findings: &mut Findings) {
                 && (table.estates.contains("*") || table.estates.contains(name))
         };
         let mut approvers =
-            deployment.principals.iter().filter(|(_, it)| may_approve(it)).peekable();
+            deployment.principals.iter().filter(|(_, table)| may_approve(table)).peekable();
         if approvers.peek().is_none() {
             let cause = Area::Settings.cause(
                 Outcome::Failed,
@@ -59,8 +59,11 @@ pub(super) fn check(target: &Target, findings: &mut Findings) {
             findings.add_estate(name, cause, "");
         }
         if !approvals.author_may_approve && estate.repository.is_some() {
-            without_logins
-                .extend(approvers.filter(|(_, it)| it.git_logins.is_empty()).map(|it| it.0));
+            without_logins.extend(
+                approvers
+                    .filter(|(_, table)| table.git_logins.is_empty())
+                    .map(|approver| approver.0),
+            );
         }
     }
     for principal in without_logins {
@@ -91,8 +94,10 @@ fn check_shared_workers(target: &Target, findings: &mut Findings) {
     let (guarded, open): (Vec<_>, Vec<_>) = applied
         .filter_map(|(name, _)| EstateName::new(name).ok())
         .partition(|name| deployment.approvals(name).required);
-    let is_protected = |name: &EstateName| protected.as_ref().is_some_and(|it| it.contains(name));
-    let examples: BTreeMap<_, _> = guarded.iter().map(|it| (is_protected(it), it)).collect();
+    let is_protected =
+        |name: &EstateName| protected.as_ref().is_some_and(|names| names.contains(name));
+    let examples: BTreeMap<_, _> =
+        guarded.iter().map(|estate| (is_protected(estate), estate)).collect();
     for name in &open {
         let Some(example) = examples.get(&is_protected(name)) else { continue };
         let message = format!(
@@ -106,11 +111,14 @@ fn check_shared_workers(target: &Target, findings: &mut Findings) {
 
 fn check_policy(estate: &str, policy: &PolicyTable, findings: &mut Findings) {
     let is_executable = |path: &Path| {
-        path.metadata().is_ok_and(|it| it.is_file() && it.permissions().mode() & 0o111 != 0)
+        path.metadata()
+            .is_ok_and(|metadata| metadata.is_file() && metadata.permissions().mode() & 0o111 != 0)
     };
     let program = policy.opa.as_ref().map(|opa| &opa.program).or(policy.command.first());
-    let program = program.map(Path::new).filter(|it| it.is_absolute() && !is_executable(it));
-    let bundle = policy.opa.as_ref().map(|opa| opa.bundle.as_path()).filter(|it| !it.exists());
+    let program =
+        program.map(Path::new).filter(|program| program.is_absolute() && !is_executable(program));
+    let bundle =
+        policy.opa.as_ref().map(|opa| opa.bundle.as_path()).filter(|bundle| !bundle.exists());
     let problem = match (program, bundle) {
         (Some(program), _) => format!("{} is not an executable file", program.display()),
         (None, Some(bundle)) => format!("{} does not exist", bundle.display()),

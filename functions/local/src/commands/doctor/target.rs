@@ -67,7 +67,9 @@ impl Target {
     ) -> Result<Option<Target>, Failure> {
         let (root, mut project) = project::locate(&session.directory.path, &session.environment)?;
         let has_records_in_cluster = matches!(project.store, StoreTable::Kubernetes(_));
-        if let Some(bucket) = flags.value("bucket").filter(|it| bucket_of(&project) != Some(it)) {
+        if let Some(bucket) =
+            flags.value("bucket").filter(|bucket| bucket_of(&project) != Some(bucket))
+        {
             if root.join(project_settings::FILE).exists() {
                 findings.warn(
                     Area::Settings,
@@ -130,9 +132,12 @@ impl Target {
 
     /// The start of a command that acts on an estate, to be run next to `plumb.toml`.
     pub(super) fn command(&self, estate: &str) -> String {
-        let directory = self.project.estates.get(estate).map(|it| it.directory.to_string_lossy());
-        let directory = directory.filter(|it| !it.is_empty());
-        let chdir = directory.map(|it| format!(" -chdir={}", shell_word(&it))).unwrap_or_default();
+        let directory =
+            self.project.estates.get(estate).map(|table| table.directory.to_string_lossy());
+        let directory = directory.filter(|directory| !directory.is_empty());
+        let chdir = directory
+            .map(|directory| format!(" -chdir={}", shell_word(&directory)))
+            .unwrap_or_default();
         format!("{COMMAND}{chdir} -estate={}", shell_word(estate))
     }
 }

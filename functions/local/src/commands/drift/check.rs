@@ -85,7 +85,10 @@ pub(super) async fn run(session: &Session) -> Result<u8, Failure> {
         check: new_check(session, DriftOutcome::Clean),
         drift: PlanReport::new(&PlanView::new(outcome.plan())).drift,
         findings: classify(&outcome.saved),
-        suspects: suspected.into_iter().zip(suspects.into_iter().map(|it| it.question)).collect(),
+        suspects: suspected
+            .into_iter()
+            .zip(suspects.into_iter().map(|suspect| suspect.question))
+            .collect(),
     };
     session.reporter.write(|out| Ok(serde_json::to_writer(out, &checked)?));
     Ok(0)

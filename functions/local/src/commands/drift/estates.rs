@@ -38,7 +38,7 @@ pub(super) async fn check(session: &Session) -> Result<Vec<Checked>, Failure> {
     let mut found = Vec::new();
     for target in &targets {
         // The selected estate may be a workspace of this one.
-        if selected.as_ref().is_none_or(|it| estate_of(it.as_str()) == target.name) {
+        if selected.as_ref().is_none_or(|name| estate_of(name.as_str()) == target.name) {
             found.push(check_one(session, target).await);
         }
     }

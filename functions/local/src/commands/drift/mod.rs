@@ -58,7 +58,7 @@ async fn report(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     }
     let checked = estates::check(session).await?;
     let commands: BTreeMap<String, String> =
-        checked.iter().map(|it| (it.estate.clone(), it.apply_command.clone())).collect();
+        checked.iter().map(|check| (check.estate.clone(), check.apply_command.clone())).collect();
     let report = DriftReport::new(checked.into_iter().map(Checked::conclude).collect());
     write(session, flags, &report, &|estate| commands.get(estate).cloned().unwrap_or_default())?;
     Ok(exit_code(&report, detailed))
@@ -70,7 +70,8 @@ async fn judge_deployment(session: &Session, flags: &Flags) -> Result<u8, Failur
     let mut report = remote::drift_report(session, flags).await?;
     if session.names_estate() {
         let name = session.deployed_estate()?;
-        let Some(estate) = report.estates.into_iter().find(|it| it.estate == name.as_str()) else {
+        let Some(estate) = report.estates.into_iter().find(|estate| estate.estate == name.as_str())
+        else {
             let detail = format!(
                 "The deployment's drift report has no estate {:?}. Check the name, that deployment.toml defines it, and that you may read it.",
                 name.as_str()

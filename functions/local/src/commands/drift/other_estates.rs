@@ -13,8 +13,10 @@ pub(super) async fn explain(session: &Session, project: &[Target], checks: &mut 
     for estate in project {
         let others = checks.iter_mut().filter(|check| check.target != estate.name);
         let suspects = others.flat_map(|check| &mut check.suspects);
-        let mut questions: Vec<_> =
-            suspects.map(|(_, it)| it).filter(|it| it.concerns_other_estates()).collect();
+        let mut questions: Vec<_> = suspects
+            .map(|(_, question)| question)
+            .filter(|question| question.concerns_other_estates())
+            .collect();
         if questions.is_empty() {
             continue;
         }
@@ -25,7 +27,8 @@ pub(super) async fn explain(session: &Session, project: &[Target], checks: &mut 
             ));
             continue;
         };
-        let mut explanations = Explanations::for_questions(questions.iter().map(|it| &**it));
+        let mut explanations =
+            Explanations::for_questions(questions.iter().map(|question| &**question));
         // An estate without a state prints nothing.
         if let Ok(state) = values::json::decode(&state) {
             add_state_file(&mut explanations, &state);
@@ -38,7 +41,7 @@ fn add_state_file(explanations: &mut Explanations, state: &Value) {
     let list = |object: &Value, name: &str| {
         object
             .attribute(name)
-            .and_then(|it| it.as_slice().map(<[Value]>::to_vec))
+            .and_then(|list| list.as_slice().map(<[Value]>::to_vec))
             .unwrap_or_default()
     };
     for resource in list(state, "resources") {
@@ -46,8 +49,9 @@ fn add_state_file(explanations: &mut Explanations, state: &Value) {
         let ty = resource.attribute("type");
         let is_managed = mode.is_some_and(|mode| mode.as_str() == Some("managed"));
         let Some(ty) = ty.as_ref().and_then(Value::as_str).filter(|_| is_managed) else { continue };
-        for record in
-            list(&resource, "instances").iter().filter_map(|it| it.attribute("attributes"))
+        for record in list(&resource, "instances")
+            .iter()
+            .filter_map(|instance| instance.attribute("attributes"))
         {
             explanations.add(ty, &record);
         }

@@ -25,7 +25,7 @@ pub(super) async fn run(all: &mut Estates<'_>, entries: &[Entry<'_>]) -> Result<
     for (number, entry) in (1..).zip(upstream_first(entries, &dependencies)) {
         let name = entry.table.name.as_str();
         let mut upstream = dependencies.get(name).into_iter().flatten();
-        if let Some(upstream) = upstream.find(|it| kept.contains(it.as_str())) {
+        if let Some(upstream) = upstream.find(|name| kept.contains(name.as_str())) {
             all.show(&format!(
                 "[{number}/{total}] Skipping {name}, because it depends on {upstream}, which was not returned."
             ));
@@ -78,9 +78,10 @@ async fn give_back(all: &mut Estates<'_>, entry: &Entry<'_>) -> Result<Moved, Fa
     // An estate with a `workspace` in plumb.toml cannot select another, so it fails only for one
     // that is known to have records.
     let can_select = entry.table.workspace.is_none();
-    let others = entry.others.iter().filter(|it| can_select || it.records == Records::Present);
+    let others =
+        entry.others.iter().filter(|other| can_select || other.records == Records::Present);
     let mut result = Moved::Nothing;
-    for workspace in [None].into_iter().chain(others.map(|it| Some(it.name.as_str()))) {
+    for workspace in [None].into_iter().chain(others.map(|other| Some(other.name.as_str()))) {
         if let Some(name) = workspace {
             all.session.reporter.print(&format!("Workspace {name}:\n"));
         }
@@ -103,7 +104,7 @@ fn upstream_first<'e, 'a>(
         Leave(T),
     }
     let mut unvisited: BTreeMap<&str, &Entry<'a>> =
-        entries.iter().map(|it| (it.table.name.as_str(), it)).collect();
+        entries.iter().map(|entry| (entry.table.name.as_str(), entry)).collect();
     let mut pending: Vec<_> = unvisited.keys().rev().copied().map(Visit::Enter).collect();
     let mut order = Vec::new();
     while let Some(visit) = pending.pop() {
@@ -112,7 +113,7 @@ fn upstream_first<'e, 'a>(
                 let Some(entry) = unvisited.remove(name) else { continue };
                 pending.push(Visit::Leave(entry));
                 let upstream = dependencies.get(name).into_iter().flatten();
-                pending.extend(upstream.map(|it| Visit::Enter(it.as_str())));
+                pending.extend(upstream.map(|name| Visit::Enter(name.as_str())));
             }
             Visit::Leave(entry) => order.push(entry),
         }

@@ -92,7 +92,8 @@ pub(super) async fn run(session: &Session, flags: &Flags) -> Result<u8, Failure>
             parent.send(&Message::Result(Workspaces { own, others }))
         }
         Step::Migrate => {
-            let rivals: Vec<String> = flags.all(&[RIVAL]).map(|(_, it)| it.to_owned()).collect();
+            let rivals: Vec<String> =
+                flags.all(&[RIVAL]).map(|(_, name)| name.to_owned()).collect();
             let mode = Mode::OneOfAll { rivals: &rivals };
             let moved = match Box::pin(migrate::migrate(session, flags, mode)).await? {
                 Outcome::Migrated => Moved::State,
@@ -111,7 +112,7 @@ async fn identify(session: &Session, workspace: &WorkspaceName) -> Result<Worksp
     let mut records = Records::Absent;
     if let Some((estate, _)) = session.open(&resolution.location, Opening::Existing).await? {
         let origin = estate.origin().await.map_err(RunError::from)?;
-        if origin.is_some_and(|it| it.has_history && !it.moved) {
+        if origin.is_some_and(|origin| origin.has_history && !origin.moved) {
             records = Records::Present;
         } else if estate.was_retired().await.map_err(RunError::from)? {
             records = Records::Returned;
@@ -138,14 +139,14 @@ async fn other_workspaces(session: &Session) -> Result<Vec<Workspace>, Failure> 
     for name in names {
         let workspace = WorkspaceName::new(&name).ok();
         let records = match &workspace {
-            Some(it) if it.estate(&located.estate.name, &located.project).is_ok() => {
-                identify(session, it).await.map_or(Records::Unknown, |found| found.records)
+            Some(workspace) if workspace.estate(&located.estate.name, &located.project).is_ok() => {
+                identify(session, workspace).await.map_or(Records::Unknown, |found| found.records)
             }
             _ => Records::Absent,
         };
         if records != Records::Absent || with_state.names().contains(&name) {
-            let digest =
-                workspace.and_then(|it| backend.state_digest(&it, &session.directory.path));
+            let digest = workspace
+                .and_then(|workspace| backend.state_digest(&workspace, &session.directory.path));
             others.push(Workspace { name, digest, records });
         }
     }

@@ -154,18 +154,19 @@ impl Estates<'_> {
     /// The plain variables that a unit's runs have, because `get_env` may choose its state. Those
     /// that choose the programs and the access to the store stay the user's.
     fn environment(&self, unit: &EstateTable) -> impl Iterator<Item = (&String, &String)> {
-        let estate = self.deployment.as_ref().and_then(|it| it.estates.get(&unit.name));
+        let estate =
+            self.deployment.as_ref().and_then(|deployment| deployment.estates.get(&unit.name));
         let is_users = |name: &str| {
             ["HOME", "PATH"].contains(&name)
                 || name.starts_with("AWS_")
                 || name.starts_with("PLUMB_")
         };
-        estate.into_iter().flat_map(|it| &it.environment).filter_map(move |(name, input)| {
-            match input {
+        estate.into_iter().flat_map(|estate| &estate.environment).filter_map(
+            move |(name, input)| match input {
                 Input::Plain(text) if !is_users(name) => Some((name, text)),
                 _ => None,
-            }
-        })
+            },
+        )
     }
 
     /// The start of a command for an estate, whichever estate or workspace the user has selected.

@@ -17,7 +17,7 @@ pub(super) async fn run(all: &mut Estates<'_>, entries: &[Entry<'_>]) -> Result<
         }
     }
     let (returned, pending): (Vec<&Entry<'_>>, Vec<&Entry<'_>>) =
-        entries.iter().partition(|it| it.own.records == Records::Returned);
+        entries.iter().partition(|entry| entry.own.records == Records::Returned);
     let total = pending.len();
     let mut migrated = 0;
     let mut failed = Vec::new();
@@ -26,7 +26,7 @@ pub(super) async fn run(all: &mut Estates<'_>, entries: &[Entry<'_>]) -> Result<
         session.reporter.print(&format!("[{number}/{total}] Migrating {name}\n"));
         let group = claimed_state(entry).and_then(|digest| claimants.get(digest));
         let rivals: Vec<&str> =
-            group.into_iter().flatten().copied().filter(|it| *it != name).collect();
+            group.into_iter().flatten().copied().filter(|other| *other != name).collect();
         match migrate(all, entry, &rivals).await {
             Ok((moved, output)) => {
                 migrated += usize::from(moved == Moved::State);
@@ -78,7 +78,8 @@ async fn migrate(
 }
 
 async fn left_behind(all: &Estates<'_>, entries: &[Entry<'_>]) -> String {
-    let others = entries.iter().flat_map(|it| it.others.iter().map(move |other| (it.table, other)));
+    let others =
+        entries.iter().flat_map(|entry| entry.others.iter().map(move |other| (entry.table, other)));
     let (migrated, unmigrated): (Vec<_>, Vec<_>) =
         others.partition(|(_, other)| other.records == Records::Present);
     let mut seen: BTreeSet<_> =

@@ -47,7 +47,8 @@ pub(super) async fn take<'a>(all: &mut Estates<'a>) -> Vec<Entry<'a>> {
     for (number, (name, table)) in (1..).zip(&project.estates) {
         session.reporter.print(&format!("[{number}/{total}] Initializing {name}\n"));
         let mut failure = all.initialize(table).await.err();
-        let digest = |it: &WorkspaceName| rivals::state_of(session, root, project, table, it);
+        let digest =
+            |workspace: &WorkspaceName| rivals::state_of(session, root, project, table, workspace);
         // A backend with an estate for each workspace is listed only once.
         let lists = table.workspace.is_none()
             || listed.insert((&table.directory, digest(&WorkspaceName::default())));
@@ -70,7 +71,8 @@ pub(super) async fn take<'a>(all: &mut Estates<'a>) -> Vec<Entry<'a>> {
         };
         entries.push(Entry { table, own, others, local_records, failure });
     }
-    let owned: BTreeSet<_> = entries.iter().map(|it| StateKey::new(it.table, &it.own)).collect();
+    let owned: BTreeSet<_> =
+        entries.iter().map(|entry| StateKey::new(entry.table, &entry.own)).collect();
     for entry in &mut entries {
         let table = entry.table;
         entry.others.retain(|other| !owned.contains(&StateKey::new(table, other)));

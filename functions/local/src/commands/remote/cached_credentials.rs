@@ -31,7 +31,9 @@ impl Cached {
         let mut latest = self.latest.lock().await;
         let now = SystemTime::from(self.clock.now());
         let valid_at = |time: SystemTime| {
-            latest.clone().filter(|it| it.expiry().is_none_or(|expiry| time < expiry))
+            latest
+                .clone()
+                .filter(|credentials| credentials.expiry().is_none_or(|expiry| time < expiry))
         };
         if let Some(fresh) = valid_at(now + RENEW_WITHIN) {
             return Ok(fresh);

@@ -63,7 +63,8 @@ async fn expand(session: &Session, flags: &Flags, prefix: &str) -> Result<Option
 
 fn is_branch_or_tag(session: &Session, name: &str) -> bool {
     let [branch, tag, remote] =
-        ["heads", "tags", "remotes/*"].map(|it| format!("refs/{it}/{name}"));
+        ["heads", "tags", "remotes/*"].map(|kind| format!("refs/{kind}/{name}"));
     let arguments = ["for-each-ref", "--count=1", &branch, &tag, &remote];
-    name != "HEAD" && git::run(&session.directory.path, &arguments).is_ok_and(|it| !it.is_empty())
+    name != "HEAD"
+        && git::run(&session.directory.path, &arguments).is_ok_and(|refs| !refs.is_empty())
 }

@@ -78,7 +78,7 @@ fn table(rollout: &RolloutView) -> String {
     let title =
         rollout.headline.as_ref().map(ToString::to_string).or_else(|| rollout.title.clone());
     let title =
-        title.map_or_else(|| format!("Commit {hash}"), |it| format!("{it} (commit {hash})"));
+        title.map_or_else(|| format!("Commit {hash}"), |title| format!("{title} (commit {hash})"));
     let header = ["ESTATE", "STAGE", "STATUS", "CHANGES", "NOTE", "RUN"].map(str::to_owned);
     let rows: Vec<[String; 6]> =
         [header].into_iter().chain(rollout.estates.iter().map(row)).collect();
@@ -108,10 +108,10 @@ fn table(rollout: &RolloutView) -> String {
 fn row(estate: &RolloutEstate) -> [String; 6] {
     let run = estate.run.as_ref();
     let early = estate.early_plan.as_ref();
-    let own = run.and_then(|it| it.counts());
-    let planned_early = early.and_then(|it| it.counts());
+    let own = run.and_then(|run| run.counts());
+    let planned_early = early.and_then(|plan| plan.counts());
     let status = run.map_or_else(|| "no run".to_owned(), |run| run.plain_status());
-    let approver = early.and_then(|it| it.approved_by.as_ref());
+    let approver = early.and_then(|plan| plan.approved_by.as_ref());
     let approval = approver.map(|_| "approved early".to_owned());
     let notes =
         Vec::from_iter(run.and_then(|run| headline(run).caution).into_iter().chain(approval));
@@ -239,6 +239,7 @@ async fn early_text(
     let path = format!("/rollouts/{commit}?estate={}", in_query(estate));
     let found: Value = api.get(&path).await.map_err(refused)?;
     let mut estates = parse::<RolloutView>(&found)?.estates.into_iter();
-    let same = estates.find(|it| it.approvable.as_ref().is_some_and(|it| it.digest == digest));
+    let same =
+        estates.find(|estate| estate.approvable.as_ref().is_some_and(|plan| plan.digest == digest));
     Ok(same.and_then(|estate| estate.early_plan?.text))
 }

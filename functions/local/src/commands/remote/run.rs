@@ -75,10 +75,11 @@ impl RemoteRun {
             parse(&api.get(&format!("/runs{query}")).await.map_err(refused)?)?;
         runs.retain(|run| {
             run.mode != Mode::Drift
-                && run.commit.as_ref().is_some_and(|it| it.sha.starts_with(commit))
+                && run.commit.as_ref().is_some_and(|own| own.sha.starts_with(commit))
         });
-        let unfinished =
-            runs.iter().filter(|run| !matches!(run.status, Open::Known(it) if it.is_final()));
+        let unfinished = runs
+            .iter()
+            .filter(|run| !matches!(run.status, Open::Known(status) if status.is_final()));
         let meant = in_rollout.iter().chain(runs.first()).chain(unfinished);
         let meant: BTreeMap<_, _> = meant.map(|run| (&run.run, run)).collect();
         let meant: Vec<&RunView> = meant.into_values().collect();

@@ -36,10 +36,15 @@ async fn print(session: &Session, flags: &Flags) -> Result<u8, Failure> {
 
 fn results(found: &SearchResults) -> String {
     let width = |column: fn(&ResourceNames) -> &str| {
-        found.resources.iter().map(|it| column(it).chars().count()).max().unwrap_or_default()
+        found
+            .resources
+            .iter()
+            .map(|resource| column(resource).chars().count())
+            .max()
+            .unwrap_or_default()
     };
-    let estates = width(|it| &it.estate);
-    let addresses = width(|it| &it.address);
+    let estates = width(|resource| &resource.estate);
+    let addresses = width(|resource| &resource.address);
     let lines =
         found.resources.iter().map(|ResourceNames { estate, address, id, arn, removed }| {
             let name = arn.as_deref().or(id.as_deref()).unwrap_or_default();
@@ -47,7 +52,7 @@ fn results(found: &SearchResults) -> String {
             format!("{}  {}  {name}{removed}", padded(estate, estates), padded(address, addresses))
         });
     let none = found.resources.is_empty().then(|| "No resource matches.".to_owned());
-    lines.chain(none).chain(found.caveats()).map(|it| line(it.trim_end())).collect()
+    lines.chain(none).chain(found.caveats()).map(|text| line(text.trim_end())).collect()
 }
 
 fn padded(text: &str, width: usize) -> String {

@@ -61,13 +61,18 @@ pub(super) async fn submit(session: &Session, flags: &Flags) -> Result<u8, Failu
     let mut depths = BTreeMap::new();
     estates.sort_by_cached_key(|estate| depth(&estate.name, &upstream, &mut depths));
     let revision = submitted_revision(session, flags).await?;
-    let request = |it: &EstateView| {
-        RunRequest::new(session, flags, &it.name, Some(revision.as_deref().unwrap_or(&it.branch)))
+    let request = |estate: &EstateView| {
+        RunRequest::new(
+            session,
+            flags,
+            &estate.name,
+            Some(revision.as_deref().unwrap_or(&estate.branch)),
+        )
     };
     let requests = estates.iter().map(request).collect::<Result<Vec<_>, _>>()?;
 
     let is_json = flags.switch("json", false);
-    let at_once = runs_at_once.and_then(|it| usize::try_from(it).ok());
+    let at_once = runs_at_once.and_then(|count| usize::try_from(count).ok());
     let at_once = at_once.filter(|at_once| *at_once < estates.len());
     if let Some(at_once) = at_once {
         to_stderr(&format!(
@@ -96,7 +101,7 @@ pub(super) async fn submit(session: &Session, flags: &Flags) -> Result<u8, Failu
     }
     if is_json {
         let runs: Vec<_> =
-            runs.iter().map(|it| json!({"estate": it.estate, "run": it.id})).collect();
+            runs.iter().map(|run| json!({"estate": run.estate, "run": run.id})).collect();
         session.reporter.print(&format!("{}\n", json!({"runs": runs, "not_started": not_started})));
     }
     let mut code = u8::from(!not_started.is_empty());
@@ -164,16 +169,17 @@ async fn upstream(
     for EstateView { name, repository, stage_position, .. } in estates {
         let path = format!("/estates/{}/dependencies", percent_encoded(name));
         let known: EstateDependencies = parse(&api.get(&path).await.map_err(refused)?)?;
-        let declared = project.estates.get(name).into_iter().flat_map(|it| it.depends_on.clone());
+        let declared =
+            project.estates.get(name).into_iter().flat_map(|table| table.depends_on.clone());
         let is_earlier = |other: &&EstateView| {
             other.repository == *repository
                 && other.stage_position.is_some()
                 && other.stage_position < *stage_position
         };
         let staged = estates.iter().filter(is_earlier).map(|other| other.name.clone());
-        let needed = known.upstream.into_iter().map(|it| it.estate).chain(declared);
-        let mut all: BTreeMap<_, _> = staged.map(|it| (it, Relation::EarlierStage)).collect();
-        all.extend(needed.map(|it| (it, Relation::Dependency)));
+        let needed = known.upstream.into_iter().map(|link| link.estate).chain(declared);
+        let mut all: BTreeMap<_, _> = staged.map(|name| (name, Relation::EarlierStage)).collect();
+        all.extend(needed.map(|name| (name, Relation::Dependency)));
         upstream.insert(name.clone(), all);
     }
     Ok(upstream)
@@ -231,7 +237,7 @@ impl Batch<'_> {
             pacing.wait_for_room(self.api, clock).await;
             // A dependency may have failed during the waits, and a run that has ended blocks no
             // submitted one. The deployment enforces stages in any case.
-            for (other, _) in upstream.filter(|(_, it)| **it == Relation::Dependency) {
+            for (other, _) in upstream.filter(|(_, relation)| **relation == Relation::Dependency) {
                 self.update_stage(other).await?;
                 self.refuse_after_failure(estate, other)?;
             }

@@ -29,7 +29,10 @@ struct AtlantisProject {
 
 impl AtlantisProject {
     fn workspace(&self) -> &str {
-        self.workspace.as_deref().filter(|it| !it.is_empty()).unwrap_or(DEFAULT_WORKSPACE)
+        self.workspace
+            .as_deref()
+            .filter(|workspace| !workspace.is_empty())
+            .unwrap_or(DEFAULT_WORKSPACE)
     }
 
     /// Whether its name, workspace or workflow has the environment's name as whole words.
@@ -46,11 +49,12 @@ impl AtlantisProject {
         directory: &'d Directory,
     ) -> Option<(Option<&'d str>, &'d EstateSettings)> {
         let all = || directory.environments.all();
-        let in_workspace = all().filter(|(_, it)| {
-            it.workspace.as_deref().unwrap_or(DEFAULT_WORKSPACE) == self.workspace()
+        let in_workspace = all().filter(|(_, settings)| {
+            settings.workspace.as_deref().unwrap_or(DEFAULT_WORKSPACE) == self.workspace()
         });
-        only(in_workspace)
-            .or_else(|| only(all().filter(|(name, _)| name.is_some_and(|it| self.mentions(it)))))
+        only(in_workspace).or_else(|| {
+            only(all().filter(|(name, _)| name.is_some_and(|name| self.mentions(name))))
+        })
     }
 }
 
@@ -74,9 +78,10 @@ impl Atlantis {
             let problem = problem.lines().next().unwrap_or_default();
             format!("{name} cannot be read, so estates are named after their folders: {problem}")
         };
-        let text =
-            encoding::read_to_string(&root.join(name)).map_err(|it| unreadable(it.to_string()))?;
-        let file: File = serde_saphyr::from_str(&text).map_err(|it| unreadable(it.to_string()))?;
+        let text = encoding::read_to_string(&root.join(name))
+            .map_err(|error| unreadable(error.to_string()))?;
+        let file: File =
+            serde_saphyr::from_str(&text).map_err(|error| unreadable(error.to_string()))?;
         for project in file.projects.into_iter().flatten() {
             all.0.entry(normalize(Path::new(&project.dir))).or_default().push(project);
         }
@@ -87,8 +92,8 @@ impl Atlantis {
     /// workflow may then select another.
     pub(super) fn workspaces(&self, directory: &Path) -> Option<BTreeSet<String>> {
         let all: BTreeSet<String> =
-            self.0.get(directory)?.iter().map(|it| it.workspace().to_owned()).collect();
-        all.iter().any(|it| it != DEFAULT_WORKSPACE).then_some(all)
+            self.0.get(directory)?.iter().map(|project| project.workspace().to_owned()).collect();
+        all.iter().any(|workspace| workspace != DEFAULT_WORKSPACE).then_some(all)
     }
 
     /// Adds `env/WORKSPACE.tfvars`, which Atlantis passes to a project's plans without being asked.
@@ -102,7 +107,7 @@ impl Atlantis {
         for (_, settings) in found.all_mut() {
             let workspace = settings.workspace.as_deref().unwrap_or(DEFAULT_WORKSPACE);
             let file = format!("env/{workspace}.tfvars");
-            if projects.iter().any(|it| it.workspace() == workspace)
+            if projects.iter().any(|project| project.workspace() == workspace)
                 && root.join(directory).join(&file).is_file()
                 && !settings.var_files.contains(&file)
             {
@@ -117,7 +122,7 @@ impl Atlantis {
         let estates = directories.iter().flat_map(Directory::estates);
         let mut taken: BTreeSet<String> = estates.map(|(name, _)| name).collect();
         let mut unused: BTreeSet<&str> =
-            self.0.values().flatten().filter_map(|it| it.name.as_deref()).collect();
+            self.0.values().flatten().filter_map(|project| project.name.as_deref()).collect();
         for directory in directories {
             let mut claims = BTreeMap::<Option<String>, Vec<&str>>::new();
             for project in self.0.get(&directory.path).into_iter().flatten() {
@@ -133,7 +138,10 @@ impl Atlantis {
                 let old = directory.estate(environment.as_deref());
                 let new = plain_name(written);
                 let was_here = |name: &str| {
-                    former.estates.get(name).map(|it| normalize(&it.directory) == directory.path)
+                    former
+                        .estates
+                        .get(name)
+                        .map(|table| normalize(&table.directory) == directory.path)
                 };
                 if old == new || was_here(&old) == Some(true) {
                     unused.remove(written);

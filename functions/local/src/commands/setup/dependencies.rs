@@ -144,7 +144,8 @@ fn state_id(backend: &BackendSettings, workspace: &str, directory: &Path) -> Sta
         return StateId::from([("hcp".to_owned(), id)]);
     }
     let mut id = backend.location().0;
-    id.entry("prefix".to_owned()).and_modify(|it| *it = it.trim_matches('/').to_owned());
+    id.entry("prefix".to_owned())
+        .and_modify(|prefix| *prefix = prefix.trim_matches('/').to_owned());
     if backend.kind == BackendSettings::LOCAL {
         let path = normalize(&directory.join(backend.string("path").unwrap_or(STATE_FILE)));
         id = StateId::from([("path".to_owned(), path.to_string_lossy().into_owned())]);

@@ -38,24 +38,25 @@ impl Directory {
         mut keeps: impl FnMut(&str, Option<&str>, &EstateSettings) -> bool,
     ) {
         let mut all = std::mem::take(&mut self.environments);
-        all.plain = all.plain.take().filter(|it| keeps(&self.estate(None), None, it));
-        all.named.retain(|name, it| keeps(&self.estate(Some(name)), Some(name), it));
+        all.plain = all.plain.take().filter(|settings| keeps(&self.estate(None), None, settings));
+        all.named.retain(|name, settings| keeps(&self.estate(Some(name)), Some(name), settings));
         self.environments = all;
     }
 
     /// The estates, by name.
     pub(super) fn estates(&self) -> impl Iterator<Item = (String, &EstateSettings)> {
-        self.environments.all().map(|(name, it)| (self.estate(name), it))
+        self.environments.all().map(|(name, settings)| (self.estate(name), settings))
     }
 
     pub(super) fn has_guesses(&self) -> bool {
-        self.environments.all().any(|(_, it)| it.doubt.is_some())
+        self.environments.all().any(|(_, settings)| settings.doubt.is_some())
     }
 
     /// The estates that are in a workspace, and have a variable file with their environment's name.
     pub(super) fn with_file_for_workspace(&self) -> impl Iterator<Item = String> {
-        let matching = self.environments.named.iter().filter(|(name, it)| {
-            it.workspace.is_some() && it.var_files.iter().any(|file| file.contains(name.as_str()))
+        let matching = self.environments.named.iter().filter(|(name, settings)| {
+            settings.workspace.is_some()
+                && settings.var_files.iter().any(|file| file.contains(name.as_str()))
         });
         matching.map(|(name, _)| self.estate(Some(name)))
     }
@@ -75,7 +76,7 @@ impl Directory {
     pub(super) fn define(&mut self) -> Vec<EstateTable> {
         let mut tables = Vec::new();
         let mut problems = BTreeMap::new();
-        for (name, settings) in self.estates().filter(|(_, it)| it.doubt.is_none()) {
+        for (name, settings) in self.estates().filter(|(_, settings)| settings.doubt.is_none()) {
             match Project::parse(&self.table(&name, settings, &BTreeSet::new()), [], None) {
                 Ok(project) => tables.extend(project.estates.into_values()),
                 Err(error) => drop(problems.insert(name, error.to_string())),
@@ -88,7 +89,8 @@ impl Directory {
 
     /// The tables of its known estates, then its guesses and notes as comments.
     pub(super) fn text(&self, repository: &Path, dependencies: &Dependencies) -> String {
-        let doubts: BTreeSet<_> = self.environments.all().map(|(_, it)| it.doubt).collect();
+        let doubts: BTreeSet<_> =
+            self.environments.all().map(|(_, settings)| settings.doubt).collect();
         let mut text = String::new();
         for doubt in doubts {
             let tables = self.tables(doubt, repository, dependencies);
@@ -117,9 +119,9 @@ impl Directory {
             let name = self.estate(environment);
             self.table(&name, settings, &upstream(&name))
         };
-        let plain = self.environments.plain.iter().filter(|it| it.doubt == doubt);
-        let named = self.environments.named.iter().filter(|(_, it)| it.doubt == doubt);
-        let named: Named<'_> = named.map(|(name, it)| (name.as_str(), it)).collect();
+        let plain = self.environments.plain.iter().filter(|settings| settings.doubt == doubt);
+        let named = self.environments.named.iter().filter(|(_, settings)| settings.doubt == doubt);
+        let named: Named<'_> = named.map(|(name, settings)| (name.as_str(), settings)).collect();
         let environments = || named.keys().copied();
         let mut text: String = plain.map(|settings| single(None, settings)).collect();
         let Some(pattern) = pattern(&named).filter(|_| self.own_names.is_empty()) else {
@@ -143,7 +145,9 @@ impl Directory {
         if !self.matched_environments(repository, &name, &pattern).iter().eq(environments()) {
             text += &format!("environments = {}\n", list(environments()));
         }
-        for environment in environments().filter(|it| common.is_none() && !own(it).is_empty()) {
+        for environment in
+            environments().filter(|environment| common.is_none() && !own(environment).is_empty())
+        {
             let name = key(&self.estate(Some(environment)));
             text += &format!("\n[estates.{name}]\ndepends_on = {}\n", list(own(environment)));
         }
@@ -159,7 +163,7 @@ impl Directory {
     ) -> BTreeSet<String> {
         let text = self.table(name, pattern, &BTreeSet::new());
         let project = Project::parse(&text, [], Some(&Disk::new(repository))).unwrap_or_default();
-        project.estates.into_values().filter_map(|it| it.environment).collect()
+        project.estates.into_values().filter_map(|estate| estate.environment).collect()
     }
 
     fn table(&self, name: &str, settings: &EstateSettings, upstream: &BTreeSet<String>) -> String {
@@ -181,8 +185,12 @@ impl Directory {
                 text += &format!("{key} = {}\n", list(items));
             }
         }
-        let missing: Vec<String> =
-            self.environments.missing_settings.iter().map(|it| format!("{it} = \"\"")).collect();
+        let missing: Vec<String> = self
+            .environments
+            .missing_settings
+            .iter()
+            .map(|name| format!("{name} = \"\""))
+            .collect();
         if !missing.is_empty() {
             let setting = format!("backend_config = {{ {} }}\n", missing.join(", "));
             // The whole table of a guess becomes a comment.

@@ -106,25 +106,25 @@ impl DeployedEstates<'_> {
             if estates.len() > 1 {
                 text += &format!(
                     "environments = {}\n",
-                    list(estates.iter().flat_map(|it| &it.environment))
+                    list(estates.iter().flat_map(|estate| &estate.environment))
                 );
             }
             text += &format!("repository = {repository}\nbranch = {}\n", quoted(self.branch));
-            let mut surveys = estates.iter().filter_map(|it| self.surveys.get(&it.name));
+            let mut surveys = estates.iter().filter_map(|estate| self.surveys.get(&estate.name));
             if surveys.any(|survey| survey.runs_program) {
                 text += "# It runs a program, which may read any file. Without `paths`, every change affects it.\n";
             } else if let Some(directory) = relative(directory) {
                 text += &format!("paths = {}\n", list([directory]));
             }
             let unmigrated: Vec<_> =
-                estates.iter().filter(|it| self.unmigrated.contains(&it.name)).collect();
+                estates.iter().filter(|estate| self.unmigrated.contains(&estate.name)).collect();
             if unmigrated.len() == estates.len() {
                 text += READ_ONLY;
             } else {
                 text.extend(
                     unmigrated
                         .iter()
-                        .map(|it| format!("\n[estates.{}]\n{READ_ONLY}", key(&it.name))),
+                        .map(|estate| format!("\n[estates.{}]\n{READ_ONLY}", key(&estate.name))),
                 );
             }
         }
@@ -146,7 +146,7 @@ pub(super) fn list(items: impl IntoIterator<Item = impl AsRef<str>>) -> String {
 /// uncommented.
 pub(super) fn explanation(text: &str) -> String {
     let mut lines: Vec<String> = Vec::new();
-    for word in text.split(|c: char| c == ' ' || c.is_control()).filter(|it| !it.is_empty()) {
+    for word in text.split(|c: char| c == ' ' || c.is_control()).filter(|word| !word.is_empty()) {
         match lines.last_mut() {
             Some(line) if line.len() + word.len() < WIDTH => *line += &format!(" {word}"),
             _ => lines.push(format!("## {word}")),

@@ -95,9 +95,11 @@ pub(super) async fn new(
     let store = match bucket {
         Some(bucket) => Store::of_stack(bucket),
         None => {
-            let guessed = directories.iter().filter(|it| it.has_guesses());
-            let blocks: Vec<_> =
-                guessed.filter_map(|it| found.roots.get(&it.path)).map(block).collect();
+            let guessed = directories.iter().filter(|directory| directory.has_guesses());
+            let blocks: Vec<_> = guessed
+                .filter_map(|directory| found.roots.get(&directory.path))
+                .map(block)
+                .collect();
             let all = estates.values().map(|estate| &estate.backend).chain(&blocks);
             Store::of_server(all, &repository_key(root))
         }
@@ -114,12 +116,13 @@ pub(super) async fn new(
     text.extend(skipped.iter().map(|note| format!("\n{}", explanation(note))));
     let project = Project::parse(&text, [], Some(&Disk::new(root)))
         .map_err(|error| Failure::from_error(NOT_GENERATED, &error))?;
-    let unlisted =
-        directories.iter().filter(|it| it.environments.is_unlisted && backends.is_none());
+    let unlisted = directories
+        .iter()
+        .filter(|directory| directory.environments.is_unlisted && backends.is_none());
     let open = OpenQuestions {
         lacks_store: matches!(store, Store::Undecided),
         has_guesses: directories.iter().any(Directory::has_guesses),
-        unlisted: unlisted.map(|it| shown(&it.path)).collect(),
+        unlisted: unlisted.map(|directory| shown(&directory.path)).collect(),
     };
     let mut notes = summary_notes(&directories, &found, &listed);
     notes.extend(remarks.into_iter().chain(store.note().filter(|_| bucket.is_none())));
@@ -229,8 +232,9 @@ fn summary_notes(
     listed: &[&str],
 ) -> Vec<String> {
     let guesses = guess_notes(directories).into_iter();
-    let with_notes = directories.iter().filter(|it| !it.environments.notes.is_empty());
-    let with_notes: Vec<String> = with_notes.map(|it| shown(&it.path)).collect();
+    let with_notes =
+        directories.iter().filter(|directory| !directory.environments.notes.is_empty());
+    let with_notes: Vec<String> = with_notes.map(|directory| shown(&directory.path)).collect();
     let skipped = found.skipped.iter().map(|(path, _)| shown(path));
     let skipped: Vec<String> = skipped.chain(stack_files(listed).map(shell_word)).collect();
     let others = [
@@ -254,7 +258,7 @@ async fn workspaces(
     let mut names = BTreeSet::new();
     for name in listed.into_iter().filter(|name| name != DEFAULT_WORKSPACE) {
         // A workspace whose state cannot be read still gets an estate.
-        let file = Box::pin(backends.read(backend, &name)).await.ok().and_then(|it| it.file);
+        let file = Box::pin(backends.read(backend, &name)).await.ok().and_then(|state| state.file);
         if file.is_none_or(|file| Content::parse(&file) != Content::Absent) {
             names.insert(name);
         }
@@ -324,7 +328,7 @@ pub(super) fn existing(root: &Path, bucket: Option<&str>) -> Result<Layout, Fail
     }
     let estates = survey(root, &project);
     let known: BTreeSet<PathBuf> =
-        project.estates.values().map(|it| normalize(&it.directory)).collect();
+        project.estates.values().map(|table| normalize(&table.directory)).collect();
     let listed = listed_files(root)?;
     let found = root_modules::find(root, &listed.iter().map(String::as_str).collect::<Vec<_>>());
     let new = found.roots.keys().chain(found.units.keys()).filter(|path| !known.contains(*path));

@@ -75,7 +75,8 @@ impl<'a> LeftBehind<'a> {
 
     /// The advice to define an estate with the directory and the backend of `like`.
     fn new_estate(&mut self, like: &EstateTable, workspace: Option<&str>) -> String {
-        let suffix = workspace.filter(|it| *it != DEFAULT_WORKSPACE).map(|it| format!("-{it}"));
+        let suffix =
+            workspace.filter(|name| *name != DEFAULT_WORKSPACE).map(|name| format!("-{name}"));
         let module = names::short(&normalize(&like.directory));
         let wanted = names::plain_name(&(module + &suffix.unwrap_or_default()));
         let mut name = wanted.clone();
@@ -91,7 +92,7 @@ impl<'a> LeftBehind<'a> {
             format!("[estates.{}]", json!(name)),
             format!("directory = {}", json!(directory)),
         ];
-        lines.extend(workspace.map(|it| format!("workspace = {}", json!(it))));
+        lines.extend(workspace.map(|name| format!("workspace = {}", json!(name))));
         if like.terragrunt {
             lines.push("terragrunt = true".to_owned());
         }
@@ -104,12 +105,14 @@ impl<'a> LeftBehind<'a> {
 
     /// Adds the state files of the workspaces that have no estate.
     pub(super) fn add_local_workspaces(&mut self, layout: &Layout) {
-        let local =
-            || layout.surveyed().filter(|(_, it)| it.backend.kind == BackendSettings::LOCAL);
+        let local = || {
+            layout.surveyed().filter(|(_, survey)| survey.backend.kind == BackendSettings::LOCAL)
+        };
         let digest = |survey: &EstateSurvey, workspace: &WorkspaceName| {
             survey.backend.state_digest(workspace, &survey.directory)
         };
-        let mut seen: BTreeSet<_> = local().map(|(_, it)| digest(it, &it.workspace)).collect();
+        let mut seen: BTreeSet<_> =
+            local().map(|(_, survey)| digest(survey, &survey.workspace)).collect();
         let mut listed = BTreeSet::new();
         for (table, survey) in local() {
             if !listed.insert(digest(survey, &WorkspaceName::default())) {
@@ -118,7 +121,7 @@ impl<'a> LeftBehind<'a> {
             for (name, content) in state_files::workspaces(&survey.directory, &survey.backend) {
                 let workspace = WorkspaceName::new(&name).ok();
                 if content == Content::Unmigrated
-                    && workspace.is_none_or(|it| seen.insert(digest(survey, &it)))
+                    && workspace.is_none_or(|workspace| seen.insert(digest(survey, &workspace)))
                 {
                     self.add_workspace(table, &name);
                 }
@@ -143,7 +146,7 @@ impl<'a> LeftBehind<'a> {
     pub(crate) fn modules_without_estate(&self) -> Vec<UnlistedModule> {
         let real = |path: &Path| self.root.join(path).canonicalize().ok();
         let known: BTreeSet<_> =
-            self.project.estates.values().map(|it| real(&it.directory)).collect();
+            self.project.estates.values().map(|table| real(&table.directory)).collect();
         let files = listed_files(self.root).unwrap_or_default();
         let files: Vec<&str> = files.iter().map(String::as_str).collect();
         let found = root_modules::find(self.root, &files);
@@ -158,14 +161,14 @@ impl<'a> LeftBehind<'a> {
         found
             .directories
             .iter()
-            .filter(|it| !known.contains(&real(it.as_path())))
+            .filter(|path| !known.contains(&real(path.as_path())))
             .map(module)
             .collect()
     }
 
     /// Adds the state files of modules without an estate.
     pub(crate) fn add_local_modules(&mut self, modules: &[UnlistedModule]) {
-        let local = modules.iter().filter(|it| it.backend.kind == BackendSettings::LOCAL);
+        let local = modules.iter().filter(|module| module.backend.kind == BackendSettings::LOCAL);
         for UnlistedModule { table, backend, .. } in local {
             let states = state_files::workspaces(&self.root.join(&table.directory), backend);
             let has_named = states.keys().any(|name| name != DEFAULT_WORKSPACE);

@@ -230,7 +230,8 @@ fn repository_key(root: &Path) -> String {
 }
 
 fn principals(session: &Session, flags: &Flags, is_local: bool) -> Result<Vec<String>, UsageError> {
-    let mut named: Vec<String> = flags.all(&["principal"]).map(|(_, it)| it.to_owned()).collect();
+    let mut named: Vec<String> =
+        flags.all(&["principal"]).map(|(_, name)| name.to_owned()).collect();
     named.sort();
     named.dedup();
     match (named.is_empty(), is_local) {

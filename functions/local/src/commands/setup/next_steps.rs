@@ -198,7 +198,9 @@ fn lacks_settings(estate: &EstateSurvey) -> bool {
 
 /// Whether it is a Terragrunt unit that may use providers, and has not locked them.
 fn lacks_lock_file(estate: &EstateSurvey) -> bool {
-    let may_use_providers =
-        estate.unit.as_ref().is_some_and(|it| it.source.is_none() || !estate.providers.is_empty());
+    let may_use_providers = estate
+        .unit
+        .as_ref()
+        .is_some_and(|unit| unit.source.is_none() || !estate.providers.is_empty());
     may_use_providers && !estate.directory.join(Locks::FILE).exists()
 }

@@ -25,9 +25,10 @@ pub(super) fn choose<'e>(
         InstallationMethod { kind: InstallationKind::Direct, include: vec![], exclude: vec![] };
     let methods = config.installation.unwrap_or_else(|| vec![direct]);
     let source = |method: InstallationMethod| {
-        let (handled, others): (Vec<_>, Vec<_>) = used.iter().partition(|it| method.handles(it));
+        let (handled, others): (Vec<_>, Vec<_>) =
+            used.iter().partition(|provider| method.handles(provider));
         let include: BTreeSet<String> = handled.into_iter().map(namespace).collect();
-        let exclude = others.into_iter().filter(|it| include.contains(&namespace(it)));
+        let exclude = others.into_iter().filter(|provider| include.contains(&namespace(provider)));
         let exclude = exclude.map(ToString::to_string).collect();
         let mirror = match &method.kind {
             InstallationKind::FilesystemMirror(path) if is_local => {

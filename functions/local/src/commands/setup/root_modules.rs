@@ -50,7 +50,7 @@ pub(super) fn find(root: &Path, files: &[&str]) -> ConfigDirectories {
     let with = |wanted: fn(&str) -> bool| -> BTreeSet<&Path> {
         names
             .iter()
-            .filter(|(_, names)| names.iter().any(|it| wanted(it)))
+            .filter(|(_, names)| names.iter().any(|name| wanted(name)))
             .map(|(path, _)| *path)
             .collect()
     };
@@ -65,8 +65,9 @@ pub(super) fn find(root: &Path, files: &[&str]) -> ConfigDirectories {
     let sources: BTreeSet<PathBuf> =
         units.values().filter_map(|unit| unit.source.clone()).collect();
     let links = files.iter().map(|file| root.join(file)).filter(|file| file.is_symlink());
-    let targets =
-        links.filter_map(|link| link.canonicalize().ok().filter(|it| it.parent() != link.parent()));
+    let targets = links.filter_map(|link| {
+        link.canonicalize().ok().filter(|target| target.parent() != link.parent())
+    });
     let link_targets: BTreeSet<PathBuf> = targets.collect();
 
     let directories = configured.iter().map(|path| path.to_path_buf()).chain(units.keys().cloned());
@@ -112,13 +113,18 @@ impl Folder<'_> {
         uses_terragrunt: bool,
     ) -> Option<&'static str> {
         let Folder { path, module, .. } = self;
-        let files =
-            || self.names.iter().filter(|it| is_module_file(it)).map(|it| self.directory.join(it));
+        let files = || {
+            self.names
+                .iter()
+                .filter(|name| is_module_file(name))
+                .map(|name| self.directory.join(name))
+        };
         let is_state = |name: &str| {
             name.ends_with(".tfstate") && Content::at(&self.directory.join(name)) != Content::Absent
         };
-        let is_used_here = self.names.iter().any(|it| is_loaded_automatically(it) || is_state(it))
-            || is_state(STATE_FILE);
+        let is_used_here =
+            self.names.iter().any(|name| is_loaded_automatically(name) || is_state(name))
+                || is_state(STATE_FILE);
         let backend = BackendSettings::of_storage(module.settings.storage.as_ref());
         if is_never_deployed(path) {
             Some(TEMPLATE)
@@ -132,7 +138,8 @@ impl Folder<'_> {
             Some("it has no backend, and looks like a shared module or a test")
         } else if uses_terragrunt {
             Some("Terragrunt may supply its backend")
-        } else if !is_used_here && self.names.iter().all(|it| self.directory.join(it).is_symlink())
+        } else if !is_used_here
+            && self.names.iter().all(|name| self.directory.join(name).is_symlink())
         {
             Some("it has no backend, and holds only links")
         } else {

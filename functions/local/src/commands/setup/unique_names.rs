@@ -46,7 +46,7 @@ pub(super) fn choose(
         let numbered = (2..).map(|number| format!("{}-{number}", shortened(&whole, room - NUMBER)));
         let mut choices = kept.into_iter().chain(fitting).chain(numbered);
         let base = choices
-            .find(|base| estates(base).iter().all(|it| !taken.contains(it)))
+            .find(|base| estates(base).iter().all(|name| !taken.contains(name)))
             .unwrap_or_default();
         taken.extend(estates(&base));
         bases.insert(path.clone(), base);

@@ -158,9 +158,9 @@ async fn holds_records(session: &Session, store: &Path, workspace: &WorkspaceNam
         let Ok(name) = EstateName::new(&name) else { return true };
         let origin =
             session.resolver().origin(&Location::in_directory(store.to_owned(), name)).await;
-        if !origin
-            .is_ok_and(|origin| origin.is_some_and(|it| !it.has_history || is_other && it.moved))
-        {
+        if !origin.is_ok_and(|origin| {
+            origin.is_some_and(|origin| !origin.has_history || is_other && origin.moved)
+        }) {
             return true;
         }
     }
@@ -176,7 +176,10 @@ async fn has_records(
 ) -> Option<bool> {
     let location = location((root, project), (estate, workspace), default)?;
     Some(
-        Box::pin(session.resolver().origin(&location)).await.ok()?.is_some_and(|it| it.has_history),
+        Box::pin(session.resolver().origin(&location))
+            .await
+            .ok()?
+            .is_some_and(|origin| origin.has_history),
     )
 }
 

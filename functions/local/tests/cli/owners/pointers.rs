@@ -34,7 +34,9 @@ fn the_pointer_comes_after_the_checks_and_before_the_first_change() {
     other.write("plan", &scene.read("plan"));
     assert_ne!(other.run(&["apply", "plan"]).code, 0);
     other.succeed(&["destroy", "-auto-approve"]);
-    assert!([&scene, &other].iter().all(|it| !it.path().join("terraform.tfstate").exists()));
+    assert!(
+        [&scene, &other].iter().all(|checkout| !checkout.path().join("terraform.tfstate").exists())
+    );
     scene.succeed(&["apply", "plan"]);
 }
 

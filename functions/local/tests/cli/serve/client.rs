@@ -69,7 +69,7 @@ fn submit_all_keeps_as_many_runs_at_work_as_the_deployment_has_room_for() {
     let scene = Scene::new(&[]);
     let api = Site::start_plain();
     let estates: Vec<_> = (0..7)
-        .map(|it| json!({"name": format!("e{it}"), "repository": "r", "branch": "b", "behind": 0}))
+        .map(|index| json!({"name": format!("e{index}"), "repository": "r", "branch": "b", "behind": 0}))
         .collect();
     let put = |path: &str, body: Value| api.put(path, Page::json(body.to_string()));
     let show = |mut run: Value| {
@@ -84,7 +84,7 @@ fn submit_all_keeps_as_many_runs_at_work_as_the_deployment_has_room_for() {
         let mut command = scene.command(&["submit", "-all", &format!("-remote={}", api.url(""))]);
         command.env("PLUMB_TOKEN", "token").spawn().unwrap()
     };
-    let posts = |visits: Vec<Visit>| visits.iter().filter(|it| it.method == "POST").count();
+    let posts = |visits: Vec<Visit>| visits.iter().filter(|visit| visit.method == "POST").count();
     put("/estates", json!({"estates": estates, "runs_at_once": 5}));
     put("/runs", json!({"run": "r1"}));
     let upstream = json!({"estate": "e", "run": "r0"});

@@ -82,7 +82,7 @@ fn each_operation_is_approved_applied_and_journalled() {
     let expected = "outputs target,variables replace,variables refresh drift destroy destroy,target resources destroy";
     // Ignore repeated reads, which the journal lists again if the test runs past midnight.
     let mut read = std::collections::BTreeSet::new();
-    actions.retain(|it| !["outputs", "resources"].contains(it) || read.insert(*it));
+    actions.retain(|action| !["outputs", "resources"].contains(action) || read.insert(*action));
     assert_eq!(actions.join(" "), expected, "{journal}");
 }
 

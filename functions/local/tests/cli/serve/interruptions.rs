@@ -97,8 +97,11 @@ fn an_apply_ends_what_it_has_in_flight_and_the_next_process_does_the_rest() {
     let mut serving = serving;
     assert_eq!(serving.child.wait().unwrap().code(), Some(0));
     let records = std::fs::read_dir(laptop.scene.path().join(".plumb/records/network/r/i"));
-    let mut records = records.unwrap().map(|it| std::fs::read_to_string(it.unwrap().path()));
-    assert!(records.any(|it| it.unwrap().contains("\"kind\":\"shell\"")), "nothing new begins");
+    let mut records = records.unwrap().map(|entry| std::fs::read_to_string(entry.unwrap().path()));
+    assert!(
+        records.any(|record| record.unwrap().contains("\"kind\":\"shell\"")),
+        "nothing new begins"
+    );
     let serving = laptop.serve();
     let applied = serving.reaches(&run, &token, "applied");
     assert!(applied["text"].as_str().unwrap().contains("added"), "{applied:#}");
@@ -124,8 +127,8 @@ fn sigterm_cancels_what_is_still_in_flight_after_a_few_seconds() {
     }
     assert_eq!(serving.stop(), Some(0));
     let records = std::fs::read_dir(laptop.scene.path().join(".plumb/records/network/r/i"));
-    let mut records = records.unwrap().map(|it| std::fs::read_to_string(it.unwrap().path()));
-    assert!(records.any(|it| it.unwrap().contains("\"status\":\"tainted\"")));
+    let mut records = records.unwrap().map(|entry| std::fs::read_to_string(entry.unwrap().path()));
+    assert!(records.any(|record| record.unwrap().contains("\"status\":\"tainted\"")));
 }
 
 #[test]

@@ -97,7 +97,8 @@ removed {
 /// Enters a run into the index under another ID, because a request cannot choose one.
 fn index_copy(team: &Team, run: &str, twin: &str) {
     let index = team.serving.root.join(".plumb/serve/runs/records/~summaries/runs");
-    let mut paths = index.read_dir().unwrap().map(|it| it.unwrap().path().display().to_string());
+    let mut paths =
+        index.read_dir().unwrap().map(|entry| entry.unwrap().path().display().to_string());
     let path = paths.find(|path| path.contains(run)).unwrap();
     std::fs::copy(&path, path.replace(run, twin)).unwrap();
 }

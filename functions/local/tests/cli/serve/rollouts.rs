@@ -124,7 +124,7 @@ fn going_ahead_of_a_stage_takes_the_option_override() {
     assert!(left_out.code == 1 && left_out.stdout.contains("add -override"), "{}", left_out.stdout);
     let approved = plumb(&team, "grace", &["rollout", "-approve", "-override"], "yes\n");
     assert!(approved.stdout.contains("network (stage staging)"), "{}", approved.stdout);
-    team.run_where("live", |it| it["run"] == run && it["status"] == "applied");
+    team.run_where("live", |listed| listed["run"] == run && listed["status"] == "applied");
 }
 
 #[test]
@@ -175,8 +175,8 @@ fn a_revert_in_one_stage_is_noticed_on_a_merged_branch() {
     team.apply("app");
     team.push(&[("live", &thing("open and tagged"))]);
     let head = team.git(&["rev-parse", "HEAD"]);
-    let run = team.run_where("live", |it| {
-        it["commit"]["sha"] == head && it["status"] == "waiting_for_approval"
+    let run = team.run_where("live", |run| {
+        run["commit"]["sha"] == head && run["status"] == "waiting_for_approval"
     });
     let run = run["run"].as_str().unwrap().to_owned();
     plumb(&team, "grace", &["approve", &run], "yes\n").assert_refused("-override");

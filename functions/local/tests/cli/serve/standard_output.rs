@@ -28,7 +28,7 @@ impl Checklist<'_> {
         for section in reference.split("\n### plumb ").skip(1) {
             let (command, text) = section.split_once('\n').unwrap();
             let options =
-                ["-json", "-raw"].iter().filter(|it| text.contains(&format!("| `{it}` |")));
+                ["-json", "-raw"].iter().filter(|flag| text.contains(&format!("| `{flag}` |")));
             remaining.extend(options.map(|option| format!("{command} {option}")));
         }
         assert!(remaining.contains("output -raw"), "{remaining:?}");
@@ -50,7 +50,7 @@ impl Checklist<'_> {
 
     fn stream(&mut self, line: &str) -> String {
         let Ran { stdout, stderr, .. } = self.run(line);
-        let is_json = |line| serde_json::from_str::<Value>(line).is_ok_and(|it| it.is_object());
+        let is_json = |line| serde_json::from_str::<Value>(line).is_ok_and(|json| json.is_object());
         assert!(!stdout.is_empty() && stdout.lines().all(is_json), "{line}: {stdout}\n{stderr}");
         stdout
     }

@@ -166,7 +166,9 @@ impl Team {
         let text = |name: &str| run[name].as_str().unwrap();
         let digest = format!("-digest={}", text("plan_digest"));
         self.succeed("grace", text("estate"), &[decision, &digest, text("run")]);
-        self.run_where(text("estate"), |it| it["run"] == run["run"] && it["status"] == status)
+        self.run_where(text("estate"), |listed| {
+            listed["run"] == run["run"] && listed["status"] == status
+        })
     }
 
     /// Approves the estate's waiting run, and returns it once it is applied.

@@ -32,12 +32,12 @@ fn add_with(scene: &Scene, options: &[&str]) -> Vec<String> {
     let after = files(scene);
     for (old, new) in before.iter().zip(&after) {
         let mut rest = new.chars();
-        assert!(old.chars().all(|c| rest.any(|it| it == c)), "{old}\n{new}");
+        assert!(old.chars().all(|c| rest.any(|kept| kept == c)), "{old}\n{new}");
     }
     let project = project(scene);
     let deployment = deployment(scene);
-    assert!(declared.estates.iter().all(|(name, it)| project.estates[name] == *it));
-    assert!(deployed.estates.iter().all(|(name, it)| deployment.estates[name] == *it));
+    assert!(declared.estates.iter().all(|(name, table)| project.estates[name] == *table));
+    assert!(deployed.estates.iter().all(|(name, estate)| deployment.estates[name] == *estate));
     assert!(project.estates.keys().eq(deployment.estates.keys()), "{after:?}");
     as_ada(scene, &["setup", "-add"]);
     assert_eq!(files(scene), after);

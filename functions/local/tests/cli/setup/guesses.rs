@@ -12,8 +12,9 @@ const ASK: [&str; 3] = ["setup", "-workspaces", "-overwrite=plumb.toml"];
 /// Each estate's name, workspace and variable files.
 fn estates(scene: &Scene) -> Vec<String> {
     let tables = project(scene).estates.into_values();
-    let shown = tables
-        .map(|it| format!("{} {} {:?}", it.name, it.workspace.unwrap_or_default(), it.var_files));
+    let shown = tables.map(|table| {
+        format!("{} {} {:?}", table.name, table.workspace.unwrap_or_default(), table.var_files)
+    });
     shown.collect()
 }
 

@@ -56,7 +56,7 @@ fn readers_go_back_only_after_every_workspace_of_their_upstream_estates() {
     let ran = scene.run(&BACK);
     assert_eq!(ran.code, 1);
     assert_has(&ran.stdout, &["1 returned, 0 without records, 2 skipped, 1 failed"]);
-    assert_eq!(["a", "b", "d"].map(|it| has_pointer(&scene, it)), [true, true, false]);
+    assert_eq!(["a", "b", "d"].map(|estate| has_pointer(&scene, estate)), [true, true, false]);
 
     scene.write(dev, &migrated);
     let printed = scene.succeed(&BACK).stdout;
@@ -79,7 +79,7 @@ fn the_printed_lines_take_along_the_states_that_were_left_behind() {
         assert_has(output, &["\"dev\" next to a", "\"default\" in b"]);
         assert!(!output.contains("unused"), "{output}");
     }
-    let lines: Vec<&str> = printed.lines().filter(|it| it.starts_with("    ")).collect();
+    let lines: Vec<&str> = printed.lines().filter(|line| line.starts_with("    ")).collect();
     scene.write("plumb.toml", &[scene.read("plumb.toml"), lines.join("\n").into_bytes()].concat());
     let again = as_ada(&scene, &ALL).stdout;
     assert!(again.contains("3 migrated") && !again.contains("left behind"), "{again}");

@@ -217,15 +217,15 @@ impl Story {
         self.succeed(&["migrate", "-all"])?;
         // An estate that went back is skipped, and needs its own command.
         let may_skip = self.actions.contains(&Action::GoBack);
-        self.for_each_member(|it| {
-            if it.estate().phase == Phase::InTerraform {
+        self.for_each_member(|story| {
+            if story.estate().phase == Phase::InTerraform {
                 if may_skip {
-                    return it.migrate();
+                    return story.migrate();
                 }
-                it.estate_mut().phase = Phase::Migrated;
-                it.check_pointer()?;
+                story.estate_mut().phase = Phase::Migrated;
+                story.check_pointer()?;
             }
-            it.check_output()
+            story.check_output()
         })
     }
 
@@ -242,11 +242,11 @@ impl Story {
             require(self.attempt(&BACK)?.code == 1, Fault::WrongMessage)?;
             self.go_home();
         }
-        let resume_terraform = |it: &mut Story| {
-            it.estate_mut().phase = Phase::InTerraform;
-            it.estate_mut().known = Known::Nothing;
-            it.check_pointer()?;
-            it.terraform_apply()
+        let resume_terraform = |story: &mut Story| {
+            story.estate_mut().phase = Phase::InTerraform;
+            story.estate_mut().known = Known::Nothing;
+            story.check_pointer()?;
+            story.terraform_apply()
         };
         if self.allows(Action::MigrateAll) && self.dice.one_in(4) {
             self.for_each_member(Story::catch_up)?;

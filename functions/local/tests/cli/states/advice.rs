@@ -80,14 +80,16 @@ impl Story {
         let refusal = flat(stderr.split("Error: ").nth(1).ok_or(Fault::NoAdvice)?);
         for sentence in refusal.split(". ") {
             let (conditions, edits): (Vec<_>, Vec<_>) =
-                phrases(sentence).into_iter().partition(|(_, it)| {
-                    matches!(it, IfNew | IfSameObjects | IfChanged | IfTransferred)
+                phrases(sentence).into_iter().partition(|(_, meaning)| {
+                    matches!(meaning, IfNew | IfSameObjects | IfChanged | IfTransferred)
                 });
-            let is_true = conditions.iter().all(|(_, it)| self.applies(*it));
+            let is_true = conditions.iter().all(|(_, meaning)| self.applies(*meaning));
             let commands = if is_true { commands(sentence) } else { Vec::new() };
             let end = commands.first().map_or(sentence.len(), |(offset, _)| *offset);
-            let edits = edits.into_iter().filter(|(offset, it)| *offset < end && self.applies(*it));
-            let edit = edits.min_by_key(|(offset, _)| *offset).map(|(_, it)| it);
+            let edits = edits
+                .into_iter()
+                .filter(|(offset, meaning)| *offset < end && self.applies(*meaning));
+            let edit = edits.min_by_key(|(offset, _)| *offset).map(|(_, meaning)| meaning);
             if edit.is_none() && commands.is_empty() {
                 continue;
             }
@@ -95,14 +97,15 @@ impl Story {
             match edit {
                 Some(Undo | OldName) => {
                     self.undo();
-                    if self.applies(GoHome) && phrases(&refusal).iter().any(|(_, it)| *it == GoHome)
+                    if self.applies(GoHome)
+                        && phrases(&refusal).iter().any(|(_, meaning)| *meaning == GoHome)
                     {
                         self.go_home();
                     }
                 }
                 Some(GoHome) => self.go_home(),
                 Some(_) => self.separate(&refusal),
-                None => commands.iter().try_for_each(|(_, it)| self.run_advised(it))?,
+                None => commands.iter().try_for_each(|(_, command)| self.run_advised(command))?,
             }
             return Ok(());
         }
@@ -114,8 +117,8 @@ impl Story {
         let is_new = estate.phase == Phase::New;
         let mut older = self.estates[..self.current].iter();
         match meaning {
-            OwnState => is_new && older.any(|it| it.key == estate.key),
-            OwnName => is_new && older.any(|it| it.name == estate.name),
+            OwnState => is_new && older.any(|other| other.key == estate.key),
+            OwnName => is_new && older.any(|other| other.name == estate.name),
             Undo | IfChanged => {
                 matches!(self.former, Some(Former::Name(_) | Former::Key(_) | Former::Store(_)))
             }

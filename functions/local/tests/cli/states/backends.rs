@@ -146,7 +146,7 @@ impl Backend {
                 lines.push("use_lockfile = \"true\"\n".to_owned())
             }
             Backend::Http(_) => {
-                lines.extend(["lock", "unlock"].map(|it| format!("{it}_address = {value:?}\n")))
+                lines.extend(["lock", "unlock"].map(|verb| format!("{verb}_address = {value:?}\n")))
             }
             _ => {}
         }
@@ -161,7 +161,7 @@ impl Backend {
             Backend::Cloud(_) => kind.to_owned(),
             _ => format!("backend {kind:?}"),
         };
-        let own = state.map(|it| self.settings(it).concat()).unwrap_or_default();
+        let own = state.map(|key| self.settings(key).concat()).unwrap_or_default();
         format!("terraform {{\n{header} {{\n{common}{own}}}\n}}\n")
     }
 

@@ -146,7 +146,7 @@ impl Story {
     }
 
     pub(super) fn change_store(&mut self) -> Verdict {
-        self.for_each_member(|it| it.establish(Known::State))?;
+        self.for_each_member(|story| story.establish(Known::State))?;
         let old = self.repository().store;
         files::write(&self.root().join("old.toml"), self.project());
         self.repository_mut().store = Store::Directory(self.step());
@@ -163,12 +163,12 @@ impl Story {
             self.go_home();
         }
         let applied = applies_first.then_some(self.current);
-        self.for_each_member(|it| {
-            it.outdate_checkouts();
-            if it.repository().store == old || applied == Some(it.current) {
+        self.for_each_member(|story| {
+            story.outdate_checkouts();
+            if story.repository().store == old || applied == Some(story.current) {
                 return Ok(());
             }
-            it.follow_guide(&["migrate-store", &it.source_option(old)])
+            story.follow_guide(&["migrate-store", &story.source_option(old)])
         })?;
         if applies_first {
             return Ok(());
@@ -185,9 +185,9 @@ impl Story {
         std::fs::rename(old, self.root()).unwrap();
         files::remove(&self.root().join(".git"));
         self.create_repository();
-        self.for_each_member(|it| {
-            it.former = Some(Former::Repository);
-            it.apply()
+        self.for_each_member(|story| {
+            story.former = Some(Former::Repository);
+            story.apply()
         })
     }
 }

@@ -20,9 +20,9 @@ pub(super) fn remove(path: &Path) {
 
 /// All files and directories below `root`, parents first, except Git's own.
 pub(super) fn below(root: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(root).into_iter().flatten().map(|it| it.unwrap().path());
-    let entries = entries.filter(|it| !it.ends_with(".git"));
-    entries.flat_map(|it| [vec![it.clone()], below(&it)].concat()).collect()
+    let entries = fs::read_dir(root).into_iter().flatten().map(|entry| entry.unwrap().path());
+    let entries = entries.filter(|path| !path.ends_with(".git"));
+    entries.flat_map(|path| [vec![path.clone()], below(&path)].concat()).collect()
 }
 
 pub(super) fn copy(from: &Path, to: &Path) {

@@ -58,7 +58,7 @@ impl Story {
         };
         if let Some(bucket) = bucket {
             for key in bucket.keys() {
-                if key.split('/').any(|it| it == INDEX) {
+                if key.split('/').any(|part| part == INDEX) {
                     bucket.remove(&key);
                 } else if key.ends_with("/estate") {
                     bucket.put(&key, reduce(&bucket.get(&key).unwrap()));

@@ -25,7 +25,10 @@ impl Story {
         matches!(self.backend, Backend::S3(_) | Backend::Gcs(_) | Backend::Http(_))
             && self.tables != Tables::Absent
             && [&repository.name, &estate.name, &estate.directory] == ["infra", "net", "net"]
-            && self.service.as_ref().is_none_or(|it| it.deployed == (repository.store, estate.key))
+            && self
+                .service
+                .as_ref()
+                .is_none_or(|service| service.deployed == (repository.store, estate.key))
     }
 
     fn start_service(&self) -> Service {
@@ -76,7 +79,9 @@ impl Story {
     fn approve(&mut self, run: &Value) -> bool {
         let digest = format!("-digest={}", run["plan_digest"].as_str().unwrap());
         self.server().succeed("grace", "net", &["approve", &digest, run["run"].as_str().unwrap()]);
-        let ended = self.server().run_where("net", |it| it["run"] == run["run"] && has_ended(it));
+        let ended = self
+            .server()
+            .run_where("net", |listed| listed["run"] == run["run"] && has_ended(listed));
         self.note_run("approve", &ended);
         ended["status"] == "applied"
     }
@@ -133,5 +138,5 @@ impl Story {
 }
 
 fn has_ended(run: &Value) -> bool {
-    ENDED.iter().any(|it| run["status"] == *it)
+    ENDED.iter().any(|status| run["status"] == *status)
 }

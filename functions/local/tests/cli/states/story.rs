@@ -220,7 +220,7 @@ impl Story {
     /// The indexes of all estates in the current repository.
     pub(super) fn members(&self) -> Vec<usize> {
         (0..self.estates.len())
-            .filter(|it| self.estates[*it].repository == self.estate().repository)
+            .filter(|index| self.estates[*index].repository == self.estate().repository)
             .collect()
     }
 
@@ -274,7 +274,10 @@ impl Story {
             }
             if self.tables == Tables::WithKeys {
                 text.extend(
-                    self.backend.settings(*key).iter().map(|it| format!("backend_config.{it}")),
+                    self.backend
+                        .settings(*key)
+                        .iter()
+                        .map(|setting| format!("backend_config.{setting}")),
                 );
             }
         }

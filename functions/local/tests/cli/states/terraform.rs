@@ -13,9 +13,12 @@ impl Story {
     /// The instances of a resource in Terraform's state.
     fn instances(&self, name: &str) -> Vec<Value> {
         let state = self.backend.get(&self.address()).unwrap_or_default();
-        let resource =
-            state["resources"].as_array().into_iter().flatten().find(|it| it["name"] == name);
-        resource.and_then(|it| it["instances"].as_array().cloned()).unwrap_or_default()
+        let resource = state["resources"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .find(|resource| resource["name"] == name);
+        resource.and_then(|resource| resource["instances"].as_array().cloned()).unwrap_or_default()
     }
 
     pub(super) fn check_pointer(&self) -> Verdict {
@@ -48,7 +51,7 @@ impl Story {
         let trigger = json!({ "type": "string", "value": who.to_string() });
         let found = self.instances("object");
         require(
-            found.iter().all(|it| it["attributes"]["triggers_replace"] == trigger),
+            found.iter().all(|instance| instance["attributes"]["triggers_replace"] == trigger),
             Fault::ChangedByAnotherEstate,
         )?;
         if !self.estate().has_records() {

@@ -33,7 +33,10 @@ impl GetToken {
                 "The AWS CLI is not installed, and the built-in `aws` supports only `aws eks get-token`{what}. List the AWS CLI under [tools] in deployment.toml."
             )
         };
-        if !["eks", "get-token"].iter().all(|word| arguments.iter().any(|it| it == word)) {
+        if !["eks", "get-token"]
+            .iter()
+            .all(|word| arguments.iter().any(|argument| argument == word))
+        {
             return Err(unsupported(""));
         }
         let mut request = GetToken::default();
@@ -91,8 +94,8 @@ impl GetToken {
         let token = token.map_err(|error| format!("The token cannot be signed: {error}"))?;
         let exec_info = environment.get("KUBERNETES_EXEC_INFO");
         let asked: Value =
-            exec_info.and_then(|it| serde_json::from_str(it).ok()).unwrap_or_default();
-        let version = VERSIONS.into_iter().find(|it| asked["apiVersion"] == *it);
+            exec_info.and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default();
+        let version = VERSIONS.into_iter().find(|version| asked["apiVersion"] == *version);
         let expires = jiff::Timestamp::from_second(now + VALID_SECONDS).unwrap_or_default();
         let credential = json!({
             "kind": "ExecCredential",

@@ -97,8 +97,10 @@ impl Transport {
         proxy: Option<Proxy>,
         timeout: Option<Duration>,
     ) -> Result<Client<Connector, SdkBody>, BoxError> {
-        let route =
-            Route { proxy: proxy.as_ref().map(|it| it.url.clone()), connect_timeout: timeout };
+        let route = Route {
+            proxy: proxy.as_ref().map(|proxy| proxy.url.clone()),
+            connect_timeout: timeout,
+        };
         let mut clients = self.0.clients.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(client) = clients.get(&route) {
             return Ok(client.clone());
@@ -123,7 +125,7 @@ impl Transport {
     ) -> Result<HttpResponse, BoxError> {
         let proxy = proxy.map(|url| Proxy { url, plain_http: PlainHttp::Forwarded });
         if let Some(value) =
-            proxy.as_ref().and_then(|it| it.authorization_of_request(request.uri()))
+            proxy.as_ref().and_then(|proxy| proxy.authorization_of_request(request.uri()))
         {
             request.headers_mut().insert(PROXY_AUTHORIZATION, value);
         }
@@ -136,7 +138,8 @@ impl Transport {
 
     /// Adds the server and the proxy to an error, and a kind by which the SDK decides on a retry.
     fn named(&self, source: BoxError, server: &str, proxy: Option<&Uri>) -> ConnectorError {
-        let is_timeout = has_cause(&*source, |it: &io::Error| it.kind() == io::ErrorKind::TimedOut);
+        let is_timeout =
+            has_cause(&*source, |error: &io::Error| error.kind() == io::ErrorKind::TimedOut);
         let is_user = has_cause(&*source, hyper::Error::is_user);
         let through = proxy.map(|url| format!(" through proxy {}", server_of(&url.to_string())));
         let target = format!("{server}{}", through.unwrap_or_default());
@@ -191,7 +194,7 @@ impl HttpConnector for Router {
         HttpConnectorFuture::new(async move {
             let server = server_of(request.uri()).to_owned();
             let request =
-                request.try_into_http1x().map_err(|it| ConnectorError::user(it.into()))?;
+                request.try_into_http1x().map_err(|error| ConnectorError::user(error.into()))?;
             let proxy = transport.0.proxies.url_for(request.uri());
             let proxy = proxy.map_err(|problem| ConnectorError::user(problem.into()))?;
             let response = transport.send(request, proxy.clone(), &settings).await;

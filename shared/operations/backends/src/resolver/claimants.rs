@@ -46,8 +46,10 @@ impl Lookup<'_> {
         };
         let found = owners.find(Unregistered::for_state(file), &is_tied).await;
         // A run's checkout is temporary, so advice names the file from the estate's directory.
-        let depth =
-            module.checkout.strip_prefix(&module.root).map_or(0, |it| normalize(it).iter().count());
+        let depth = module
+            .checkout
+            .strip_prefix(&module.root)
+            .map_or(0, |path| normalize(path).iter().count());
         let project = "../".repeat(depth) + project_settings::FILE;
         let mut claimants = Vec::new();
         for RecordedEstate { entry, estate, origin } in found.map_err(unreadable)? {
@@ -65,7 +67,7 @@ impl Lookup<'_> {
                 store: if owners.is_shared() { project.clone() } else { estate.location() },
             });
         }
-        claimants.sort_by_key(|it| it.tie);
+        claimants.sort_by_key(|claimant| claimant.tie);
         Ok(claimants)
     }
 
@@ -85,7 +87,7 @@ impl Lookup<'_> {
             Some(Tie::Objects) | None => false,
         };
         let found = self.caller.owners().unpublished_matches(&is_tied).await.map_err(unreadable)?;
-        let former = found.iter().filter_map(|it| match it {
+        let former = found.iter().filter_map(|candidate| match candidate {
             Unpublished::Unknown(entry) if entry.directory.is_some() => None,
             Unpublished::Unknown(entry) | Unpublished::Matching(entry) => Some(entry.name.as_str()),
         });
@@ -103,7 +105,7 @@ impl Lookup<'_> {
         let module = &self.resolution.module;
         let is_rival = |entry: &Entry| {
             entry.workspace == module.workspace
-                && rivals.iter().any(|it| it == estate_of(entry.name.as_str()))
+                && rivals.iter().any(|rival| rival == estate_of(entry.name.as_str()))
         };
         let found = self
             .caller
@@ -114,7 +116,7 @@ impl Lookup<'_> {
         // An unlisted directory is no estate of `plumb.toml`, and may be a second way into one.
         rivals.retain(|name| {
             module.table().is_some()
-                && !found.iter().any(|it| name == estate_of(it.entry.name.as_str()))
+                && !found.iter().any(|records| name == estate_of(records.entry.name.as_str()))
         });
         Ok(rivals)
     }
@@ -125,7 +127,7 @@ impl Lookup<'_> {
         let module = &self.resolution.module;
         let (root, _) = module.parse(&module.directory);
         let mut managed =
-            state.instances.keys().filter(|it| it.resource.mode == ResourceMode::Managed);
+            state.instances.keys().filter(|address| address.resource.mode == ResourceMode::Managed);
         Ok(managed.any(|address| match address.module.0.first() {
             Some(call) => root.module_calls.contains_key(&call.name),
             None => root.resources.contains_key(&address.resource),

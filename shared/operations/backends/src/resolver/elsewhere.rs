@@ -94,7 +94,7 @@ impl Resolver {
             let names: Vec<String> = names.chain([module.estate.as_str()]).map(encode).collect();
             estates.retain(|estate| !names.iter().any(|name| estate_of(estate) == name));
         }
-        if location.directory().is_some_and(|it| it == former) {
+        if location.directory().is_some_and(|directory| directory == former) {
             return None;
         }
         for folder in estates {

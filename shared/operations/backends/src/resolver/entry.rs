@@ -52,7 +52,7 @@ impl Entry {
     /// The strongest sign that these records stand for the module's state. The caller must
     /// confirm [`Tie::Objects`] with the records.
     pub(super) fn tie(&self, sought: &Sought<'_>) -> Option<Tie> {
-        if sought.pointer.as_ref().is_some_and(|it| self.is_named_by(it)) {
+        if sought.pointer.as_ref().is_some_and(|pointer| self.is_named_by(pointer)) {
             Some(Tie::Pointer)
         } else if self.has_address(sought) {
             Some(Tie::Address)
@@ -69,7 +69,7 @@ impl Entry {
     /// counts only with the same root module or serial, and never if both backends are shared.
     fn has_address(&self, Sought { module, version, .. }: &Sought<'_>) -> bool {
         let RootModule { backend, workspace, directory, .. } = module;
-        let version = version.as_ref().filter(|it| it.lineage == self.summary.lineage);
+        let version = version.as_ref().filter(|version| version.lineage == self.summary.lineage);
         let are_shared = backend.kind != BackendSettings::LOCAL && self.setting("type").is_some();
         let is_copy = |version: &StateVersion| {
             self.directory == Some(normalize(directory))
@@ -93,7 +93,7 @@ impl Entry {
         let former = module.repository.as_ref().zip(self.summary.directory.as_ref());
         self.directory.is_none()
             && self.setting("type").is_none()
-            && former.is_some_and(|(top, it)| !has_root_module(&top.join(it)))
+            && former.is_some_and(|(top, directory)| !has_root_module(&top.join(directory)))
     }
 
     /// Whether its workspace, environment and backend fit the module.
@@ -107,9 +107,9 @@ impl Entry {
         });
         self.workspace == module.workspace
             && may_be_same_environment
-            && backend
-                .as_ref()
-                .is_none_or(|it| it.0.is_empty() || module.backend.location().may_be(it))
+            && backend.as_ref().is_none_or(|recorded| {
+                recorded.0.is_empty() || module.backend.location().may_be(recorded)
+            })
     }
 
     /// Whether it recorded this backend. Relative paths of the `local` backend start at
@@ -142,10 +142,11 @@ impl Entry {
             return false;
         }
         let same_backend = match self.setting("path").zip(backend.string("path")) {
-            Some((own, wanted)) if backend.kind == BackendSettings::LOCAL => self
-                .directory
-                .as_ref()
-                .is_some_and(|it| normalize(&it.join(own)) == normalize(&directory.join(wanted))),
+            Some((own, wanted)) if backend.kind == BackendSettings::LOCAL => {
+                self.directory.as_ref().is_some_and(|former| {
+                    normalize(&former.join(own)) == normalize(&directory.join(wanted))
+                })
+            }
             // A location that has only the backend's type, and no other setting, does not identify
             // a state.
             _ => {

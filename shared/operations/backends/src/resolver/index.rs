@@ -48,13 +48,13 @@ impl Summary {
         let details = origin.owner_details();
         Summary {
             backend: origin.backend.clone(),
-            server: details.map(|it| it.server.clone()),
+            server: details.map(|details| details.server.clone()),
             directory: origin.recorded_owner().directory,
             repository: Repository {
                 commits: Vec::new(),
-                ..details.map(|it| it.repository.clone()).unwrap_or_default()
+                ..details.map(|details| details.repository.clone()).unwrap_or_default()
             },
-            environment: details.and_then(|it| it.environment.clone()),
+            environment: details.and_then(|details| details.environment.clone()),
             handover: origin.handover.clone(),
             lineage: origin.lineage.0.to_string(),
             migrated_serial: origin.migrated_serial,
@@ -77,8 +77,8 @@ impl Index {
             Err(error) if error.is_denial() => None,
             record => record?,
         };
-        let estates = record.as_ref().and_then(|it| serde_json::from_slice(&it.body).ok());
-        let version = record.map_or_else(Version::absent, |it| it.version);
+        let estates = record.as_ref().and_then(|record| serde_json::from_slice(&record.body).ok());
+        let version = record.map_or_else(Version::absent, |record| record.version);
         Ok(Index { estates: estates.unwrap_or_default(), records, version })
     }
 

@@ -133,9 +133,9 @@ impl Location {
     pub fn directory(&self) -> Option<PathBuf> {
         match &self.store {
             Store::Project { project, root, default } => match &project.store {
-                StoreTable::Dir(table) => {
-                    Some(table.path.as_ref().map_or_else(|| default.clone(), |it| root.join(it)))
-                }
+                StoreTable::Dir(table) => Some(
+                    table.path.as_ref().map_or_else(|| default.clone(), |path| root.join(path)),
+                ),
                 StoreTable::S3(_) | StoreTable::Kubernetes(_) => None,
             },
             Store::NextToFile(path) => Some(path.clone()),

@@ -159,7 +159,9 @@ impl Resolver {
     /// If the store cannot be read.
     pub async fn records(&self, location: &Location) -> Result<Option<Estate>, RunError> {
         let found = self.find(location).await?;
-        Ok(found.filter(|(_, it)| it.has_history && !it.moved).map(|(estate, _)| estate))
+        Ok(found
+            .filter(|(_, origin)| origin.has_history && !origin.moved)
+            .map(|(estate, _)| estate))
     }
 
     async fn find(&self, location: &Location) -> Result<Option<(Estate, EstateOrigin)>, RunError> {

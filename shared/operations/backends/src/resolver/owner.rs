@@ -55,13 +55,13 @@ impl Resolution {
     }
 
     fn is_in_project(&self) -> bool {
-        self.module.in_project().is_ok_and(|it| it.is_same_as(&self.location))
+        self.module.in_project().is_ok_and(|location| location.is_same_as(&self.location))
     }
 
     /// Whether the store is a directory inside the checkout, and so belongs to its repository.
     pub fn is_in_checkout(&self) -> bool {
         let top = self.module.repository.as_ref().unwrap_or(&self.module.root);
-        self.location.directory().is_some_and(|it| normalize(&it).starts_with(top))
+        self.location.directory().is_some_and(|directory| normalize(&directory).starts_with(top))
     }
 }
 
@@ -78,7 +78,7 @@ impl Lookup<'_> {
         let origin = match records.origin().await.map_err(RunError::from) {
             // Such records cannot be planned from either. The caller reports that, or repairs them.
             Err(error) if is_denial(&error) || is_damage(&error) => None,
-            origin => origin?.filter(|it| !it.moved),
+            origin => origin?.filter(|origin| !origin.moved),
         };
         origin.map_or(Ok(Ownership::Settled), |origin| self.ownership(&origin, claim))
     }
@@ -93,7 +93,8 @@ impl Lookup<'_> {
             repository: repository::describe(&recorded_repository(origin)),
             relation: self.relation(origin),
             has_same_address: location.is_next_to_state()
-                || has_address && origin.backend.as_ref().is_some_and(|it| address.may_be(it)),
+                || has_address
+                    && origin.backend.as_ref().is_some_and(|recorded| address.may_be(recorded)),
             is_kept: claim == Claim::Kept,
             ..RecordFacts::default()
         };
@@ -126,7 +127,7 @@ impl Lookup<'_> {
 }
 
 pub(super) fn recorded_repository(origin: &EstateOrigin) -> Repository {
-    origin.owner_details().map(|it| it.repository.clone()).unwrap_or_default()
+    origin.owner_details().map(|details| details.repository.clone()).unwrap_or_default()
 }
 
 impl RootModule {
@@ -176,8 +177,8 @@ impl RootModule {
         let setting = if self.workspace.is_default() { "path" } else { "workspace_dir" };
         self.backend.kind == BackendSettings::LOCAL
             && self.backend.string(setting).is_none()
-            && self.table().is_some_and(|it| {
-                it.workspace.is_none() && self.project.shares_directory(&it.directory)
+            && self.table().is_some_and(|table| {
+                table.workspace.is_none() && self.project.shares_directory(&table.directory)
             })
     }
 
@@ -185,13 +186,15 @@ impl RootModule {
     /// estate of this directory. That file is then not this estate's state.
     pub(super) fn has_lost_default_file(&self, files: &dyn FileSystem) -> bool {
         let is_shared =
-            || self.table().is_some_and(|it| self.project.shares_directory(&it.directory));
+            || self.table().is_some_and(|table| self.project.shares_directory(&table.directory));
         if !self.backend.location().0.is_empty() || !is_shared() {
             return false;
         }
         let path = self.workspace.state_file(DEFAULT_FILE, WORKSPACES_BESIDE);
         let pointer = files.read(Path::new(&path)).ok().and_then(|file| Pointer::find(&file));
-        pointer.is_some_and(|it| self.others().any(|(other, _)| other == estate_of(&it.estate)))
+        pointer.is_some_and(|pointer| {
+            self.others().any(|(other, _)| other == estate_of(&pointer.estate))
+        })
     }
 
     pub(super) fn parse(&self, directory: &Path) -> (Module, Diagnostics) {

@@ -94,7 +94,7 @@ impl Owners {
     }
 
     fn is_closed(&self, name: &str) -> bool {
-        EstateName::new(name).is_ok_and(|it| self.boundary(&it) == Boundary::Closed)
+        EstateName::new(name).is_ok_and(|name| self.boundary(&name) == Boundary::Closed)
     }
 
     /// Reads the index now, and not when a check first needs it.
@@ -115,7 +115,9 @@ impl Owners {
         for (store, entry) in self.entries(unregistered).await? {
             if matches(entry) {
                 found.extend(
-                    self.verify(store, entry.clone()).await?.filter(|it| matches(&it.entry)),
+                    self.verify(store, entry.clone())
+                        .await?
+                        .filter(|verified| matches(&verified.entry)),
                 );
             }
         }
@@ -128,7 +130,9 @@ impl Owners {
         let Some(directory) = &entry.directory else { return Ok(None) };
         let Some(store) = self.store(directory).await? else { return Ok(None) };
         let found = self.verify(&store, entry).await?;
-        Ok(found.filter(|it| it.entry.is_named_by(pointer) && !it.origin.moved).map(|it| it.estate))
+        Ok(found
+            .filter(|verified| verified.entry.is_named_by(pointer) && !verified.origin.moved)
+            .map(|verified| verified.estate))
     }
 
     /// Updates an estate's entry, and then adds any others that are missing. It takes one request
@@ -202,16 +206,18 @@ impl Owners {
                 // Protected estates do not update their entries.
                 indexed.retain(|name, _| !self.is_closed(name));
                 let (mut current, mut estates): (BTreeMap<_, _>, BTreeMap<_, _>) =
-                    indexed.into_iter().partition(|(_, it)| {
-                        unregistered == Unregistered::Indexed || !it.is_unregistered()
+                    indexed.into_iter().partition(|(_, summary)| {
+                        unregistered == Unregistered::Indexed || !summary.is_unregistered()
                     });
                 self.complete(&store, &mut current).await?;
                 // If the store cannot be listed, only the index knows the names of former estates.
                 estates.append(&mut current);
-                for entry in estates.into_iter().filter_map(|(name, it)| self.entry(&name, it)) {
+                for entry in
+                    estates.into_iter().filter_map(|(name, summary)| self.entry(&name, summary))
+                {
                     // A store that was copied along with its directory is not that estate's.
                     if self.is_shared()
-                        || entry.directory.as_ref().is_none_or(|it| *it == directory)
+                        || entry.directory.as_ref().is_none_or(|own| *own == directory)
                     {
                         entries.push((store.clone(), entry));
                     }
@@ -233,13 +239,16 @@ impl Owners {
         let names: Vec<String> = match &folders {
             Some(folders) => {
                 estates.retain(|name, _| folders.contains(&encode(name)));
-                folders.iter().filter_map(|it| Some(name_of_folder(it)?.to_string())).collect()
+                folders
+                    .iter()
+                    .filter_map(|folder| Some(name_of_folder(folder)?.to_string()))
+                    .collect()
             }
             None => self.declared(store).await?,
         };
         let missing = names.iter().filter(|name| !estates.contains_key(*name));
         let missing: Vec<Entry> =
-            missing.filter_map(|it| self.entry(it, Summary::default())).collect();
+            missing.filter_map(|name| self.entry(name, Summary::default())).collect();
         let reads: Vec<_> = missing.iter().map(|entry| self.origin(store, entry)).collect();
         let origins: Vec<_> = stream::iter(reads).buffered(PARALLELISM).try_collect().await?;
         for (entry, origin) in missing.iter().zip(origins) {
@@ -274,7 +283,7 @@ impl Owners {
         };
         Ok(workspaces
             .iter()
-            .map(|it| format!("{name}{SEPARATOR}{it}"))
+            .map(|workspace| format!("{name}{SEPARATOR}{workspace}"))
             .chain([name.to_owned()])
             .collect())
     }
@@ -286,7 +295,10 @@ impl Owners {
         Some(Entry {
             name: EstateName::new(name).ok()?,
             workspace: workspace.transpose().ok()?.unwrap_or_default(),
-            directory: project.estates.get(estate).map(|it| normalize(&root.join(&it.directory))),
+            directory: project
+                .estates
+                .get(estate)
+                .map(|table| normalize(&root.join(&table.directory))),
             summary,
         })
     }
@@ -322,7 +334,8 @@ impl Owners {
 
     /// The excerpt of an estate whose records are closed to the reader. `None` for other estates.
     pub(super) async fn open_excerpt(&self, name: &EstateName) -> Result<Option<Estate>, Failure> {
-        let access = self.access.as_ref().filter(|it| it.boundary(name) == Boundary::Closed);
+        let access =
+            self.access.as_ref().filter(|access| access.boundary(name) == Boundary::Closed);
         let Some(access) = access else { return Ok(None) };
         let excerpt = access.excerpt(name).await?;
         if excerpt.is_none() {

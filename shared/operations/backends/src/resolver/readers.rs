@@ -134,7 +134,7 @@ impl Owners {
             found = self.find(Unregistered::Reread, &is_wanted).await?;
         }
         let mut found = self.believable(found, wanted).await?;
-        found.sort_by_key(|it| it.origin.moved);
+        found.sort_by_key(|records| records.origin.moved);
         if let [one, other, ..] = &found[..]
             && !other.origin.moved
         {

@@ -290,6 +290,6 @@ impl Resolution {
 
 /// Whether the state has the pointer and the lineage of these records.
 fn is_current(header: &EstateHeader, file: &[u8]) -> bool {
-    Pointer::find(file).is_some_and(|it| header.handover() == Some(&*it.id))
+    Pointer::find(file).is_some_and(|pointer| header.handover() == Some(&*pointer.id))
         && has_lineage_of(header, file)
 }

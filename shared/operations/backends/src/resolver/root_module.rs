@@ -63,8 +63,9 @@ impl RootModule {
         let directory = normalize(&self.root.join(&table.directory));
         let checkout = normalize(&self.checkout);
         // The table may name a link to the directory.
-        (directory == checkout || directory.canonicalize().is_ok_and(|it| it == checkout))
-            .then_some(table)
+        (directory == checkout
+            || directory.canonicalize().is_ok_and(|resolved| resolved == checkout))
+        .then_some(table)
     }
 
     /// The environment in `plumb.toml` that the estate stands for.
@@ -82,7 +83,7 @@ impl RootModule {
         let directory = self.repository.as_ref().and_then(|top| checkout.strip_prefix(top).ok());
         Ok(Owner {
             name: self.table().map(|_| name.to_string()),
-            directory: directory.map(|it| format!("./{}", it.display())),
+            directory: directory.map(|directory| format!("./{}", directory.display())),
         })
     }
 
@@ -155,7 +156,8 @@ impl RootModule {
             return resolved;
         }
         let store = store.strip_prefix(&self.directory).unwrap_or(&store);
-        let names = store.components().filter(|it| matches!(it, Component::Normal(_)));
+        let names =
+            store.components().filter(|component| matches!(component, Component::Normal(_)));
         self.checkout.join(names.collect::<PathBuf>())
     }
 }

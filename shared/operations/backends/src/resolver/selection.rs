@@ -215,8 +215,8 @@ impl<'a> Lookup<'a> {
         }
         // The records may have moved along with the checkout.
         for location in named.iter().chain([location]) {
-            let origin = Box::pin(self.resolver.origin(location)).await;
-            if !origin.is_ok_and(|it| it.and_then(|it| it.handover).as_ref() != Some(&pointer.id)) {
+            let Ok(origin) = Box::pin(self.resolver.origin(location)).await else { return false };
+            if origin.and_then(|origin| origin.handover).as_ref() == Some(&pointer.id) {
                 return false;
             }
         }

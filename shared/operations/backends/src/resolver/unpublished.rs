@@ -23,7 +23,7 @@ impl Owners {
         let Some(access) = &self.access else { return Ok(Vec::new()) };
         let entries = self.entries(Unregistered::Indexed).await?.iter();
         let closed: Vec<_> =
-            entries.filter(|(_, it)| access.boundary(&it.name) == Boundary::Closed).collect();
+            entries.filter(|(_, entry)| access.boundary(&entry.name) == Boundary::Closed).collect();
         let Some((store, _)) = closed.first() else { return Ok(Vec::new()) };
         let mut index = Index::read(store).await?.estates;
         let without_excerpt = self.unpublished.names();
@@ -32,7 +32,7 @@ impl Owners {
             // A declared estate with an empty excerpt is new, and its first apply will publish.
             let is_unknown = without_excerpt.contains(&entry.name)
                 || entry.directory.is_none() && !entry.summary.has_header();
-            let indexed = index.remove(entry.name.as_str()).filter(|it| it.has_header());
+            let indexed = index.remove(entry.name.as_str()).filter(|summary| summary.has_header());
             let candidate = match indexed.map(|summary| Entry { summary, ..entry.clone() }) {
                 Some(indexed) if matches(&indexed) => Unpublished::Matching(indexed),
                 None if is_unknown => Unpublished::Unknown(entry.clone()),

@@ -30,7 +30,7 @@ impl WholeStore {
         Ok(Some(match table {
             StoreTable::Dir(table) => {
                 let path =
-                    table.path.as_ref().map_or_else(|| beside.to_owned(), |it| root.join(it));
+                    table.path.as_ref().map_or_else(|| beside.to_owned(), |path| root.join(path));
                 match environment.directories().records(path.clone(), Opening::Existing).await {
                     Err(StoreError::RootMissing { .. }) => return Ok(None),
                     store => WholeStore::Directory(path, store?),
@@ -99,8 +99,8 @@ async fn folders_in(connection: &S3Connection) -> Result<BTreeSet<String>, SdkFa
         let attempt = || async { Ok(request.clone().send().await?) };
         let page = retrying::send(Retries::of_idempotent(), attempt).await?;
         // A server that ignores the delimiter lists the keys instead.
-        let keys = page.contents().iter().filter_map(|it| it.key());
-        let paths = page.common_prefixes().iter().filter_map(|it| it.prefix()).chain(keys);
+        let keys = page.contents().iter().filter_map(|object| object.key());
+        let paths = page.common_prefixes().iter().filter_map(|folder| folder.prefix()).chain(keys);
         let names = paths.filter_map(|path| path.strip_prefix(&settings.prefix)?.split_once('/'));
         folders.extend(names.map(|(name, _)| name.to_owned()));
         token = page.next_continuation_token.filter(|token| !token.is_empty());

@@ -12,8 +12,11 @@ impl Access {
     pub(super) fn confined_files(&self, name: &str, value: &str) -> Option<&dyn FileSystem> {
         let confinement = self.environment.confinement.as_ref()?;
         let mut variables = self.sources.iter().filter(|(setting, _)| *setting == name);
-        let is_deployed = confinement.backend_config.get(name).is_some_and(|it| it == value)
-            || variables.any(|(_, all)| all.iter().any(|it| self.variable(it) == Some(value)));
+        let is_deployed =
+            confinement.backend_config.get(name).is_some_and(|configured| configured == value)
+                || variables.any(|(_, all)| {
+                    all.iter().any(|variable| self.variable(variable) == Some(value))
+                });
         (!is_deployed).then_some(&*confinement.files)
     }
 

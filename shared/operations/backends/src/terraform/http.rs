@@ -55,7 +55,7 @@ impl Backend for Http {
         settings: &BackendSettings,
         workspace: &str,
     ) -> Result<BackendState, BackendError> {
-        let settings = settings.clone().with_variables(|it| reader.variable(it));
+        let settings = settings.clone().with_variables(|name| reader.variable(name));
         read(&settings, workspace, &Client::new(reader, &settings)?).await
     }
 
@@ -67,7 +67,7 @@ impl Backend for Http {
         reader: &BackendReader,
         settings: &BackendSettings,
     ) -> Result<Absence, BackendError> {
-        let settings = settings.clone().with_variables(|it| reader.variable(it));
+        let settings = settings.clone().with_variables(|name| reader.variable(name));
         let address = state_address(&settings, DEFAULT_WORKSPACE)?;
         let place = shown(&address);
         let client = Client::new(reader, &settings)?;
@@ -109,7 +109,7 @@ impl Backend for Http {
         workspace: &str,
         holder: LockHolder,
     ) -> Result<Box<dyn StateBackend>, BackendError> {
-        let settings = settings.clone().with_variables(|it| reader.variable(it));
+        let settings = settings.clone().with_variables(|name| reader.variable(name));
         let address = state_address(&settings, workspace)?;
         let client = Client::new(reader, &settings)?;
         Ok(Box::new(HttpState { settings, address, client, holder }))
@@ -283,7 +283,7 @@ impl StateBackend for HttpState {
     async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, BackendError> {
         // The protocol has no conditional write. Reading again just before the write makes it less
         // likely to overwrite another writer's state if there is no lock.
-        if self.read().await?.map(|it| it.content) != over.map(|it| it.content) {
+        if self.read().await?.map(|held| held.content) != over.map(|held| held.content) {
             return Ok(false);
         }
         let mut address = self.address.clone();

@@ -17,13 +17,14 @@ pub(super) fn read(
     settings: &BackendSettings,
 ) -> Result<ConnectionSettings, BackendError> {
     let environment = reader.environment.as_deref();
-    if let Some(confinement) = environment.and_then(|it| it.confinement.as_ref()) {
+    if let Some(confinement) = environment.and_then(|environment| environment.confinement.as_ref())
+    {
         guard(reader, confinement, settings)?;
     }
     Ok(ConnectionSettings {
         trust: trust(settings)?,
         identity: identity(settings)?.map(Arc::new),
-        allows_plain_http: environment.is_some_and(|it| it.confinement.is_none()),
+        allows_plain_http: environment.is_some_and(|environment| environment.confinement.is_none()),
     })
 }
 
@@ -34,7 +35,8 @@ fn guard(
     confinement: &Confinement,
     settings: &BackendSettings,
 ) -> Result<(), BackendError> {
-    let variables = BackendSettings::empty(&settings.kind).with_variables(|it| reader.variable(it));
+    let variables =
+        BackendSettings::empty(&settings.kind).with_variables(|name| reader.variable(name));
     let mut configured = BackendSettings::empty(&settings.kind);
     for (name, value) in &confinement.backend_config {
         configured = configured.with_argument(name, value);

@@ -114,7 +114,8 @@ impl BackendSettings {
 
     /// The settings that are needed to name a state, and are not set.
     pub fn missing_settings(&self) -> Vec<&'static str> {
-        let required = backend_of(&self.kind).map(|it| it.required_settings()).unwrap_or_default();
+        let required =
+            backend_of(&self.kind).map(|backend| backend.required_settings()).unwrap_or_default();
         required.iter().copied().filter(|name| self.string(name).is_none()).collect()
     }
 

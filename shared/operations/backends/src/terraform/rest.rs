@@ -80,7 +80,7 @@ pub(super) fn returned(response: &Response<Bytes>, message: Option<&str>) -> Str
 /// The start of another program's message, safe to print.
 pub(super) fn line(message: &str) -> String {
     let first = message.trim().lines().next().unwrap_or_default();
-    first.chars().filter(|it| !it.is_control()).take(MESSAGE).collect()
+    first.chars().filter(|character| !character.is_control()).take(MESSAGE).collect()
 }
 
 /// Turns an error status into an error.

@@ -131,7 +131,7 @@ pub(super) fn shown_id(id: Option<&str>) -> String {
 /// Who holds a lock and since when, from its description.
 pub(super) fn holder_of(info: &[u8]) -> String {
     let info: Json = serde_json::from_slice(info).unwrap_or_default();
-    let field = |name: &str| info[name].as_str().map(|it| it.replace(char::is_control, " "));
+    let field = |name: &str| info[name].as_str().map(|text| text.replace(char::is_control, " "));
     match (field("Who"), field("Operation"), field("Created")) {
         (Some(who), Some(operation), Some(since)) => format!("{who} ({operation}, since {since})"),
         _ => "another process".to_owned(),

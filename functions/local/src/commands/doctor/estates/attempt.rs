@@ -243,8 +243,8 @@ impl<'a> Attempts<'a> {
         let (estates, _) = Box::pin(estates).await?;
         let is_read_only = fetched.settings.estate.read_only;
         let checked = dry_run::check(step, fetched, estates, problems).await;
-        if let Ok(Ok(Some(state))) = checked.as_ref().map(|it| &it.state) {
-            let has_state = matches!(&state.result, Ok(Some(it)) if it.lineage.is_some());
+        if let Ok(Ok(Some(state))) = checked.as_ref().map(|checked| &checked.state) {
+            let has_state = matches!(&state.result, Ok(Some(read)) if read.lineage.is_some());
             profiles.find_in_backend(&state.backend, is_read_only || !has_state);
         }
         profiles.report(causes);

@@ -259,7 +259,7 @@ impl<'a> Causes<'a> {
         let detail = sentence(&error.to_string());
         match error {
             // A setting that is missing here may come from a run's environment.
-            BackendError::Setting { name, .. } if is_certain || backend.names().any(|it| it == name) => {
+            BackendError::Setting { name, .. } if is_certain || backend.names().any(|setting| setting == name) => {
                 let effect = if is_refused || self.store == Store::Unavailable {
                     "so the state of these estates cannot be read"
                 } else {

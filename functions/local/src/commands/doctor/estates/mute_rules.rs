@@ -37,7 +37,9 @@ impl<'d> MuteRules<'d> {
     pub(super) fn observe(&mut self, estate: &str, resources: Option<&Resources>) {
         for (rule, best) in &mut self.0 {
             if *best != Match::All && rule.matches_estate(estate) {
-                *best = resources.map_or(Match::Unknown, |it| it.best_match(rule)).max(*best);
+                *best = resources
+                    .map_or(Match::Unknown, |resources| resources.best_match(rule))
+                    .max(*best);
             }
         }
     }
@@ -79,16 +81,18 @@ impl Resources {
         let blocks = self.configuration.modules().flat_map(|node| {
             node.module.resources.keys().map(|resource| resource.in_module(&node.path))
         });
-        blocks.filter(move |it| it.resource.mode == ResourceMode::Managed && !recorded.contains(it))
+        blocks.filter(move |block| {
+            block.resource.mode == ResourceMode::Managed && !recorded.contains(block)
+        })
     }
 
     fn best_match(&self, rule: &MuteRule) -> Match {
         let mut best = Match::Estate;
         for (_, instance) in
-            self.instances().filter(|(it, _)| rule.matches_address(&it.to_string()))
+            self.instances().filter(|(address, _)| rule.matches_address(&address.to_string()))
         {
             if rule.attribute.is_none()
-                || attributes(instance).any(|it| rule.may_match_attribute(&it))
+                || attributes(instance).any(|attribute| rule.may_match_attribute(&attribute))
             {
                 return Match::All;
             }

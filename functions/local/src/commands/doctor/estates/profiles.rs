@@ -122,7 +122,8 @@ impl Profiles {
             }
         }
         for (name, block) in unit.blocks(&["generate"]) {
-            let is_enabled = block.attribute("disable").and_then(|it| it.as_bool()) != Some(true);
+            let is_enabled =
+                block.attribute("disable").and_then(|disable| disable.as_bool()) != Some(true);
             let contents = block.attribute("contents").filter(|_| is_enabled);
             let text = contents.as_ref().and_then(Value::as_str);
             let Some(text) = text.filter(|text| text.contains(PROFILE)) else { continue };
@@ -136,7 +137,9 @@ impl Profiles {
                     kind => (kind, label) == ("backend", "s3"),
                 };
                 if is_aws {
-                    self.add_body(&format!("generate {name:?}"), &block.body, |it| constant(it).0);
+                    self.add_body(&format!("generate {name:?}"), &block.body, |expression| {
+                        constant(expression).0
+                    });
                 }
             }
         }
@@ -175,7 +178,8 @@ impl Profiles {
 
 /// The names of the profiles in AWS's configuration and credentials files.
 fn defined_in(files: &[PathBuf]) -> BTreeSet<String> {
-    let texts: Vec<_> = files.iter().filter_map(|it| std::fs::read_to_string(it).ok()).collect();
+    let texts: Vec<_> =
+        files.iter().filter_map(|file| std::fs::read_to_string(file).ok()).collect();
     let headers = texts.iter().flat_map(|text| text.lines()).filter_map(|line| {
         let (header, _) = line.trim().strip_prefix('[')?.split_once(']')?;
         Some(header.trim().strip_prefix("profile ").unwrap_or(header).trim().trim_matches('"'))
@@ -189,7 +193,8 @@ fn aws_providers(module: &Module) -> impl Iterator<Item = &ProviderConfig> {
 
 /// The address of each `terraform_remote_state` whose settings name a profile, and that expression.
 fn remote_state_profiles(module: &Module) -> impl Iterator<Item = (String, &Expression)> {
-    let states = module.resources.iter().filter(|(it, _)| &*it.ty == "terraform_remote_state");
+    let states =
+        module.resources.iter().filter(|(resource, _)| &*resource.ty == "terraform_remote_state");
     states.filter_map(|(address, block)| {
         let ExpressionKind::Object(items) = &block.config.attribute("config")?.expression.kind
         else {

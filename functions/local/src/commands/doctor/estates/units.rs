@@ -46,7 +46,8 @@ pub(super) fn check(
             let message = "These estates need a Terragrunt unit that is not in the commit.";
             causes.add(Failed, message, AS_DESCRIBED, problem);
         }
-        if let Some(problem) = source.as_ref().and_then(|it| programs.why_unusable(it, &unit.root))
+        if let Some(problem) =
+            source.as_ref().and_then(|source| programs.why_unusable(source, &unit.root))
         {
             let message = "The source of these Terragrunt units cannot be used in a run.";
             causes.add(Failed, message, AS_DESCRIBED, problem);
@@ -60,8 +61,8 @@ pub(super) fn check(
         }
         _ => None,
     };
-    let pinned = fetched.pinned_module.as_ref().map(|it| it as &dyn FileSystem);
-    let module = pinned.or(copied.as_ref().map(|it| it as &dyn FileSystem)).map(|files| {
+    let pinned = fetched.pinned_module.as_ref().map(|files| files as &dyn FileSystem);
+    let module = pinned.or(copied.as_ref().map(|files| files as &dyn FileSystem)).map(|files| {
         let mut inputs = inputs.clone();
         inputs.files = files;
         let (loaded, _) =
@@ -91,8 +92,9 @@ pub(super) fn check(
 /// configuration.
 fn missing_units(unit: &Unit) -> Vec<String> {
     let dependencies = unit.blocks(&["dependency"]).into_iter().filter_map(|(name, block)| {
-        let is =
-            |name, default| block.attribute(name).is_none_or(|it| it.as_bool() == Some(default));
+        let is = |name, default| {
+            block.attribute(name).is_none_or(|switch| switch.as_bool() == Some(default))
+        };
         let is_read = is("enabled", true) && is("skip_outputs", false);
         let path = block.attribute("config_path").filter(|_| is_read)?;
         Some((format!("The dependency {name:?}"), normalize(&unit.directory.join(path.as_str()?))))
@@ -205,7 +207,8 @@ impl Programs<'_> {
                 ))
             }
             GitRepository::Url(url) => {
-                let host = url.split('/').nth(2).and_then(|it| it.rsplit('@').next())?;
+                let host =
+                    url.split('/').nth(2).and_then(|authority| authority.rsplit('@').next())?;
                 let own = self.settings.repository.as_deref().is_some_and(|own| {
                     git.reference.is_some() && url.trim_end_matches(".git").ends_with(own)
                 });

@@ -99,11 +99,11 @@ impl<'a> Trial<'a> {
     async fn quotas(&self, findings: &mut Findings) -> Option<TrialQuotas> {
         let unintelligible = |_| RemoteApiError::Unintelligible(self.api.address().to_owned());
         let response = self.api.get("/trial").await;
-        let error = match response.and_then(|it| serde_json::from_value(it).map_err(unintelligible))
-        {
-            Ok(quotas) => return Some(quotas),
-            Err(error) => error,
-        };
+        let error =
+            match response.and_then(|body| serde_json::from_value(body).map_err(unintelligible)) {
+                Ok(quotas) => return Some(quotas),
+                Err(error) => error,
+            };
         let fix = match status_of(&error) {
             Some(StatusCode::NOT_FOUND) => "Update the stack to this release of Plumbline.",
             _ => {

@@ -164,7 +164,7 @@ fn is_as_expected(stage: Stage, RunDetails { run, .. }: &RunDetails, is_approved
         Stage::Create => is_applied && on_long_runner == 0,
         Stage::LongRunner => is_applied && on_long_runner >= stage.places().len(),
         Stage::Drift => {
-            matches!(run.status, Open::Known(it) if it.is_success()) && !run.has_changes
+            matches!(run.status, Open::Known(status) if status.is_success()) && !run.has_changes
         }
         Stage::Destroy => is_applied,
     }

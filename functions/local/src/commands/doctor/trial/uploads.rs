@@ -14,13 +14,14 @@ pub(super) fn check(probes: &[Probe], findings: &mut Findings) {
         );
     }
     let tried: Vec<_> =
-        probes.iter().filter_map(|it| Some((it.place, it.uploads.as_ref()?))).collect();
+        probes.iter().filter_map(|probe| Some((probe.place, probe.uploads.as_ref()?))).collect();
     if tried.is_empty() {
         let message = "Uploads were not checked, because the trial did not reach apply.";
         return findings.skip(Area::Store, message, "See the failure under Trial.");
     }
     let failure = |result: fn(&Uploads) -> &Result<(), String>| {
-        let mut failures = tried.iter().map(|(place, it)| (place, result(it).as_ref().err()));
+        let mut failures =
+            tried.iter().map(|(place, uploads)| (place, result(uploads).as_ref().err()));
         failures.find_map(|(place, error)| Some(format!("failed in {place}: {}", error?)))
     };
     match failure(|uploads| &uploads.conditional) {

@@ -39,9 +39,11 @@ impl Batches {
     /// all are final, so that the requests come to an end.
     pub(super) fn settle(&mut self, mut refused: Vec<RefusedPlan>) -> Vec<RefusedPlan> {
         let mut again = self.sent.clone();
-        again.retain(|plan| refused.iter().any(|it| it.out_of_time && plan["run"] == it.run));
+        again.retain(|plan| {
+            refused.iter().any(|refusal| refusal.out_of_time && plan["run"] == refusal.run)
+        });
         if again.len() < self.sent.len() {
-            refused.retain(|it| !it.out_of_time);
+            refused.retain(|refusal| !refusal.out_of_time);
             self.unsent.splice(0..0, again);
         }
         refused
@@ -78,7 +80,7 @@ mod tests {
                         refused.push(RefusedPlan { estate, run, error, out_of_time });
                     }
                 }
-                refusals.extend(batches.settle(refused).into_iter().map(|it| it.run));
+                refusals.extend(batches.settle(refused).into_iter().map(|refusal| refusal.run));
             }
             if reached == 0 {
                 assert_eq!(refusals.len(), 1_100);

@@ -31,7 +31,9 @@ pub(super) fn extend(
     let mut added = Vec::new();
     let mut left_out = Vec::new();
     let mut tables = Vec::new();
-    for table in layout.project.estates.values().filter(|it| !old.estates.contains_key(&it.name)) {
+    for table in
+        layout.project.estates.values().filter(|table| !old.estates.contains_key(&table.name))
+    {
         if !wanted.contains(table.name.as_str()) {
             left_out.push(table.name.clone());
             continue;

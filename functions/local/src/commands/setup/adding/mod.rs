@@ -67,7 +67,7 @@ pub(super) async fn add(
         let title = "Uncomment the guesses in plumb.toml that are right, and add them:";
         steps.push(Step::new(title, [AGAIN.to_owned()]));
     }
-    if let Some(settings) = settings.as_ref().filter(|it| !it.left_out.is_empty()) {
+    if let Some(settings) = settings.as_ref().filter(|settings| !settings.left_out.is_empty()) {
         let title = format!(
             "plumb.toml also has {}. Enable only those that no other deployment runs:",
             settings.left_out.join(", ")

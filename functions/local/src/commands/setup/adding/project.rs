@@ -37,8 +37,10 @@ pub(super) async fn extend(
     for table in directories.iter_mut().flat_map(Directory::define) {
         estates.insert(table.name.clone(), EstateSurvey::read(root, &table, old.language.dialect));
     }
-    let declared =
-        old.estates.values().map(|it| (it.name.clone(), it.depends_on.iter().cloned().collect()));
+    let declared = old
+        .estates
+        .values()
+        .map(|table| (table.name.clone(), table.depends_on.iter().cloned().collect()));
     let sharing = dependencies::with_same_state(&estates).into_iter().flatten();
     let sharing: BTreeSet<String> = sharing.map(str::to_owned).collect();
     estates.retain(|name, _| old.estates.contains_key(name) || !sharing.contains(name));
@@ -47,7 +49,8 @@ pub(super) async fn extend(
         directory.doubt(Doubt::SameState, |name| sharing.contains(name));
         directory.retain(|name, _, settings| {
             let member = joining.get(name).filter(|_| settings.doubt.is_none());
-            !member.is_some_and(|it| document.add_environment(&it.table, &it.environment))
+            !member
+                .is_some_and(|member| document.add_environment(&member.table, &member.environment))
         });
         if directory.estates().next().is_some() {
             let own = unmatched.remove(&normalize(&root.join(&directory.path)));
@@ -58,8 +61,8 @@ pub(super) async fn extend(
     notes.extend(layout::guess_notes(&directories));
 
     let text = document.text();
-    let project =
-        Project::parse(&text, [], Some(&Disk::new(root))).map_err(|it| unusable(&path, &it))?;
+    let project = Project::parse(&text, [], Some(&Disk::new(root)))
+        .map_err(|error| unusable(&path, &error))?;
     let has_guesses = directories.iter().any(Directory::has_guesses);
     Ok(Layout {
         estates: layout::survey(root, &project),
@@ -77,7 +80,7 @@ fn shared_files(directory: &Directory) -> Shared {
     let files = directory
         .environments
         .all()
-        .flat_map(|(_, it)| it.var_files.iter().chain(&it.backend_files));
+        .flat_map(|(_, settings)| settings.var_files.iter().chain(&settings.backend_files));
     let mut seen = BTreeSet::new();
     files.filter(|file| !seen.insert(*file)).cloned().collect()
 }
@@ -115,7 +118,7 @@ fn stands_for(
     found: &EstateSettings,
     shared: &Shared,
 ) -> bool {
-    let workspace = table.workspace.as_ref().map(|it| it.as_str().to_owned());
+    let workspace = table.workspace.as_ref().map(|workspace| workspace.as_str().to_owned());
     let files = table.var_files.iter().chain(&table.backend_files);
     environment.is_none()
         || table.environment.as_deref() == environment
@@ -195,7 +198,8 @@ fn environment_in(
     };
     let own = |text: &String| text.replace(PLACEHOLDER, environment);
     let files = table.var_files.iter().chain(&table.backend_files);
-    let files = files.filter(|it| it.contains(PLACEHOLDER)).map(|it| PathBuf::from(own(it)));
+    let files =
+        files.filter(|file| file.contains(PLACEHOLDER)).map(|file| PathBuf::from(own(file)));
     let workspace = table.workspace.as_ref().map(own);
     let has_state = match found.workspace.as_deref().filter(|_| found.doubt.is_none()) {
         Some(known) => workspace.as_deref().unwrap_or(DEFAULT_WORKSPACE) == known,

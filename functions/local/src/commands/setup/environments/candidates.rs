@@ -115,7 +115,8 @@ pub(in crate::commands::setup) fn read_all(
     let read = |name: &&str| {
         let path = Path::new(name);
         let module = path.ancestors().skip(1).find(|folder| found.directories.contains(*folder));
-        let below = module.and_then(|it| path.strip_prefix(it).ok()).unwrap_or(path).to_str()?;
+        let below =
+            module.and_then(|module| path.strip_prefix(module).ok()).unwrap_or(path).to_str()?;
         let is_settings =
             is_variable_file(name) || mentions_backend(below) && has_backend_extension(name);
         let is_example =
@@ -168,7 +169,8 @@ pub(super) fn for_module<'f>(
             })
     };
     let is_in_other_tree = |file: &&SettingsFile| {
-        let mut folders = file.path.ancestors().skip(1).filter(|it| !directory.starts_with(it));
+        let mut folders =
+            file.path.ancestors().skip(1).filter(|folder| !directory.starts_with(folder));
         folders.any(|folder| found.roots.keys().any(|other| other.starts_with(folder)))
     };
     let fitting = files.iter().filter(|file| !is_in_other_tree(file)).filter_map(|file| {
@@ -177,8 +179,12 @@ pub(super) fn for_module<'f>(
             let is_between = file.folder() != owner && directory.starts_with(file.folder());
             is_between || !found.roots.contains_key(owner)
         });
-        let is_near =
-            file.path.ancestors().skip(1).take(DEPTH + 1).any(|it| directory.starts_with(it));
+        let is_near = file
+            .path
+            .ancestors()
+            .skip(1)
+            .take(DEPTH + 1)
+            .any(|folder| directory.starts_with(folder));
         let is_beside = !is_inside && is_free && is_near && !is_for_other_module(file);
         let kind = (is_inside || is_beside).then(|| file.kind(root, module, is_inside))??;
         Some((file, kind))
@@ -190,9 +196,11 @@ pub(super) fn for_module<'f>(
         Candidate { file, kind, path: relative(&file.path, directory), role }
     });
     let mut candidates: Vec<_> = candidates.collect();
-    let environments: BTreeSet<String> =
-        candidates.iter().filter_map(|it| it.environment().map(str::to_owned)).collect();
-    for candidate in candidates.iter_mut().filter(|it| it.role == Role::Shared) {
+    let environments: BTreeSet<String> = candidates
+        .iter()
+        .filter_map(|candidate| candidate.environment().map(str::to_owned))
+        .collect();
+    for candidate in candidates.iter_mut().filter(|candidate| candidate.role == Role::Shared) {
         let folder = candidate.file.folder_name(directory).unwrap_or_default();
         if environments.iter().any(|name| name == folder || is_part_of(name, folder)) {
             candidate.role = Role::SharedIn(folder.to_owned());
@@ -231,12 +239,13 @@ impl SettingsFile {
                 || !is_variable_file(name)
                 || self.stem().is_empty() && mentions_backend(name));
         if is_backend {
-            let completes = block.missing_settings().iter().any(|it| location.0.contains_key(*it));
+            let completes =
+                block.missing_settings().iter().any(|name| location.0.contains_key(*name));
             return (module.settings.storage.is_some() && (is_inside || completes))
                 .then_some(Kind::Backend);
         }
         let is_required = |key: &String| {
-            module.variables.get(key.as_str()).is_some_and(|it| it.default.is_none())
+            module.variables.get(key.as_str()).is_some_and(|variable| variable.default.is_none())
         };
         let is_needed = SHARED.contains(&self.stem()) && self.keys.iter().any(is_required);
         (is_variable_file(name) && (is_inside || is_needed || 2 * declared > self.keys.len()))
@@ -248,12 +257,12 @@ impl SettingsFile {
         let mut stem = self.path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
         let is_separator = |c| ".-_".contains(c);
         while let Some((rest, _)) =
-            stem.rsplit_once(is_separator).filter(|(_, it)| ROLE_WORDS.contains(it))
+            stem.rsplit_once(is_separator).filter(|(_, word)| ROLE_WORDS.contains(word))
         {
             stem = rest;
         }
         while let Some((_, rest)) =
-            stem.split_once(is_separator).filter(|(it, _)| ROLE_WORDS.contains(it))
+            stem.split_once(is_separator).filter(|(word, _)| ROLE_WORDS.contains(word))
         {
             stem = rest;
         }

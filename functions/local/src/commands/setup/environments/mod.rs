@@ -97,7 +97,7 @@ pub(super) fn find(
     };
     let has_alternatives = own.is_none() && !of_variables.is_empty();
     if let Some(all) =
-        workspaces.as_ref().filter(|all| all.iter().any(|it| it != DEFAULT_WORKSPACE))
+        workspaces.as_ref().filter(|all| all.iter().any(|name| name != DEFAULT_WORKSPACE))
     {
         root.add_workspaces(all, &candidates, &mut found);
     } else if !found.named.is_empty() {
@@ -109,7 +109,7 @@ pub(super) fn find(
     } else if has_alternatives && may_have_workspaces {
         // Without a prefix in the backend, HCP Terraform needs the component in each name.
         let component = root.directory.file_name().filter(|_| block.kind == "cloud");
-        let prefix = component.map(|it| format!("{}-", it.display())).unwrap_or_default();
+        let prefix = component.map(|name| format!("{}-", name.display())).unwrap_or_default();
         found.named = guesses(Doubt::Workspaces, &|name| Some(format!("{prefix}{name}")));
     } else if has_alternatives && !missing.is_empty() {
         found.named = guesses(Doubt::BackendSettings, &|_| None);
@@ -135,15 +135,18 @@ pub(super) fn find(
         found.missing_settings = missing;
     }
     let mut unused = found.unused(&candidates);
-    unused.retain(|it| own.is_none() || !found.named.is_empty() || it.environment().is_none());
-    let has_other_environments = unused.iter().any(|it| matches!(it.role, Role::Alternative(_)));
+    unused.retain(|candidate| {
+        own.is_none() || !found.named.is_empty() || candidate.environment().is_none()
+    });
+    let has_other_environments =
+        unused.iter().any(|candidate| matches!(candidate.role, Role::Alternative(_)));
     found.is_unlisted = workspaces.is_none()
         && can_be_listed(&block)
         && (may_have_workspaces || has_other_environments);
     if !unused.is_empty() {
         found.note(&format!(
             "has files that no estate reads. Add those that it needs to var_files or backend_files: {}",
-            list(unused.iter().map(|it| &it.path))
+            list(unused.iter().map(|candidate| &candidate.path))
         ));
     }
     found
@@ -163,7 +166,7 @@ fn has_one_workspace(block: &BackendSettings) -> bool {
 fn is_for_workspaces(block: &BackendSettings) -> bool {
     let location = block.location().0;
     let settings = ["workspace_key_prefix", "workspace_dir", "workspaces.prefix"];
-    settings.iter().any(|it| location.contains_key(*it))
+    settings.iter().any(|name| location.contains_key(*name))
         || block.kind == "cloud" && !has_one_workspace(block)
 }
 
@@ -171,32 +174,37 @@ fn is_for_workspaces(block: &BackendSettings) -> bool {
 /// other, unless the variable files do not know that name.
 fn names<'c>(candidates: &'c [Candidate<'_>], kind: Kind) -> BTreeSet<&'c str> {
     let has_variables = |name: &str| {
-        candidates.iter().any(|it| it.kind == Kind::Variables && it.environment() == Some(name))
+        candidates.iter().any(|candidate| {
+            candidate.kind == Kind::Variables && candidate.environment() == Some(name)
+        })
     };
     let has_parts = |folder: &str| {
         candidates.iter().filter_map(Candidate::environment).any(|name| is_part_of(name, folder))
     };
-    let names = candidates.iter().filter(|it| it.kind == kind).filter_map(|it| match &it.role {
-        Role::Alternative(name) => Some(name.as_str()),
-        Role::Single(Some(name)) if kind == Kind::Backend && has_variables(name) => {
-            Some(name.as_str())
-        }
-        Role::SharedIn(name) if !has_parts(name) => Some(name.as_str()),
-        Role::Single(_) | Role::Shared | Role::SharedIn(_) => None,
-    });
+    let names =
+        candidates.iter().filter(|candidate| candidate.kind == kind).filter_map(|candidate| {
+            match &candidate.role {
+                Role::Alternative(name) => Some(name.as_str()),
+                Role::Single(Some(name)) if kind == Kind::Backend && has_variables(name) => {
+                    Some(name.as_str())
+                }
+                Role::SharedIn(name) if !has_parts(name) => Some(name.as_str()),
+                Role::Single(_) | Role::Shared | Role::SharedIn(_) => None,
+            }
+        });
     names.collect()
 }
 
 impl Environments {
     /// The estates, each with the name of its environment.
     pub(super) fn all(&self) -> impl Iterator<Item = (Option<&str>, &EstateSettings)> {
-        let named = self.named.iter().map(|(name, it)| (Some(name.as_str()), it));
-        self.plain.iter().map(|it| (None, it)).chain(named)
+        let named = self.named.iter().map(|(name, settings)| (Some(name.as_str()), settings));
+        self.plain.iter().map(|settings| (None, settings)).chain(named)
     }
 
     pub(super) fn all_mut(&mut self) -> impl Iterator<Item = (Option<&str>, &mut EstateSettings)> {
-        let named = self.named.iter_mut().map(|(name, it)| (Some(name.as_str()), it));
-        self.plain.iter_mut().map(|it| (None, it)).chain(named)
+        let named = self.named.iter_mut().map(|(name, settings)| (Some(name.as_str()), settings));
+        self.plain.iter_mut().map(|settings| (None, settings)).chain(named)
     }
 
     fn note(&mut self, predicate: &str) {
@@ -205,9 +213,11 @@ impl Environments {
 
     /// The files that no estate reads.
     fn unused<'c, 'f>(&self, candidates: &'c [Candidate<'f>]) -> Vec<&'c Candidate<'f>> {
-        let used = self.all().flat_map(|(_, it)| it.var_files.iter().chain(&it.backend_files));
+        let used = self
+            .all()
+            .flat_map(|(_, settings)| settings.var_files.iter().chain(&settings.backend_files));
         let used: BTreeSet<&String> = used.collect();
-        candidates.iter().filter(|it| !used.contains(&it.path)).collect()
+        candidates.iter().filter(|candidate| !used.contains(&candidate.path)).collect()
     }
 }
 
@@ -230,7 +240,8 @@ impl Root<'_> {
         found: &mut Environments,
     ) {
         for (workspace, name) in self.environments_of(all.iter().map(String::as_str), candidates) {
-            let has_own_file = candidates.iter().any(|it| it.environment() == Some(workspace));
+            let has_own_file =
+                candidates.iter().any(|candidate| candidate.environment() == Some(workspace));
             let files = self
                 .settings(candidates, Some(if has_own_file { workspace } else { name.as_str() }));
             let settings = EstateSettings { workspace: Some(workspace.to_owned()), ..files };
@@ -247,19 +258,27 @@ impl Root<'_> {
     /// The files of one environment, or of a module that has none.
     fn settings(&self, candidates: &[Candidate<'_>], environment: Option<&str>) -> EstateSettings {
         let chosen = |kind: Kind| {
-            let of_kind = || candidates.iter().filter(move |it| it.kind == kind);
-            let is_shared = |it: &&Candidate<'_>| it.role.is_shared_with(environment);
+            let of_kind = || candidates.iter().filter(move |candidate| candidate.kind == kind);
+            let is_shared = |candidate: &&Candidate<'_>| candidate.role.is_shared_with(environment);
             let mut shared: Vec<_> = of_kind().filter(is_shared).collect();
-            shared.sort_by_key(|it| it.role != Role::Shared);
-            let own = of_kind().filter(|it| {
-                environment.is_some() && it.environment() == environment && !is_shared(it)
+            shared.sort_by_key(|candidate| candidate.role != Role::Shared);
+            let own = of_kind().filter(|candidate| {
+                environment.is_some()
+                    && candidate.environment() == environment
+                    && !is_shared(candidate)
             });
-            shared.into_iter().chain(own).map(|it| it.path.clone()).collect::<Vec<_>>()
+            shared
+                .into_iter()
+                .chain(own)
+                .map(|candidate| candidate.path.clone())
+                .collect::<Vec<_>>()
         };
         let mut var_files = chosen(Kind::Variables);
         let mut backend_files = chosen(Kind::Backend);
-        if let [only] =
-            candidates.iter().filter(|it| it.kind == Kind::Backend).collect::<Vec<_>>()[..]
+        if let [only] = candidates
+            .iter()
+            .filter(|candidate| candidate.kind == Kind::Backend)
+            .collect::<Vec<_>>()[..]
         {
             // A file that overrides a complete block may be for another state than the usual one.
             let block = BackendSettings::of_storage(self.module.settings.storage.as_ref());
@@ -272,8 +291,9 @@ impl Root<'_> {
         // A file of no known environment is needed if it is the only one with a value for a
         // required variable.
         for variable in self.missing_variables(&var_files) {
-            let setting =
-                candidates.iter().filter(|it| it.kind == Kind::Variables && it.sets(&variable));
+            let setting = candidates
+                .iter()
+                .filter(|candidate| candidate.kind == Kind::Variables && candidate.sets(&variable));
             if let [only] = setting.collect::<Vec<_>>()[..]
                 && only.role.may_serve(environment)
                 && !var_files.contains(&only.path)
@@ -311,8 +331,8 @@ impl Root<'_> {
     fn uses_workspace(&self, block: &BackendSettings) -> bool {
         let entries =
             std::fs::read_dir(self.repository.join(self.directory)).into_iter().flatten().flatten();
-        let files = entries.filter(|it| {
-            language::Dialect::OpenTofu.is_module_file(&it.file_name().to_string_lossy())
+        let files = entries.filter(|entry| {
+            language::Dialect::OpenTofu.is_module_file(&entry.file_name().to_string_lossy())
         });
         let mut texts = files.filter_map(|file| std::fs::read_to_string(file.path()).ok());
         let reads = |line: &str| {

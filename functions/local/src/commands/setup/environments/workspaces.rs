@@ -30,8 +30,10 @@ pub(super) fn environments<'w>(
     };
     let mut taken: BTreeSet<String> = workspaces.iter().map(|&name| name.to_owned()).collect();
     let name_of = |&workspace: &&'w str| {
-        let rests: Vec<&str> =
-            splits(workspace).filter(|(it, _)| is_component(it)).map(|(_, rest)| rest).collect();
+        let rests: Vec<&str> = splits(workspace)
+            .filter(|(prefix, _)| is_component(prefix))
+            .map(|(_, rest)| rest)
+            .collect();
         let rest = rests.iter().find(|rest| with_files.contains(**rest)).or(rests.last());
         let name = usable(rest.unwrap_or(&workspace), workspace, module.len());
         (workspace, if taken.insert(name.clone()) { name } else { workspace.to_owned() })

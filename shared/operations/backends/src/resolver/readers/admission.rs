@@ -31,7 +31,7 @@ impl Owners {
         let is_closed = access.boundary(name) == Boundary::Closed;
         if is_closed {
             access.require_listing(name, &format!("the estate {name} is protected")).await?;
-        } else if let Some(failure) = wanted.failure.filter(|it| access.is_final(it)) {
+        } else if let Some(failure) = wanted.failure.filter(|failure| access.is_final(failure)) {
             let reason = format!("{failure}. That state belongs to the estate {name}");
             access.require_listing(name, &reason).await?;
         }
@@ -55,7 +55,7 @@ impl Owners {
         let matches = |entry: &Entry| {
             entry.directory.is_some()
                 && (self.has_recorded(entry, wanted)
-                    || version.as_ref().is_some_and(|it| entry.was_migrated_from(it)))
+                    || version.as_ref().is_some_and(|version| entry.was_migrated_from(version)))
         };
         let mut has_unknown = false;
         for estate in self.unpublished_matches(&matches).await? {
@@ -87,9 +87,9 @@ impl Owners {
     ) -> Result<Vec<RecordedEstate>, Failure> {
         let Some(access) = &self.access else { return Ok(found) };
         let (claimed, trusted): (Vec<RecordedEstate>, Vec<RecordedEstate>) =
-            found.into_iter().partition(|it| {
-                access.boundary(&it.entry.name) == Boundary::Untrusted
-                    && !self.holds_file(it, wanted)
+            found.into_iter().partition(|records| {
+                access.boundary(&records.entry.name) == Boundary::Untrusted
+                    && !self.holds_file(records, wanted)
             });
         if !trusted.is_empty() {
             return Ok(trusted);
@@ -104,7 +104,9 @@ impl Owners {
             let listing = access.require_listing(name, &reason).await;
             if let Some(file) = wanted.file.filter(|file| has_content(file)) {
                 let header = claim.estate.read_header().await?;
-                if !header.is_some_and(|it| has_lineage_of(&it, file) || is_superseded(&it, file)) {
+                if !header.is_some_and(|header| {
+                    has_lineage_of(&header, file) || is_superseded(&header, file)
+                }) {
                     // Any estate can write such a claim, so only a listed one may stop the reader.
                     if listing.is_err() {
                         continue;

@@ -35,7 +35,7 @@ impl Account {
     ) -> Result<Account, BackendError> {
         let name = settings.required("storage_account_name")?.to_owned();
         // The name becomes part of the host that gets the credentials.
-        if !name.chars().all(|it| it.is_ascii_alphanumeric() || it == '-') {
+        if !name.chars().all(|character| character.is_ascii_alphanumeric() || character == '-') {
             return Err(settings.wrong("storage_account_name", "is not a valid account name"));
         }
         let looks_up_endpoint = settings.switch("lookup_blob_endpoint")?;
@@ -123,7 +123,8 @@ impl<'a> Resource<'a> {
         let request =
             rest::bearer(Request::get(format!("{}?{API_VERSION}", self.url)), &self.token);
         let account = self.access.fetch(request, Bytes::new()).await;
-        let account = account.map_err(|it| format!("the storage account cannot be read: {it}"))?;
+        let account =
+            account.map_err(|error| format!("the storage account cannot be read: {error}"))?;
         let endpoint = account["properties"]["primaryEndpoints"]["blob"].as_str();
         let endpoint = endpoint.ok_or("the storage account has no blob service")?;
         Ok(endpoint.trim_end_matches('/').to_owned())
@@ -132,10 +133,13 @@ impl<'a> Resource<'a> {
     async fn key(&self) -> Result<Authorization, String> {
         let request = Request::post(format!("{}/listKeys?{API_VERSION}", self.url));
         let listed = self.access.fetch(rest::bearer(request, &self.token), Bytes::new()).await;
-        let listed = listed.map_err(|it| format!("the account's keys cannot be listed: {it}"))?;
+        let listed =
+            listed.map_err(|error| format!("the account's keys cannot be listed: {error}"))?;
         let keys = listed["keys"].as_array().into_iter().flatten();
         let mut full = keys.filter(|key| {
-            key["permissions"].as_str().is_some_and(|it| it.eq_ignore_ascii_case("full"))
+            key["permissions"]
+                .as_str()
+                .is_some_and(|permissions| permissions.eq_ignore_ascii_case("full"))
         });
         let key = full.find_map(|key| STANDARD.decode(key["value"].as_str()?).ok());
         Ok(Authorization::Key(key.ok_or("the storage account has no key with full access")?))

@@ -205,7 +205,7 @@ impl Container {
         match self.find(Method::GET, &blob).await {
             // Terraform creates an empty blob to take its first lock.
             Ok(found) => {
-                let file = found.map(Response::into_body).filter(|it| !it.is_empty());
+                let file = found.map(Response::into_body).filter(|body| !body.is_empty());
                 Ok(BackendState { place, file })
             }
             Err(problem) => Err(BackendError::Refused { place, problem }),
@@ -248,7 +248,7 @@ impl Container {
             // Otherwise the HTTP client would resolve the dots, and change the path after the
             // request was signed.
             Some(blob) if without_dots(blob) != blob => segments.push(blob),
-            blob => segments.extend(blob.into_iter().flat_map(|it| it.split('/'))),
+            blob => segments.extend(blob.into_iter().flat_map(|name| name.split('/'))),
         }
         let path: Vec<String> = segments.into_iter().map(rest::escape).collect();
         let mut query = vec![rest::query(query)];

@@ -114,7 +114,9 @@ impl AzureState {
             self.leased(Method::PUT, &[("comp", "lease")]).header(LEASE_ACTION, "release");
         let problem = match self.send(request.extension(retries::Idempotent)).await {
             // A conflict means that the lease is no longer this process's.
-            Ok(it) if it.status().is_success() || it.status() == StatusCode::CONFLICT => {
+            Ok(response)
+                if response.status().is_success() || response.status() == StatusCode::CONFLICT =>
+            {
                 return Ok(());
             }
             Ok(response) => rest::refusal(&response),

@@ -52,7 +52,8 @@ async fn subject_token(access: &Access, source: &Json, audience: &str) -> Result
             });
             let response = access.send(rest::build(request, Bytes::new())?).await;
             let response = response.and_then(rest::success);
-            let response = response.map_err(|it| format!("credential_source failed: {it}"))?;
+            let response =
+                response.map_err(|error| format!("credential_source failed: {error}"))?;
             String::from_utf8_lossy(response.body()).into_owned()
         }
         _ => {

@@ -224,7 +224,10 @@ impl Bucket {
 
     async fn read(&self, workspace: &str) -> Result<BackendState, BackendError> {
         let file = self.state(workspace).await?.map(|held| held.content);
-        Ok(BackendState { place: self.place(workspace), file: file.filter(|it| !it.is_empty()) })
+        Ok(BackendState {
+            place: self.place(workspace),
+            file: file.filter(|file| !file.is_empty()),
+        })
     }
 
     async fn workspaces(&self) -> Result<BTreeSet<String>, BackendError> {
@@ -232,7 +235,7 @@ impl Bucket {
         let names = self.list(&self.folder).await;
         let names = names.map_err(|problem| BackendError::Refused { place, problem })?;
         let names =
-            names.iter().filter_map(|it| it.strip_prefix(&self.folder)?.strip_suffix(STATE));
+            names.iter().filter_map(|name| name.strip_prefix(&self.folder)?.strip_suffix(STATE));
         Ok(names.map(str::to_owned).collect())
     }
 

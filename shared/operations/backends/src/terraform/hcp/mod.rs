@@ -149,15 +149,17 @@ impl Organization {
         let hosts = hosts.map_err(|problem| settings.no_credentials(problem))?;
         let token = match settings.text("token")? {
             Some(token) => Secret::new(token),
-            None => match hosts.token(&host).await.map_err(|it| settings.no_credentials(it))? {
-                Some(token) => Secret::new(token.reveal()),
-                None => {
-                    let variable = host.as_str().replace('-', "__").replace('.', "_");
-                    return Err(settings.no_credentials(format!(
+            None => {
+                match hosts.token(&host).await.map_err(|error| settings.no_credentials(error))? {
+                    Some(token) => Secret::new(token.reveal()),
+                    None => {
+                        let variable = host.as_str().replace('-', "__").replace('.', "_");
+                        return Err(settings.no_credentials(format!(
                         "there is no token for {host}. Set TF_TOKEN_{variable}, or run `{PLUMB} login {host}`"
                     )));
+                    }
                 }
-            },
+            }
         };
         let api = hosts.url(&host, "tfe.v2").await.map_err(|error| {
             let is_transient = match &error {
@@ -203,12 +205,12 @@ impl Organization {
         if let Some(project) = self.mapping.project(&self.access) {
             let by_name = [("filter[names]".to_owned(), project.to_owned())];
             let projects = self.list("projects", &by_name).await.map_err(refused)?;
-            let found = projects.iter().find(|it| it["attributes"]["name"] == project);
+            let found = projects.iter().find(|listed| listed["attributes"]["name"] == project);
             let id = found.and_then(|project| project["id"].as_str());
             filters.extend(id.map(|id| ("filter[project][id]".to_owned(), id.to_owned())));
         }
         let listed = self.list("workspaces", &filters).await.map_err(refused)?;
-        let names = listed.iter().filter_map(|it| it["attributes"]["name"].as_str());
+        let names = listed.iter().filter_map(|workspace| workspace["attributes"]["name"].as_str());
         Ok(names.filter_map(|name| self.mapping.selected(name)).map(str::to_owned).collect())
     }
 

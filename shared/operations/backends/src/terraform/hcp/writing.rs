@@ -102,7 +102,7 @@ impl HcpState {
     async fn add_version(&self, content: Bytes, over: Option<Held>) -> Result<bool, String> {
         // The API has no conditional write, but accepts one only from the holder of the lock.
         let current = self.workspace.current_version().await?;
-        if current.as_ref().and_then(|it| it["id"].as_str())
+        if current.as_ref().and_then(|version| version["id"].as_str())
             != over.as_ref().and_then(|held| held.version.as_deref())
         {
             return Ok(false);

@@ -180,7 +180,7 @@ async fn workspaces(secret: &StateSecret, suffix: &str) -> Result<BTreeSet<Strin
     })?;
     let own = listed
         .into_iter()
-        .filter(|labels| labels.get("tfstateSecretSuffix").is_some_and(|it| it == suffix));
+        .filter(|labels| labels.get("tfstateSecretSuffix").is_some_and(|label| label == suffix));
     Ok(own.filter_map(|mut labels| labels.remove("tfstateWorkspace")).collect())
 }
 
@@ -246,7 +246,7 @@ fn access(
     let inside = if settings.switch("in_cluster_config")? {
         true
     } else {
-        environment.variable("KUBE_IN_CLUSTER_CONFIG").is_some_and(|it| it == "true")
+        environment.variable("KUBE_IN_CLUSTER_CONFIG").is_some_and(|switch| switch == "true")
     };
     let within = ClusterAccess::in_pod(|name| environment.variable(name));
     if inside {

@@ -124,7 +124,7 @@ impl StateBackend for KubernetesState {
         // that the comparison missed.
         let object = self.object(ObjectKind::Secret, &self.secret.name);
         let secret = object.read().await.map_err(|error| self.unwritable(error))?;
-        if self.read().await?.map(|it| it.content) != over.map(|it| it.content) {
+        if self.read().await?.map(|held| held.content) != over.map(|held| held.content) {
             return Ok(false);
         }
         let mut secret = secret.unwrap_or_else(

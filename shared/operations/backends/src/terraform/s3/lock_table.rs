@@ -58,7 +58,7 @@ impl LockTable {
     pub(super) async fn holder(&self) -> Result<Option<String>, String> {
         let get = json!({ "Key": { "LockID": { "S": self.path } }, "ConsistentRead": true });
         let found = self.send("GetItem", get).await?;
-        Ok(found.get("Item").map(|it| it["Info"]["S"].as_str().unwrap_or_default().to_owned()))
+        Ok(found.get("Item").map(|item| item["Info"]["S"].as_str().unwrap_or_default().to_owned()))
     }
 
     /// Releases the lock if its holder matches `info`.

@@ -70,7 +70,7 @@ impl Backend for S3 {
 
     fn server(&self, settings: &BackendSettings, _: &Path) -> Server {
         let endpoint = variables::endpoint(settings, "s3", "endpoint").ok().flatten();
-        match endpoint.as_deref().map(|it| it.trim_end_matches('/')) {
+        match endpoint.as_deref().map(|url| url.trim_end_matches('/')) {
             Some(endpoint) if !endpoint.ends_with(".amazonaws.com") => {
                 Server::Named(endpoint.to_owned())
             }
@@ -288,7 +288,7 @@ pub(crate) async fn read_object(
     let read = retrying::send(Retries::of_idempotent(), || async {
         let object = request.clone().send().await?;
         let version = object.e_tag().map(str::to_owned);
-        let body = object.body.collect().await.map_err(|it| SdkFailure::interrupted(&it))?;
+        let body = object.body.collect().await.map_err(|error| SdkFailure::interrupted(&error))?;
         Ok(Held { content: body.into_bytes(), version })
     });
     match read.await {

@@ -9,7 +9,8 @@ impl BackendSettings {
     /// that such a table cannot express.
     pub fn store_table(&self) -> Option<Vec<(&'static str, serde_json::Value)>> {
         let settings = credentials::with_nested_role(self);
-        let has = |name: &str| settings.settings.get(name).is_some_and(|it| !it.is_null());
+        let has =
+            |name: &str| settings.settings.get(name).is_some_and(|setting| !setting.is_null());
         if self.kind != "s3" || has("assume_role") || has("access_key") {
             return None;
         }

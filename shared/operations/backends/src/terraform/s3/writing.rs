@@ -143,11 +143,12 @@ impl S3State {
         let Some(key) = &self.lock_file else { return Ok(()) };
         // Each attempt first checks that the lock is still this process's.
         let mut retries = Retries::of_idempotent();
-        while let Some(held) = self.bucket.get(key).await.map_err(|it| it.to_string())?
+        while let Some(held) = self.bucket.get(key).await.map_err(|error| error.to_string())?
             && self.holder.wrote(&held.content)
         {
             let Err(failure) = self.delete_object(key).await else { break };
-            let transient = failure.transient.filter(|it| it.cause != Cause::Throttled);
+            let transient =
+                failure.transient.filter(|transient| transient.cause != Cause::Throttled);
             if !retries.again(transient).await {
                 return Err(not_deleted(key, &failure));
             }
@@ -185,7 +186,10 @@ impl StateBackend for S3State {
 
     async fn read(&self) -> Result<Option<Held>, BackendError> {
         let held = self.bucket.get(&self.key).await;
-        held.map_err(|it| BackendError::Refused { place: self.place(), problem: it.to_string() })
+        held.map_err(|error| BackendError::Refused {
+            place: self.place(),
+            problem: error.to_string(),
+        })
     }
 
     async fn verify(&self, content: &[u8]) -> Result<(), BackendError> {
@@ -200,7 +204,8 @@ impl StateBackend for S3State {
 
     async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, BackendError> {
         self.remove_digest().await?;
-        let written = self.put(&self.key, content.clone(), over.and_then(|it| it.version)).await;
+        let written =
+            self.put(&self.key, content.clone(), over.and_then(|held| held.version)).await;
         let written = written.map_err(|problem| self.unwritable(problem))?;
         if written {
             self.restore_digest(&content).await;
