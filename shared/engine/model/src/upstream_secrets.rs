@@ -21,8 +21,14 @@ fn is_remote_state(resource: &Resource) -> bool {
 
 /// The private data of a data source whose provider returned `state`.
 pub fn private_data(resource: &Resource, state: &Value) -> Arc<[u8]> {
-    let outputs = state.attribute(OUTPUTS).filter(|_| is_remote_state(resource));
-    let names: Vec<&str> = (outputs.iter().filter_map(Value::as_map).flatten())
+    if !is_remote_state(resource) {
+        return Arc::default();
+    }
+    let outputs = state.attribute(OUTPUTS);
+    let names: Vec<&str> = outputs
+        .iter()
+        .filter_map(Value::as_map)
+        .flatten()
         .filter(|(_, value)| value.deep_marks().is_secret())
         .map(|(name, _)| &**name)
         .collect();

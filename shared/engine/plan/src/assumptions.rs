@@ -52,7 +52,10 @@ pub fn complete(
 }
 
 fn imported_object(plan: &Plan, address: &ResourceInstance) -> Option<String> {
-    let found = plan.refreshed.get(address).filter(|_| plan.imports.contains_key(address))?;
+    if !plan.imports.contains_key(address) {
+        return None;
+    }
+    let found = plan.refreshed.get(address)?;
     let id = found.current.as_ref()?.value.attribute("id")?;
     Some(format!("{} {} {}", found.provider, address.resource.ty, id.as_str()?))
 }

@@ -35,10 +35,13 @@ impl Violation {
     /// Removes values from the message if any of these objects has a mark at, inside or above the
     /// path.
     pub(crate) fn concealed(self, objects: &[&Value]) -> Violation {
+        if self.path.is_root() {
+            return self;
+        }
         let marked = objects.iter().flat_map(|object| object.marked_paths()).map(|(path, _)| path);
         let mut near =
             marked.filter(|path| self.path.starts_with(path) || path.starts_with(&self.path));
-        match near.next().filter(|_| !self.path.is_root()) {
+        match near.next() {
             // Shorten the path too, because keys inside a sensitive value are also sensitive.
             Some(path) => {
                 Violation::new(&path.min(self.path), "inconsistent values for sensitive attribute")

@@ -9,10 +9,12 @@ use values::{Kind, Path, PathStep, Value};
 
 /// The proposed new state to send to the provider. `prior` may be null.
 pub(crate) fn proposed_new(schema: &Block, prior: &Value, config: &Value) -> Value {
-    match (config.is_null(), prior.is_null()) {
-        (true, true) => prior.clone(),
-        (_, true) => merge_block(schema, &schema.empty_value(), config),
-        _ => merge_block(schema, prior, config),
+    if !prior.is_null() {
+        merge_block(schema, prior, config)
+    } else if config.is_null() {
+        prior.clone()
+    } else {
+        merge_block(schema, &schema.empty_value(), config)
     }
 }
 

@@ -45,7 +45,9 @@ pub(super) fn check_reads(context: &EvalContext, node: &ModuleNode, reads: &Read
             Subject::Resource(resource) => resource_message(context, node, resource, read),
             _ => None,
         };
-        if let Some(message) = message.filter(|_| !is_suppressed(context, node, read.span)) {
+        if let Some(message) = message
+            && !is_suppressed(context, node, read.span)
+        {
             context.report([Diagnostic::warning("Deprecated value used", message).at(read.span)]);
         }
     }
@@ -107,8 +109,10 @@ fn resource_message(
 ) -> Option<String> {
     const ADVICE: &str = "Refer to the provider documentation for details.";
     // The schema of a list resource describes its arguments, not its results.
-    let block =
-        node.module.resources.get(resource).filter(|_| resource.mode != ResourceMode::List)?;
+    if resource.mode == ResourceMode::List {
+        return None;
+    }
+    let block = node.module.resources.get(resource)?;
     let steps = within_instance(context, &block.repetition, read)?;
     let provider = node.module.provider_for_local_name(&block.provider_config().local_name);
     let schemas = context.pool.schema(&provider)?;

@@ -236,10 +236,11 @@ pub fn evaluate_import_for_each(
     };
     let has_keys =
         marks.without(values::Marks::CONCEALED).is_empty() && (!is_set || value.is_wholly_known());
-    let repetitions = match value.as_slice().filter(|_| has_keys) {
-        Some(elements) => Some((0..).zip(elements).map(each).collect()),
-        None => for_each(evaluation, expression, value, false)
-            .map(|all| all.keys().iter().map(|key| all.data(key)).collect()),
+    let repetitions = if has_keys && let Some(elements) = value.as_slice() {
+        Some((0..).zip(elements).map(each).collect())
+    } else {
+        for_each(evaluation, expression, value, false)
+            .map(|all| all.keys().iter().map(|key| all.data(key)).collect())
     };
     (repetitions, reads)
 }

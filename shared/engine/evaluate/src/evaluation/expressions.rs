@@ -141,7 +141,10 @@ impl EvalContext {
         this: Option<Value>,
         evaluate: impl FnOnce(&mut Evaluation<'_>),
     ) {
-        let Some(node) = self.node(&module.path()).filter(|_| self.keeps_reads()) else { return };
+        if !self.keeps_reads() {
+            return;
+        }
+        let Some(node) = self.node(&module.path()) else { return };
         let scope = ModuleScope::new(self, node, module, data, this);
         let mut evaluation = Evaluation::new(&scope);
         evaluate(&mut evaluation);
@@ -162,7 +165,9 @@ impl EvalContext {
         let scope = site.into_iter().fold(scope, ModuleScope::at);
         let mut evaluation = Evaluation::new(&scope);
         let result = evaluate(&mut evaluation);
-        if let Some(reader) = reader.filter(|_| self.keeps_reads()) {
+        if self.keeps_reads()
+            && let Some(reader) = reader
+        {
             self.logs.add(reader, evaluation.reads);
         }
         let errors = self.report(evaluation.diagnostics);

@@ -90,7 +90,7 @@ impl InputTracking {
         let used = self.directories();
         let working = &*environment.working_directory;
         let starting = used.starting.then(|| starting_directory(&*environment.files, working));
-        let home = environment.home_directory.as_deref().filter(|_| used.home);
+        let home = if used.home { environment.home_directory.as_deref() } else { None };
         Digester::new(secrets, used.working.then_some(working), starting, home)
     }
 

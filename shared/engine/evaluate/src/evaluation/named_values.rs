@@ -320,7 +320,9 @@ fn typed_output(
 
 /// The error for an output that is not allowed in its module, or whose value must not leave it.
 fn refused_output(module: &ModuleInstance, output: &Output, value: &Value) -> Option<Diagnostic> {
-    if let Some(deprecation) = output.deprecated.as_ref().filter(|_| module.is_root()) {
+    if module.is_root()
+        && let Some(deprecation) = &output.deprecated
+    {
         let detail = "An output of the root module cannot be deprecated, because there is no calling module to warn. Remove the deprecated argument.";
         return Some(
             Diagnostic::error("Root module output deprecated", detail).at(deprecation.span),

@@ -72,14 +72,16 @@ pub fn is_present(
     provider: &ProviderConfigAddress,
     address: &ResourceInstance,
 ) -> bool {
-    let detail = match provider.has_key() {
-        true if context.pool.running(provider).is_none() => format!(
+    let detail = if provider.has_key() && context.pool.running(provider).is_none() {
+        format!(
             "{address} must be destroyed by {provider}, which is no longer in the provider's for_each. Add the key again, apply, and then remove it."
-        ),
-        false if !matches_block(context, provider) => format!(
+        )
+    } else if !provider.has_key() && !matches_block(context, provider) {
+        format!(
             "{address} was created before {provider} had for_each, so it is not known which instance must destroy it. Declare it again and apply, or destroy it before you add for_each."
-        ),
-        _ => return true,
+        )
+    } else {
+        return true;
     };
     context.report([Diagnostic::error("Provider instance not present", detail)]);
     false

@@ -37,8 +37,10 @@ pub fn running_at(
     address: &ProviderConfigAddress,
     instance: &ResourceInstance,
 ) -> Option<Arc<dyn Provider>> {
-    let running = running_for(context, address, &instance.module.path())
-        .filter(|_| matches_block(context, address))?;
+    let running = running_for(context, address, &instance.module.path())?;
+    if !matches_block(context, address) {
+        return None;
+    }
     Some(context.pool.doubled(address, &running, instance))
 }
 

@@ -501,7 +501,10 @@ impl Scope for ModuleScope<'_> {
             _ => {}
         }
         let context = self.function_context();
-        match self.site.as_ref().filter(|_| !context.pure_only) {
+        if context.pure_only {
+            return context;
+        }
+        match &self.site {
             Some(site) if function == "timestamp" => {
                 FunctionContext { now: site.time(), ..context }
             }

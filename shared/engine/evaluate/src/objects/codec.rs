@@ -48,9 +48,11 @@ pub async fn decode(
     address: &ResourceInstance,
     stored: &StoredObject,
 ) -> Decoded {
-    let current = (stored.schema_version == schema.version)
-        .then(|| values::json::from_json(stored.attributes.as_bytes(), schema.ty()).ok())
-        .flatten();
+    let current = if stored.schema_version == schema.version {
+        values::json::from_json(stored.attributes.as_bytes(), schema.ty()).ok()
+    } else {
+        None
+    };
     // A data source is read again anyway, so a value in an older schema is dropped.
     match current.or_else(|| (address.resource.mode == ResourceMode::Data).then(|| schema.null())) {
         Some(value) => completed(provider, schema, address, stored, &value, Vec::new()).await,

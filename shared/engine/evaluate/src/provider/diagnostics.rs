@@ -23,10 +23,12 @@ pub fn in_body(
             } else {
                 Diagnostic::warning(d.summary, d.detail)
             };
-            let place = body
-                .and_then(|body| locate(body, d.attribute.as_ref()?))
-                .or(body.map(|b| b.end_span).filter(|_| d.attribute.is_some()))
-                .or(block);
+            let place = match (body, &d.attribute) {
+                (Some(body), Some(attribute)) => {
+                    Some(locate(body, attribute).unwrap_or(body.end_span))
+                }
+                _ => block,
+            };
             if let Some(place) = place {
                 diagnostic = diagnostic.at(place);
             }

@@ -110,11 +110,10 @@ impl PlannedCall {
                 });
                 let wait =
                     waits::longest(&ty, kind, object, |name| is_computed(object, name, block));
-                let tag_update = listing.tag_update.filter(|_| {
-                    kind == CallKind::Update
-                        && wait.is_none()
-                        && are_quick(&attributes, &listing, object, block)
-                });
+                let is_quick_update = kind == CallKind::Update
+                    && wait.is_none()
+                    && are_quick(&attributes, &listing, object, block);
+                let tag_update = if is_quick_update { listing.tag_update } else { None };
                 let attributes = match kind {
                     CallKind::Update if tag_update.is_some() => {
                         let own = listing

@@ -50,9 +50,14 @@ impl Estimate {
     /// The second from which the object of an unanswered create, started at `started`, may be
     /// looked up. `quiet` is the second from which its request cannot arrive any more.
     pub fn lookup_from(self, started: Option<i64>, quiet: i64) -> i64 {
-        let seconds = i64::try_from(self.duration.as_secs()).ok().filter(|_| self.is_fast());
-        let done = started.zip(seconds).map(|(started, seconds)| started.saturating_add(seconds));
-        done.map_or(quiet, |done| done.max(quiet))
+        if self.is_fast()
+            && let Some(started) = started
+            && let Ok(seconds) = i64::try_from(self.duration.as_secs())
+        {
+            started.saturating_add(seconds).max(quiet)
+        } else {
+            quiet
+        }
     }
 
     pub(crate) fn longer(self, other: Option<Estimate>) -> Estimate {

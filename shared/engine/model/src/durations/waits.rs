@@ -24,7 +24,7 @@ pub(super) fn longest(
     object: &Value,
     is_computed: impl Fn(&str) -> bool,
 ) -> Option<WaitLimit> {
-    let value_of = |path: &str| argument_at(object, path).filter(|_| !is_computed(path));
+    let value_of = |path: &str| if is_computed(path) { None } else { argument_at(object, path) };
     let applying = listed(ty, kind).filter(|(wait, _)| {
         wait.conditions.iter().all(|(path, expected)| may_be(value_of(path).as_ref(), expected))
     });

@@ -105,10 +105,12 @@ impl Stop {
     }
     /// The reason for the stop, if any. An interrupt takes precedence over a deadline.
     pub fn cause(&self) -> Option<StopCause> {
-        match (self.interrupts() > 0, self.is_stopping()) {
-            (true, _) => Some(StopCause::Interrupt),
-            (false, true) => Some(StopCause::Deadline),
-            (false, false) => None,
+        if self.interrupts() > 0 {
+            Some(StopCause::Interrupt)
+        } else if self.is_stopping() {
+            Some(StopCause::Deadline)
+        } else {
+            None
         }
     }
     fn interrupts(&self) -> u8 {

@@ -88,7 +88,10 @@ pub fn as_sensitive(value: &Value) -> Value {
 /// Conceals the computed attributes that repeat a concealed argument, such as `tags_all` or the
 /// `output` of `terraform_data`. A mark cannot pass through a provider, so the values are compared.
 pub fn mark_copies(config: &Value, object: Value) -> Value {
-    let Some(arguments) = config.as_map().filter(|_| has_concealed(config)) else { return object };
+    let Some(arguments) = config.as_map() else { return object };
+    if !has_concealed(config) {
+        return object;
+    }
     let mut texts = SecretTexts::default();
     concealed_paths(config).iter().for_each(|path| texts.add(path.get(config)));
     // Skip booleans and unknown values, which are often equal by chance.

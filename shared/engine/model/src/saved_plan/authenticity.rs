@@ -94,11 +94,10 @@ fn expiry(plan: &SavedPlan, facts: &AuthenticityFacts<'_>) -> Option<Verdict> {
 
 /// Whether this is an apply that resumes this exact plan's decided transaction.
 fn is_decided(plan: &UnverifiedPlan, facts: &AuthenticityFacts<'_>) -> bool {
-    let transaction = facts.transaction.filter(|_| facts.run.is_some());
-    transaction.is_some_and(|transaction| {
-        transaction.phase == Phase::Executing
-            && transaction.plan_digest == plan.digest().to_string()
-    })
+    let Some(transaction) = facts.transaction else { return false };
+    facts.run.is_some()
+        && transaction.phase == Phase::Executing
+        && transaction.plan_digest == plan.digest().to_string()
 }
 
 fn single_use(plan: &SavedPlan, facts: &AuthenticityFacts<'_>) -> Option<Verdict> {

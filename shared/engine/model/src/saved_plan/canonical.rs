@@ -92,7 +92,7 @@ impl SavedPlan {
         invocations: &[ActionInvocation],
     ) -> CanonicalChanges {
         let objects = changes.into_iter().map(|change| {
-            let import = imports.get(&change.address).filter(|_| change.deposed.is_none());
+            let import = if change.deposed.is_none() { imports.get(&change.address) } else { None };
             (ChangeKey::from_change(change), self.canonical_change(change, import))
         });
         let invocations = invocations.iter().map(|invocation| {

@@ -47,8 +47,10 @@ pub fn heirs<'a>(
     let mut losses = Losses::from_resources(&resources);
     for (address, now, includes_current) in outdated {
         let mut heir = now.clone();
-        let current = heir.current.iter_mut().filter(|_| includes_current);
-        for object in current.chain(heir.deposed.values_mut()) {
+        if includes_current && let Some(object) = &mut heir.current {
+            losses.add_to(object, &address.config());
+        }
+        for object in heir.deposed.values_mut() {
             losses.add_to(object, &address.config());
         }
         if !lists(&heir).eq(lists(now)) {

@@ -31,7 +31,7 @@ impl ObjectId {
     pub fn of_stored(object: &StoredObject) -> ObjectId {
         let json = crate::stored_json::parse(&object.attributes).unwrap_or_default();
         let id = ObjectId::new(&object.provider, |name| json[name].as_str().map(str::to_owned));
-        let identity = object.identity.as_ref().filter(|_| id.arn.is_none());
+        let identity = if id.arn.is_none() { object.identity.as_ref() } else { None };
         ObjectId { identity: identity.map(|identity| identity.attributes.to_string()), ..id }
     }
 

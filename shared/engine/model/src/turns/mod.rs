@@ -55,7 +55,7 @@ impl Edit<'_> {
         let mut turns = BTreeSet::new();
         for row in ProviderFacts::for_provider(self.provider).parents.named_by(self.ty) {
             // No other call can edit a parent before it exists.
-            let after = self.after.filter(|_| !row.is_parent);
+            let after = if row.is_parent { None } else { self.after };
             let ids = self.before.into_iter().chain(after).flat_map(|object| row.ids(object));
             let digest = |id| Sha256::digest(format!("{} {id}", row.parent));
             turns.extend(ids.map(|id| Turn::Parent(digest(id).into())));

@@ -18,10 +18,10 @@ const UNRELATED_ARGUMENTS: [&str; 2] = ["default_tags", "ignore_tags"];
 /// Records the accounts of a provider block that was just configured. By the end of the walk, its
 /// process may have ended and its credentials may have been revoked.
 pub(crate) async fn record(context: &EvalContext, block: &ProviderConfigAddress) {
-    let recording = context.inputs.recording.as_ref();
-    let Some(recording) = recording.filter(|_| context.operation == Operation::Plan) else {
+    if context.operation != Operation::Plan {
         return;
-    };
+    }
+    let Some(recording) = &context.inputs.recording else { return };
     let lookups = context.pool.instances(block).into_iter().map(|(address, provider)| async move {
         if let Some(account) = account(context, &address, &*provider).await {
             write(&recording.accounts).insert(address, account);

@@ -1,6 +1,6 @@
 //! Digests of the inputs of changes, action invocations and outputs.
 
-use super::tracer::{ExpressionSite, Tracer, for_each};
+use super::tracer::{ExpressionSite, Tracer};
 use engine_evaluate::evaluation::{EvalContext, Expansion, Named, RepetitionData};
 use engine_evaluate::removed::RemovedProvisioners;
 use engine_model::plan::Plan;
@@ -84,7 +84,7 @@ pub(super) fn provisioner_arguments(
         let address = &change.address;
         let Some(block) = context.configuration.resource(&address.config()) else { continue };
         let data = &data(context.working.expansion(&address.containing()), &address.key);
-        let place = ExpressionSite::new(&address.module, data, for_each(&block.repetition));
+        let place = ExpressionSite::new(&address.module, data, block.repetition.for_each());
         let place = ExpressionSite { this: Some(&change.after), ..place };
         for one in block
             .provisioners
@@ -111,7 +111,7 @@ fn of_block(tracer: &Tracer<'_>, plan: &Plan, change: &ResourceInstanceChange) -
     let resource = &address.resource;
     let schema = plan.schemas.get(&change.provider.provider, resource.mode, &resource.ty)?;
     let data = &data(context.working.expansion(&address.containing()), &address.key);
-    let place = ExpressionSite::new(&address.module, data, for_each(&block.repetition));
+    let place = ExpressionSite::new(&address.module, data, block.repetition.for_each());
     let mut parts = arguments(tracer, place, &block.config, &schema.block, &change.after)?;
     if change.action.creates() {
         let created = block
@@ -130,7 +130,7 @@ fn of_invocation(tracer: &Tracer<'_>, plan: &Plan, invocation: &ActionInvocation
     let block = context.configuration.action(&address.config())?;
     let schema = plan.changes.actions.schema(invocation)?;
     let data = &data(context.working.action_expansion(&address.containing()), &address.key);
-    let place = ExpressionSite::new(&address.module, data, for_each(&block.repetition));
+    let place = ExpressionSite::new(&address.module, data, block.repetition.for_each());
     arguments(tracer, place, &block.config, &schema.block, &invocation.config)
 }
 
@@ -151,7 +151,8 @@ fn arguments(
     let all =
         tracer.reduce(place, |reducer| reducer.body(&interpreted(body, schema), &is_wanted))?;
     let parts = all.members()?.into_iter().filter_map(|(name, argument)| {
-        let digest = match unknown(&name).filter(|_| !is_write_only(schema, &name)) {
+        let planned = if is_write_only(schema, &name) { None } else { unknown(&name) };
+        let digest = match planned {
             None => tracer.digester.digest(&argument),
             // Only attributes that the provider computes are unknown.
             Some(planned) if planned.is_known() && argument.value.is_wholly_known() => return None,

@@ -42,7 +42,7 @@ pub(super) fn of_outputs(context: &EvalContext, plan: &Plan) -> BTreeMap<String,
         });
     let declared = &context.configuration.root.module.outputs;
     let outputs = plan.changes.outputs.iter().map(|(name, change)| {
-        let output = declared.get(name).filter(|_| change.action != Action::Delete);
+        let output = if change.action == Action::Delete { None } else { declared.get(name) };
         let digest = |definitions: &Definitions<'_>| {
             output.map(|output| {
                 let part = Part::Named(Named::Output(name.clone()));
@@ -224,10 +224,12 @@ impl Definitions<'_> {
                 (argument, variable.constraint.ty != Type::Dynamic || !variable.nullable)
             }
         };
-        match is_converted {
-            false => Some(residual),
-            true if residual.value.is_wholly_known() => evaluated(),
-            true => Some(unknown("converted", [self.digester.digest(&residual)])),
+        if !is_converted {
+            Some(residual)
+        } else if residual.value.is_wholly_known() {
+            evaluated()
+        } else {
+            Some(unknown("converted", [self.digester.digest(&residual)]))
         }
     }
 

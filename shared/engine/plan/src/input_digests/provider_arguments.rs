@@ -22,7 +22,7 @@ use values::schema::{Attribute, AttributeType, Block, NestedBlock};
 pub(crate) fn listed(context: &EvalContext, block: &ProviderConfigAddress) -> Option<Credentials> {
     let has_lists =
         context.inputs.planned.as_ref().is_none_or(|planned| planned.has_credential_lists);
-    Credentials::for_provider(&block.provider).filter(|_| has_lists)
+    if has_lists { Credentials::for_provider(&block.provider) } else { None }
 }
 
 /// The arguments of all instances of a provider block, whose references `context` has evaluated.

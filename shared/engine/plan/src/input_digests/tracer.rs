@@ -74,10 +74,6 @@ impl<'p> ExpressionSite<'p> {
     }
 }
 
-pub(super) fn for_each(repetition: &Repetition) -> Option<&Expression> {
-    repetition.expression().filter(|_| matches!(repetition, Repetition::ForEach(_)))
-}
-
 impl<'a> Tracer<'a> {
     pub(super) fn new(context: &'a EvalContext, secrets: Secrets) -> Tracer<'a> {
         let source = View::Source { no_files: Memory::new() };
@@ -187,7 +183,7 @@ impl<'a> Tracer<'a> {
             Named::Variable(name) => {
                 let variable = declarations.variables.get(name)?;
                 let default = variable.default.as_ref();
-                let for_null = default.filter(|_| !variable.nullable);
+                let for_null = if variable.nullable { None } else { default };
                 let for_null = for_null.map(|value| self.digester.value(value));
                 let given =
                     self.argument(module, name).or(default.cloned().map(Residual::known))?;
@@ -219,7 +215,7 @@ impl<'a> Tracer<'a> {
         let calls = &self.context.node(&parent.path())?.module.module_calls;
         let call = calls.get(&module.0.last()?.name)?;
         let data = &self.context.working.call_data(module);
-        let place = ExpressionSite::new(&parent, data, for_each(&call.repetition));
+        let place = ExpressionSite::new(&parent, data, call.repetition.for_each());
         let expression = &call.config.attribute(name)?.expression;
         self.reduce(place, |reducer| reducer.expression(expression))
     }
@@ -253,7 +249,7 @@ impl<'a> Tracer<'a> {
     fn follow_ephemeral(&self, module: &ModuleInstance, resource: &Resource) -> Option<Pending> {
         let block = self.context.node(&module.path())?.module.resources.get(resource)?;
         let data = &RepetitionData::default();
-        let place = ExpressionSite::new(module, data, for_each(&block.repetition));
+        let place = ExpressionSite::new(module, data, block.repetition.for_each());
         let arguments = self.reduce(place, |reducer| reducer.body(&block.config, &|_| true))?;
         Some(Pending::new(&resource.to_string(), [self.digester.digest(&arguments)]))
     }
@@ -332,9 +328,9 @@ impl TracingScope<'_, '_> {
         let for_each = self.place.for_each?;
         let outside = ExpressionSite { for_each: None, ..place };
         let all = tracer.reduce(outside, |reducer| reducer.expression(for_each))?;
-        match place.data.each_key.as_ref().and_then(Value::as_str).filter(|_| !tracer.is_source()) {
-            Some(key) => Some(all.member(key).pending),
-            None => Some(Pending::new("each", [tracer.digester.digest(&all)])),
+        match place.data.each_key.as_ref().and_then(Value::as_str) {
+            Some(key) if !tracer.is_source() => Some(all.member(key).pending),
+            _ => Some(Pending::new("each", [tracer.digester.digest(&all)])),
         }
     }
 }
@@ -395,7 +391,7 @@ impl Scope for TracingScope<'_, '_> {
     }
 
     fn files_of_call(&self, site: Span) -> Option<Box<dyn FileSystem + '_>> {
-        self.inner.files_of_call(site).filter(|_| !self.tracer.is_source())
+        if self.tracer.is_source() { None } else { self.inner.files_of_call(site) }
     }
 
     fn sources(&self) -> &Sources {

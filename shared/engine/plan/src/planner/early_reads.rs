@@ -196,11 +196,14 @@ impl EarlyReads {
         }
         let context = &self.shared.context;
         let permit = if reads > done {
-            context.permit_to_call(&provider.provider, &address.resource.ty).await
+            context.permit_to_call(&provider.provider, &address.resource.ty).await?
         } else {
-            context.permit().await
+            context.permit().await?
         };
-        permit.filter(|_| !context.stop.is_stopping() && !context.has_too_many_instances())
+        if context.stop.is_stopping() || context.has_too_many_instances() {
+            return None;
+        }
+        Some(permit)
     }
 
     /// Returns whether there are any.
@@ -250,8 +253,10 @@ impl Shared {
         while self.has_queued(&lane) {
             let permit = self.context.permit_to_refresh(&lane.0, &lane.1).await;
             let next = self.state().queues.get_mut(&lane).and_then(VecDeque::pop_front);
-            let permit = permit.filter(|_| !self.context.stop.is_stopping());
             // Dropping a refresh leaves it to the walk.
+            if self.context.stop.is_stopping() {
+                continue;
+            }
             let Some(((refresh, sender), permit)) = next.zip(permit) else { continue };
             let context = self.context.clone();
             running.spawn(remedy::scope(remedy::current(), async move {

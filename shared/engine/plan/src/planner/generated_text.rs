@@ -180,7 +180,7 @@ impl Writer<'_> {
     fn blocks(&mut self, blocks: &BTreeMap<Arc<str>, NestedBlock>, of: &Value) {
         for (name, block) in blocks {
             let is_left_out = block.block.deprecated && self.style == Style::Template;
-            if let Some(value) = of.attribute(name).filter(|_| !is_left_out) {
+            if !is_left_out && let Some(value) = of.attribute(name) {
                 self.blocks_of_type(name, block, &value);
             }
         }

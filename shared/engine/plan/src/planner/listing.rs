@@ -423,15 +423,14 @@ fn argument(
         let detail = format!("The given {name:?} argument value is null. A {word} is required.");
         return refuse(None, &invalid, detail);
     }
-    match value.is_known() {
-        true => Some(Some(value)),
-        false if validating => Some(None),
-        false => {
-            let detail = format!(
-                "The given {name:?} argument value is unknown. A known {word} is required."
-            );
-            refuse(Some(Cause::Unknown), &invalid, detail)
-        }
+    if value.is_known() {
+        Some(Some(value))
+    } else if validating {
+        Some(None)
+    } else {
+        let detail =
+            format!("The given {name:?} argument value is unknown. A known {word} is required.");
+        refuse(Some(Cause::Unknown), &invalid, detail)
     }
 }
 

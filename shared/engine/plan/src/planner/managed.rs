@@ -34,7 +34,9 @@ pub(crate) async fn plan(
     imports: &ImportedObjects,
 ) -> bool {
     let mut config = None;
-    if let Some(tracker) = walk.clean.as_ref().filter(|_| walk.options.mode == PlanMode::Normal) {
+    if walk.options.mode == PlanMode::Normal
+        && let Some(tracker) = &walk.clean
+    {
         if let Some(candidate) = tracker.candidate(walk, declared, address) {
             let Some(_permit) = walk.context.permit().await else { return false };
             let Some(evaluated) = evaluate(walk, declared, address, data).await else {
@@ -71,7 +73,9 @@ pub(crate) async fn plan(
         let Some(found) = found else { return false };
         note_drift(walk, &declared.provider_address, &declared.schema, address, &found);
         current = Some(found);
-    } else if let Some(key) = imports.get(address).filter(|_| !walk.rehearsed.is_under_way) {
+    } else if !walk.rehearsed.is_under_way
+        && let Some(key) = imports.get(address)
+    {
         let Some(found) = import::read(walk, declared, address, key).await else {
             super::upstream::defer_failed_import(walk, address);
             return false;
@@ -86,7 +90,9 @@ pub(crate) async fn plan(
     };
     let mut now = current.as_ref().and_then(|c| c.now.clone());
     // Other plans record this setting through the instance's change.
-    if let Some(object) = now.as_mut().filter(|_| walk.options.mode == PlanMode::RefreshOnly) {
+    if walk.options.mode == PlanMode::RefreshOnly
+        && let Some(object) = &mut now
+    {
         object.create_before_destroy =
             walk.plan_graph.create_before_destroy_to_record.contains(&declared.resource);
     }
@@ -295,7 +301,7 @@ async fn plan_change(
     let hooks = &walk.context.environment;
     hooks.hooks.iter().for_each(|h| h.configured(address, &schema.block, config, &ignored));
     hooks.hook(|h| h.pre_diff(&HookObject { address, deposed: None }));
-    let whole = now.filter(|_| tainted.is_none());
+    let whole = now.filter(|object| object.status != ObjectStatus::Tainted);
     let private = whole.map(|object| object.private.clone()).unwrap_or_default();
     let identity = whole.and_then(|object| object.identity_value(schema));
     let (mut answer, mut planned) =

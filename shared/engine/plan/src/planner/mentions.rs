@@ -44,17 +44,19 @@ impl<'a> Mentions<'a> {
     fn index(&self) -> HashMap<String, Option<&'a ResourceInstance>> {
         let mut holders = HashMap::<String, Option<&ResourceInstance>>::default();
         for (address, read) in &self.plan.refreshed {
-            let is_managed = address.resource.mode == ResourceMode::Managed;
-            let Some(object) = read.current.as_ref().filter(|_| is_managed) else { continue };
+            if address.resource.mode != ResourceMode::Managed {
+                continue;
+            }
+            let Some(object) = &read.current else { continue };
             let arguments = self.arguments(address, &object.value);
             for id in ["id", "arn"].into_iter().filter_map(|name| object.value.attribute(name)) {
                 if let Some(id) = id.as_str().filter(|id| id.len() >= SHORTEST_ID)
                     && arguments.iter().all(|argument| argument.as_str() != Some(id))
                 {
-                    holders
-                        .entry(id.into())
-                        .or_insert(Some(address))
-                        .take_if(|holder| *holder != address);
+                    let holder = holders.entry(id.into()).or_insert(Some(address));
+                    if *holder != Some(address) {
+                        *holder = None;
+                    }
                 }
             }
         }
@@ -64,7 +66,10 @@ impl<'a> Mentions<'a> {
     pub(super) fn in_values(&self, mut pending: Vec<Value>) -> BTreeSet<&'a ResourceInstance> {
         let holders = self.holders.get_or_init(|| self.index());
         let mut found = BTreeSet::new();
-        while let Some(value) = pending.pop().filter(|_| !holders.is_empty()) {
+        if holders.is_empty() {
+            return found;
+        }
+        while let Some(value) = pending.pop() {
             let text = value.as_str().unwrap_or_default();
             // An ARN may be followed by a path, and an ID may be a part of one.
             let words = text.split(|c: char| !c.is_alphanumeric() && !"-_:/.@+".contains(c));

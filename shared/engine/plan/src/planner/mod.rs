@@ -458,9 +458,12 @@ fn output_changes(walk: &PlanWalk) -> BTreeMap<Arc<str>, OutputChange> {
         changes.insert(name.clone(), output_change(before, after, sensitive));
     }
     // A targeted plan deletes no outputs, because it has not evaluated them all.
+    if walk.options.is_targeted() {
+        return changes;
+    }
     let recorded = walk.prior.outputs.iter().map(|(name, output)| (name, &output.value));
     let existing: BTreeMap<_, _> = recorded.chain(&walk.rehearsed.outputs).collect();
-    for (name, before) in existing.into_iter().filter(|_| !walk.options.is_targeted()) {
+    for (name, before) in existing {
         if destroying || !root.outputs.contains_key(name) {
             if walk.rehearsed.outputs.get(name).is_some_and(Value::is_null) {
                 continue;

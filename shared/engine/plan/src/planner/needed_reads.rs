@@ -31,7 +31,7 @@ pub(super) fn certain(walk: &PlanWalk) -> Vec<Refresh> {
         // An expression selects among the instances of a provider block with `for_each`.
         let is_known =
             !provider.has_key() && !context.configuration.has_provider_instances(&provider);
-        refresh_of(walk, address, &provider).filter(|_| is_known)
+        if is_known { refresh_of(walk, address, &provider) } else { None }
     });
     refreshes.collect()
 }
@@ -62,7 +62,7 @@ fn read_record<'w>(
         && address.resource.mode == ResourceMode::Managed
         && !walk.rehearsed.refreshed.contains_key(address)
         && removal::action(walk, address) != Action::Forget;
-    walk.prior.instances.get(address).filter(|_| is_read)
+    if is_read { walk.prior.instances.get(address) } else { None }
 }
 
 /// The refresh of the current object, if its record is all that it needs.

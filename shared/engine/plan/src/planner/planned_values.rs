@@ -21,14 +21,16 @@ impl PlannedValues {
                 instances.insert(address.key.clone(), object.value.clone());
             }
         }
-        let changes = plan.changes.resources.iter().filter(|change| change.deposed.is_none());
-        for change in changes.filter(|_| plan.mode == PlanMode::Normal) {
+        if plan.mode != PlanMode::Normal {
+            return PlannedValues(values);
+        }
+        for change in plan.changes.resources.iter().filter(|change| change.deposed.is_none()) {
             let instances = values.entry(change.address.containing()).or_default();
             if change.after.is_null() {
-                instances.remove(&change.address.key)
+                instances.remove(&change.address.key);
             } else {
-                instances.insert(change.address.key.clone(), change.after.clone())
-            };
+                instances.insert(change.address.key.clone(), change.after.clone());
+            }
         }
         PlannedValues(values)
     }

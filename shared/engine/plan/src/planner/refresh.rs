@@ -74,10 +74,13 @@ pub(crate) async fn refresh(
     deposed: Option<&DeposedKey>,
     stored: &StoredObject,
 ) -> Option<Refreshed> {
-    let recorded = match deposed.is_none().then(|| walk.early.take_upgraded(address)).flatten() {
-        Some(upgraded) => reported(walk, upgraded),
-        None => recorded(walk, provider, schema, address, stored).await,
-    }?;
+    let recorded = if deposed.is_none()
+        && let Some(upgraded) = walk.early.take_upgraded(address)
+    {
+        reported(walk, upgraded)?
+    } else {
+        recorded(walk, provider, schema, address, stored).await?
+    };
     if !walk.options.refresh || recorded.status == ObjectStatus::Incomplete {
         return Some(Refreshed { now: Some(recorded.clone()), recorded });
     }
@@ -94,7 +97,9 @@ pub(crate) async fn refresh(
         return Some(Refreshed { recorded, now });
     }
     let mut found = read_object(walk, provider, schema, address, deposed, recorded).await?;
-    if let Some(now) = found.now.as_mut().filter(|_| !stored.sensitive_paths.is_empty()) {
+    if !stored.sensitive_paths.is_empty()
+        && let Some(now) = &mut found.now
+    {
         now.value = stored.marked(&now.value, &schema.block);
     }
     Some(found)
@@ -138,9 +143,12 @@ pub(crate) async fn read_object(
     recorded: Object,
 ) -> Option<Refreshed> {
     let object = HookObject { address, deposed };
-    let read = match deposed.is_none().then(|| walk.early.take_read(address)).flatten() {
-        Some(read) => read,
-        None => read::read_object(&walk.context, provider, schema, &object, &recorded).await,
+    let read = if deposed.is_none()
+        && let Some(read) = walk.early.take_read(address)
+    {
+        read
+    } else {
+        read::read_object(&walk.context, provider, schema, &object, &recorded).await
     };
     Some(Refreshed { now: answered(walk, address, read)?, recorded })
 }

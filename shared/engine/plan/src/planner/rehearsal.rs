@@ -80,7 +80,8 @@ impl Rehearsed {
             }
             // Without its arguments, a data source is not an input of the destroy.
             let mut read = RefreshedInstance { configuration: None, ..read.clone() };
-            if let Some(object) = read.current.as_mut().filter(|_| self.unchanged.contains(address))
+            if self.unchanged.contains(address)
+                && let Some(object) = &mut read.current
             {
                 object.dependencies = self.deleted_after(address, &object.dependencies);
             }

@@ -145,15 +145,15 @@ pub async fn with_providers(
                 .push((address.clone(), instance.clone()));
         }
     }
-    let changes = plan.changes.resources.iter().filter(|change| change.deposed.is_none());
-    for change in
-        changes.filter(|change| plan.mode == PlanMode::Normal && is_needed(&change.address))
-    {
-        if change.after.is_null() {
-            values.remove(&change.address)
-        } else {
-            values.insert(&change.address, &change.after)
-        };
+    if plan.mode == PlanMode::Normal {
+        let changes = plan.changes.resources.iter().filter(|change| change.deposed.is_none());
+        for change in changes.filter(|change| is_needed(&change.address)) {
+            if change.after.is_null() {
+                values.remove(&change.address);
+            } else {
+                values.insert(&change.address, &change.after);
+            }
+        }
     }
     let working = &walk_state.context.working;
     values.iter().for_each(|(address, value)| working.set_instance(address, (*value).clone()));
@@ -241,10 +241,12 @@ impl Reading {
 
 /// The first read that [`read_managed`] makes, if it can be made early.
 pub(super) fn refresh_of(plan: &Plan, address: &ResourceInstance) -> Option<Refresh> {
+    if address.resource.mode != ResourceMode::Managed {
+        return None;
+    }
     let planned = plan.refreshed.get(address)?;
     let seen = planned.current.as_ref().filter(|seen| seen.status != ObjectStatus::Incomplete)?;
-    let refresh = Refresh::new(address, &planned.provider, || Start::Seen(Box::new(seen.clone())));
-    refresh.filter(|_| address.resource.mode == ResourceMode::Managed)
+    Refresh::new(address, &planned.provider, || Start::Seen(Box::new(seen.clone())))
 }
 
 /// Waits for the early first read, and then for a permit to read the rest of the instance. `None`

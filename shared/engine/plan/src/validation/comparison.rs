@@ -283,7 +283,7 @@ impl<'a> Subject<'a> {
     fn finding(&self, message: String, path: Option<&Path>, waivable: bool) -> Verdict {
         let text = path.map(ToString::to_string).unwrap_or_default();
         let finding = format!("{}{text}", self.address);
-        if let Some(waiver) = self.waiver(path).filter(|_| waivable) {
+        if waivable && let Some(waiver) = self.waiver(path) {
             let by = waiver.principal.as_ref().map_or_else(String::new, |p| format!(" of {p}"));
             let message = format!("{message}; accepted by -accept-drift='{finding}'{by}");
             let mut verdict = Verdict::new(self.stage, Outcome::Warn, message).on(self.address);

@@ -96,21 +96,21 @@ pub(super) fn written_files(
         let Some(problem) = file.problem(files, is_rebuilt) else { continue };
         // The verdict has no address, because `-accept-drift` cannot restore a file.
         let message = format!("the file of {address}: {problem}");
-        let verdict = match file.is_missing(files) {
-            true if !is_rebuilt => {
-                let message = format!(
-                    "{message}; the apply builds it again, and uses it only if it has the planned content"
-                );
-                Verdict::new(Stage::Resources, Outcome::NotChecked, message)
-            }
-            true => refusal(message)
-                .remedy(format!("copy it from where the plan was made, or {PLAN_AGAIN}")),
-            false if is_read_again => {
-                refusal(format!("{message}. {}", read_once_advice(ty))).remedy(PLAN_AGAIN)
-            }
-            false => refusal(message).remedy(format!(
+        let is_missing = file.is_missing(files);
+        let verdict = if is_missing && !is_rebuilt {
+            let message = format!(
+                "{message}; the apply builds it again, and uses it only if it has the planned content"
+            );
+            Verdict::new(Stage::Resources, Outcome::NotChecked, message)
+        } else if is_missing {
+            refusal(message)
+                .remedy(format!("copy it from where the plan was made, or {PLAN_AGAIN}"))
+        } else if is_read_again {
+            refusal(format!("{message}. {}", read_once_advice(ty))).remedy(PLAN_AGAIN)
+        } else {
+            refusal(message).remedy(format!(
                 "copy it from where the plan was made; or restore its sources and delete it, so that it is built again; or {PLAN_AGAIN}"
-            )),
+            ))
         };
         verdicts.insert(address, verdict);
     }

@@ -364,10 +364,13 @@ impl Validation<'_> {
         let explains = self.baseline(fresh).await.holds();
         let second = self.inputs.take_changed();
         let mut causes = ProviderCauses::default();
-        for (place, value) in first.iter().filter(|_| explains) {
-            let is_volatile = !is_upstream(&place.0) && second.get(place) != Some(value);
-            let causes = if is_volatile { &mut causes.volatile } else { &mut causes.changed };
-            causes.push(Waiver::at(&place.0, &place.1));
+        if explains {
+            for (input, value) in &first {
+                let (address, path) = input;
+                let is_volatile = !is_upstream(address) && second.get(input) != Some(value);
+                let causes = if is_volatile { &mut causes.volatile } else { &mut causes.changed };
+                causes.push(Waiver::at(address, path));
+            }
         }
         self.provider_waivers.extend(causes.volatile.iter().cloned());
         self.inputs.restart(context, self.provider_waivers.clone()).await;

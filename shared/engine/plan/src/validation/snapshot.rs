@@ -82,21 +82,23 @@ pub fn compare_snapshot(before: &EstateReading, after: &EstateReading) -> Vec<Ve
             || "by an unknown run".to_owned(),
             |f| format!("by run {} ({})", f.written_by.run, f.written_by.principal),
         );
-        let what = match (planned.0.is_empty(), actual.0.is_empty()) {
-            (true, _) => "the record was created during planning",
-            (_, true) => "the record was removed during planning",
-            _ => "the record was changed during planning",
+        let what = if planned.0.is_empty() {
+            "the record was created during planning"
+        } else if actual.0.is_empty() {
+            "the record was removed during planning"
+        } else {
+            "the record was changed during planning"
         };
         verdicts.push(warn(format!("{what}, {by}")).on(address));
     }
     if verdicts.is_empty() {
-        let message = match (t0.serial == t1.serial, versions_moved(before, after)) {
-            (true, false) => return vec![still(t0.serial)],
-            _ => format!(
-                "other runs were active (serial {} before, {} now), but changed no record during planning",
-                t0.serial, t1.serial
-            ),
-        };
+        if t0.serial == t1.serial && !versions_moved(before, after) {
+            return vec![still(t0.serial)];
+        }
+        let message = format!(
+            "other runs were active (serial {} before, {} now), but changed no record during planning",
+            t0.serial, t1.serial
+        );
         verdicts.push(Verdict::new(Stage::Snapshot, Outcome::Pass, message));
     }
     verdicts

@@ -31,9 +31,10 @@ impl Estate {
         observed: CleanIndex,
         state: &State,
     ) -> Result<(), StoreError> {
-        let Some(artifacts) = self.artifacts.as_ref().filter(|_| !observed.0.is_empty()) else {
+        let Some(artifacts) = &self.artifacts else { return Ok(()) };
+        if observed.0.is_empty() {
             return Ok(());
-        };
+        }
         // Read the index again, because other plans may have written it while this one ran.
         let mut index = self.clean_index().await?.unwrap_or_default();
         index.merge(observed, self.clock.now());

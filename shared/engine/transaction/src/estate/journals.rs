@@ -22,7 +22,7 @@ pub enum Journals {
 
 impl Estate {
     fn beside(&self) -> Option<&Arc<dyn ArtifactStore>> {
-        self.artifacts.as_ref().filter(|_| self.journals == Journals::Artifacts)
+        if self.journals == Journals::Artifacts { self.artifacts.as_ref() } else { None }
     }
 
     /// Writes a journal unless its key exists. Returns whether it was written.

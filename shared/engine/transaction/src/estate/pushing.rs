@@ -261,7 +261,9 @@ impl Estate {
             return Ok(None);
         }
         let mut body = self.shell(address, by.clone());
-        if let Some(record) = recorded.records.get(&key).filter(|_| facts.is_some()) {
+        if facts.is_some()
+            && let Some(record) = recorded.records.get(&key)
+        {
             let InstanceBody { kind, moved_from, doubt, unknown, .. } = decode(&key, &record.body)?;
             body = InstanceBody { kind, moved_from, doubt, unknown, ..body };
         }

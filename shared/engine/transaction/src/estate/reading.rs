@@ -84,7 +84,7 @@ impl RecordFacts {
     /// The revision at which its last object was deleted, forgotten or moved away. `None` if it has
     /// an object, or never had one.
     pub fn last_revision(&self) -> Option<String> {
-        LAST_REVISION.read(&self.unknown).filter(|_| self.revision.0.is_empty())
+        if self.revision.0.is_empty() { LAST_REVISION.read(&self.unknown) } else { None }
     }
 
     /// Whether this is the source of a move whose target is written, so that it only remains to be

@@ -112,10 +112,6 @@ impl Estate {
     /// The header to migrate into, which an interrupted attempt may have sealed. `None` if the
     /// state was already migrated.
     async fn header_to_fill(&self, state: &State) -> Result<Option<EstateHeader>, TakeOverError> {
-        let occupied = || TakeOverError::Occupied {
-            estate: self.name.to_string(),
-            place: self.store.location(),
-        };
         let header = match self.read_header_of_sealed().await? {
             Some(header) if matches!(header.sealed, Some(Seal::TakingOver(_))) => {
                 return Ok(Some(header));
@@ -124,15 +120,18 @@ impl Estate {
             None => self.fresh_header(),
         };
         let is_empty = self.store.list(&self.keys.records()).await?.is_empty();
-        match is_empty && header.under_way.is_empty() {
-            true => Ok(Some(header)),
-            false if state.lineage.as_ref() == Some(&header.lineage) => {
-                let then = header.taken_over_at.unwrap_or(header.serial);
-                let now = state.serial;
-                if now > then { Err(TakeOverError::Newer { then, now }) } else { Ok(None) }
-            }
-            false => Err(occupied()),
+        if is_empty && header.under_way.is_empty() {
+            return Ok(Some(header));
         }
+        if state.lineage.as_ref() != Some(&header.lineage) {
+            return Err(TakeOverError::Occupied {
+                estate: self.name.to_string(),
+                place: self.store.location(),
+            });
+        }
+        let then = header.taken_over_at.unwrap_or(header.serial);
+        let now = state.serial;
+        if now > then { Err(TakeOverError::Newer { then, now }) } else { Ok(None) }
     }
 
     fn bodies_of(

@@ -39,7 +39,10 @@ impl Transaction {
         let mut header = header.await?;
         let mut conflicts = redefinitions.conflicts(Some(&header));
         let is_alone = header.has_only(&self.plan, self.header.serial);
-        if let Some(assumptions) = assumptions.filter(|_| conflicts.is_empty() && !is_alone) {
+        if conflicts.is_empty()
+            && !is_alone
+            && let Some(assumptions) = assumptions
+        {
             conflicts = Box::pin(self.verify_output_uses(plan, assumptions)).await?;
             if !conflicts.is_empty() {
                 let replaced = replaced.into_inner().unwrap_or_else(PoisonError::into_inner);

@@ -5,7 +5,7 @@ use super::namesakes::namesakes;
 use super::overlap::Overlap;
 use super::reads::{is_spared, with_new_result};
 use super::{prefixes, uses};
-use crate::estate::{EstateReading, RecordFacts};
+use crate::estate::EstateReading;
 use engine_model::hashing::HashSet;
 use engine_model::plan::dependents::{Leaving, SelfReferringModules};
 use engine_model::plan::reads::LookedAt;
@@ -29,19 +29,26 @@ pub(crate) fn foreign_claims<'r>(
     contested.extend(with_new_result(plan));
     let existence = LookedAt::Paths(Vec::new());
     let destroyed = DestroyScope::from_plan(plan);
-    let in_the_way = |(address, facts): (&'r ResourceInstance, &'r RecordFacts)| {
-        let claim = facts.claim.as_ref().filter(|claim| claim.transaction != plan.id)?;
-        let managed = address.resource.mode == ResourceMode::Managed;
-        let read = plan.read_set.get(address).filter(|_| managed).map(|member| &member.looked_at);
-        let read = read.or(plan.key_sets.contains(&address.containing()).then_some(&existence));
-        let ours = plan.write_set.contains_key(address)
+    let mut in_the_way = Vec::new();
+    for (address, facts) in &reading.records {
+        let Some(claim) = &facts.claim else { continue };
+        if claim.transaction == plan.id {
+            continue;
+        }
+        let is_managed = address.resource.mode == ResourceMode::Managed;
+        let read = match plan.read_set.get(address) {
+            Some(member) if is_managed => Some(&member.looked_at),
+            _ => plan.key_sets.contains(&address.containing()).then_some(&existence),
+        };
+        let is_ours = plan.write_set.contains_key(address)
             || destroyed.as_ref().is_some_and(|scope| scope.contains(address))
             || contested.contains(address)
             || read.is_some_and(|read| assumptions.is_none() || !is_spared(read, facts, claim));
-        let depends = || deleted.first_referring(address, &claim.dependencies).is_some();
-        (ours || depends()).then_some((address, claim))
-    };
-    reading.records.iter().filter_map(in_the_way).collect()
+        if is_ours || deleted.first_referring(address, &claim.dependencies).is_some() {
+            in_the_way.push((address, claim));
+        }
+    }
+    in_the_way
 }
 
 pub(super) fn overlaps<'r>(

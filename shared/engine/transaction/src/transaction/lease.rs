@@ -103,14 +103,13 @@ impl Lease {
                     let found = decode::<TransactionBody>(&key, &record.body)?;
                     // The previous process is gone, but a request that it sent may still be in
                     // flight.
-                    let ended = match hold.is_some() && !found.released {
-                        true => began.0,
-                        // The time may come from another machine's clock. Allow for skew, and round
-                        // up.
-                        false if found.released => {
-                            found.lease_until.min(began.0) + request.terms.skew + 1
-                        }
-                        false => found.lease_until + request.terms.skew + 1,
+                    let ended = if found.released {
+                        // The time may come from another machine's clock. Allow for skew, and round up.
+                        found.lease_until.min(began.0) + request.terms.skew + 1
+                    } else if hold.is_some() {
+                        began.0
+                    } else {
+                        found.lease_until + request.terms.skew + 1
                     };
                     let mut quiet_from = found.quiet_from.clone();
                     quiet_from.retain(|_, quiet| *quiet > began.0);

@@ -86,10 +86,12 @@ impl<'a> Redefinitions<'a> {
                 && (!definition.is_pending || changes && shown == found)
         };
         let may_redefine = is_incomparable || definition.is_changed();
-        match is_as_planned {
-            true => Decision::Replace,
-            false if changes && may_redefine => Decision::Conflict,
-            false => Decision::Keep,
+        if is_as_planned {
+            Decision::Replace
+        } else if changes && may_redefine {
+            Decision::Conflict
+        } else {
+            Decision::Keep
         }
     }
 

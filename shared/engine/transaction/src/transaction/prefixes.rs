@@ -70,9 +70,10 @@ pub(super) fn vacating<'r>(
     });
     let mut overlaps = Vec::new();
     let mut reported = HashSet::default();
-    for (address, facts) in
-        reading.records.iter().filter(|record| !plan.write_set.contains_key(record.0))
-    {
+    for (address, facts) in &reading.records {
+        if plan.write_set.contains_key(address) {
+            continue;
+        }
         let was_known = plan.plan.previous.instances.contains_key(address);
         let is_live = reading.state.instances.contains_key(address);
         let has_left =
@@ -83,10 +84,14 @@ pub(super) fn vacating<'r>(
                     || matches!(claim.action, ClaimedAction::Delete | ClaimedAction::Forget)
             });
         let footprint = facts.footprint();
-        let left =
-            footprint.vacates.filter(|_| has_left || is_leaving).map(|prefix| (prefix, has_left));
-        let renamed = footprint.renamed_from.into_iter().filter(|_| !was_known);
-        for (prefix, is_recorded) in renamed.map(|prefix| (prefix, is_live)).chain(left) {
+        let mut vacated = Vec::new();
+        if !was_known {
+            vacated.extend(footprint.renamed_from.into_iter().map(|prefix| (prefix, is_live)));
+        }
+        if has_left || is_leaving {
+            vacated.extend(footprint.vacates.map(|prefix| (prefix, has_left)));
+        }
+        for (prefix, is_recorded) in vacated {
             let Some(added) = needed.get(&prefix) else { continue };
             let need = match added {
                 Some(added) => format!("would add {added}"),

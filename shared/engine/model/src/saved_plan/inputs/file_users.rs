@@ -90,9 +90,12 @@ impl FileUsers {
                 waiters.get(*on).is_some_and(|waiting| waiting.contains(&block))
             };
             user.awaited.extend(change.dependencies.iter().filter(waits).cloned());
-            let created = configuration.resource(&block).filter(|_| change.action.creates());
-            for provisioner in created.iter().flat_map(|resource| resource.provisioners.iter()) {
-                user.add_text(&configuration.sources.snippet(provisioner.config.span));
+            if change.action.creates()
+                && let Some(resource) = configuration.resource(&block)
+            {
+                for provisioner in resource.provisioners.iter() {
+                    user.add_text(&configuration.sources.snippet(provisioner.config.span));
+                }
             }
         }
         for address in plan.reads.instances.keys() {

@@ -55,7 +55,10 @@ impl<'a> NamedFiles<'a> {
         let mut found = Vec::new();
         for (place, value) in strings(result) {
             let is_argument = place.get(arguments).is_some_and(|given| !given.is_null());
-            let Some(text) = value.as_str().filter(|_| !is_argument) else { continue };
+            if is_argument {
+                continue;
+            }
+            let Some(text) = value.as_str() else { continue };
             let names = names_in(text);
             let mut paths = BTreeSet::new();
             for base in [""].into_iter().chain(directory).map(Path::new) {

@@ -115,7 +115,10 @@ impl Scope {
     }
 
     fn applied(&self, address: &ResourceInstance) -> Option<Value> {
-        self.caller.working.instance(address).filter(|_| self.caller.operation == Operation::Apply)
+        if self.caller.operation != Operation::Apply {
+            return None;
+        }
+        self.caller.working.instance(address)
     }
 
     async fn read_again(&self, resource: &ConfigResource) -> Option<()> {

@@ -28,27 +28,38 @@ impl Endpoint {
     /// The endpoints of a `moved` block. They select whole resources or calls only if neither has a
     /// final key, and instances otherwise.
     pub(super) fn unify(from: &MoveSubject, to: &MoveSubject) -> Option<(Endpoint, Endpoint)> {
-        let call = |module: &ModuleInstance| {
-            let (last, _) = module.0.split_last()?;
-            let whole = last.key == InstanceKey::None;
-            whole.then(|| Some(Endpoint::Call(module.parent()?, last.name.clone()))).flatten()
-        };
-        let instance = |subject: &MoveSubject| match subject {
+        match (from, to) {
+            (MoveSubject::Module(from), MoveSubject::Module(to)) => {
+                match (Endpoint::whole_call(from), Endpoint::whole_call(to)) {
+                    (Some(from), Some(to)) => Some((from, to)),
+                    _ => Some((Endpoint::Module(from.clone()), Endpoint::Module(to.clone()))),
+                }
+            }
+            (MoveSubject::Resource(from), MoveSubject::Resource(to)) => {
+                Some((Endpoint::Resource(from.clone()), Endpoint::Resource(to.clone())))
+            }
+            (from, to) => {
+                Some((Endpoint::resource_instance(from)?, Endpoint::resource_instance(to)?))
+            }
+        }
+    }
+
+    /// The call that a module address names, if it has no final key.
+    fn whole_call(module: &ModuleInstance) -> Option<Endpoint> {
+        let last = module.0.last()?;
+        if last.key != InstanceKey::None {
+            return None;
+        }
+        Some(Endpoint::Call(module.parent()?, last.name.clone()))
+    }
+
+    fn resource_instance(subject: &MoveSubject) -> Option<Endpoint> {
+        match subject {
             MoveSubject::Resource(resource) => {
                 Some(Endpoint::Instance(resource.instance(InstanceKey::None)))
             }
             MoveSubject::Instance(instance) => Some(Endpoint::Instance(instance.clone())),
             MoveSubject::Module(_) => None,
-        };
-        match (from, to) {
-            (MoveSubject::Module(from), MoveSubject::Module(to)) => match (call(from), call(to)) {
-                (Some(from), Some(to)) => Some((from, to)),
-                _ => Some((Endpoint::Module(from.clone()), Endpoint::Module(to.clone()))),
-            },
-            (MoveSubject::Resource(from), MoveSubject::Resource(to)) => {
-                Some((Endpoint::Resource(from.clone()), Endpoint::Resource(to.clone())))
-            }
-            (from, to) => Some((instance(from)?, instance(to)?)),
         }
     }
 

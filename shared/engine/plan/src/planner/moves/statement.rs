@@ -47,10 +47,14 @@ pub(super) fn implied(
     let mut found = Vec::new();
     for address in previous.instances.keys().filter(|a| a.resource.mode == ResourceMode::Managed) {
         let module = implied_module(configuration, &address.module, stated);
-        let key = implied_key(&address.key, || {
+        let mut key = implied_key(&address.key, || {
             configuration.resource(&address.config()).map(|block| &block.repetition)
         });
-        let key = key.filter(|_| !stated.iter().any(|one| one.speaks_of(&address.containing())));
+        if key.is_some()
+            && stated.iter().any(|statement| statement.speaks_of(&address.containing()))
+        {
+            key = None;
+        }
         if module.is_some() || key.is_some() {
             let module = module.unwrap_or_else(|| address.module.clone());
             let key = key.unwrap_or_else(|| address.key.clone());
@@ -89,8 +93,12 @@ fn implied_module(
         let key = implied_key(&step.key, || {
             caller?.module.module_calls.get(&step.name).map(|call| &call.repetition)
         });
-        let key = key.filter(|_| !stated.iter().any(|one| one.names_module(&recorded.0[..=depth])));
-        moved = moved.child(step.name.clone(), key.unwrap_or_else(|| step.key.clone()));
+        let steps = &recorded.0[..=depth];
+        let key = match key {
+            Some(key) if !stated.iter().any(|statement| statement.names_module(steps)) => key,
+            _ => step.key.clone(),
+        };
+        moved = moved.child(step.name.clone(), key);
         caller = caller.and_then(|caller| caller.children.get(&step.name));
     }
     (moved != *recorded).then_some(moved)

@@ -262,7 +262,7 @@ impl<'a> Search<'a> {
             return;
         }
         let current =
-            self.is_during_walk.then(|| self.walk.context.logs.get(&visit.reader)).flatten();
+            if self.is_during_walk { self.walk.context.logs.get(&visit.reader) } else { None };
         let Some(log) = self.logs.get(&visit.reader).or(current.as_ref()) else { return };
         let Visit { reader, path, extent } = visit;
         let Some(attributes) = &log.attributes else {
@@ -356,17 +356,16 @@ impl<'a> Search<'a> {
         }
         for key in instances {
             let module = parent.child(name.clone(), key);
-            match rest.split_first().filter(|_| ReadStep::within_any_element(rest).is_none()) {
-                Some((step, rest)) => {
-                    let named = Named::Output(name_of(step));
-                    self.visit(Reader::Named(module, named), rest.to_vec(), extent);
-                }
-                None => {
-                    for output in child.module.outputs.keys() {
-                        let named = Named::Output(output.clone());
-                        let reader = Reader::Named(module.clone(), named);
-                        self.visit(reader, Steps::new(), Extent::Value);
-                    }
+            if ReadStep::within_any_element(rest).is_none()
+                && let Some((step, rest)) = rest.split_first()
+            {
+                let named = Named::Output(name_of(step));
+                self.visit(Reader::Named(module, named), rest.to_vec(), extent);
+            } else {
+                for output in child.module.outputs.keys() {
+                    let named = Named::Output(output.clone());
+                    let reader = Reader::Named(module.clone(), named);
+                    self.visit(reader, Steps::new(), Extent::Value);
                 }
             }
         }
@@ -466,26 +465,32 @@ impl InstanceReads {
     /// A data source that configures a provider is read again. The attributes of a managed resource
     /// keep their planned values there, so they are listed even if other attributes affect changes.
     fn looked_at(self, mode: ResourceMode, value: Option<&Value>) -> LookedAt {
-        let path = |steps: &Steps| path_in(value, steps);
-        let configuring = self.configuring.iter().map(path);
+        let configuring = self.configuring.iter().map(|steps| path_in(value, steps));
         let is_managed = mode == ResourceMode::Managed;
         if self.planned.is_empty()
             && (!self.existence || is_managed && !self.configuring.is_empty())
         {
             return LookedAt::Configuring(outermost(configuring));
         }
-        let affecting: BTreeSet<Path> = self.planned.iter().map(path).collect();
-        let read = |path: Path| {
-            let planned =
-                value.filter(|_| affecting.contains(&path)).and_then(|value| path.get(value));
+        let affecting: BTreeSet<Path> =
+            self.planned.iter().map(|steps| path_in(value, steps)).collect();
+        let paths = if is_managed {
+            outermost(affecting.iter().cloned().chain(configuring))
+        } else {
+            outermost(affecting.iter().cloned())
+        };
+        if paths.first().is_some_and(Path::is_root) {
+            return LookedAt::Whole;
+        }
+        let reads = paths.into_iter().map(|path| {
+            let planned = match value {
+                Some(value) if affecting.contains(&path) => path.get(value),
+                _ => None,
+            };
             let planned = planned.filter(|planned| !planned.deep_marks().is_ephemeral());
             ReadPath { path, planned }
-        };
-        let paths = outermost(affecting.iter().cloned().chain(configuring.filter(|_| is_managed)));
-        match paths.first() {
-            Some(first) if first.is_root() => LookedAt::Whole,
-            _ => LookedAt::Paths(paths.into_iter().map(read).collect()),
-        }
+        });
+        LookedAt::Paths(reads.collect())
     }
 }
 

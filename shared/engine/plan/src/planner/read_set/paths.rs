@@ -25,8 +25,10 @@ pub(super) fn path_in(value: Option<&Value>, steps: &[ReadStep]) -> Path {
     let mut path = Path::root();
     let mut at = value.cloned();
     for (index, step) in steps.iter().enumerate() {
-        let is_any = ReadStep::within_any_element(&steps[index..]).is_some();
-        let Some(value) = at.filter(|_| !is_any) else { break };
+        if ReadStep::within_any_element(&steps[index..]).is_some() {
+            break;
+        }
+        let Some(value) = at else { break };
         let next = match value.unmark().kind() {
             Kind::Object(_) => PathStep::Attribute(name_of(step)),
             Kind::Map(..) => PathStep::Key(name_of(step)),

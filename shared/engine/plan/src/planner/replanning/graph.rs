@@ -34,10 +34,12 @@ pub(super) fn restrict(
     goal: Goal,
 ) -> Graph<Vertex> {
     let mut wanted: Vec<VertexId> = Vec::new();
-    for (resource, work) in work.iter().filter(|_| goal != Goal::Outputs) {
-        wanted.push(graph.add(Vertex::Resource(resource.clone())));
-        if work.evaluates_arguments() {
-            wanted.extend(graph.id(&Vertex::Triggers(resource.clone())));
+    if goal != Goal::Outputs {
+        for (resource, work) in work {
+            wanted.push(graph.add(Vertex::Resource(resource.clone())));
+            if work.evaluates_arguments() {
+                wanted.extend(graph.id(&Vertex::Triggers(resource.clone())));
+            }
         }
     }
     let others: Vec<Vertex> = match goal {

@@ -207,9 +207,11 @@ impl Pass {
 
     fn work(&self) -> HashMap<ConfigResource, Work> {
         let mut work = HashMap::<_, Work>::default();
-        for change in self.saved.plan.effective_changes().filter(|_| self.goal == Goal::Changes) {
-            let changes = &mut work.entry(change.address.config()).or_default().changes;
-            changes.entry(change.address.clone()).or_default().push(change.clone());
+        if self.goal == Goal::Changes {
+            for change in self.saved.plan.effective_changes() {
+                let changes = &mut work.entry(change.address.config()).or_default().changes;
+                changes.entry(change.address.clone()).or_default().push(change.clone());
+            }
         }
         for address in &self.members {
             work.entry(address.config()).or_default().members.insert(address.clone());

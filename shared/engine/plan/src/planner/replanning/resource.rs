@@ -27,12 +27,14 @@ impl Walk {
             && self.plan.plan_graph.targeting.evaluates(resource)
             && context.configuration.resource(resource).is_some();
         let mut expansions = Vec::new();
-        for module in self.plan.modules(&resource.module).iter().filter(|_| is_expanded) {
-            let absolute = resource.resource.absolute(module);
-            let Some(expansion) = self.expand(&absolute).await else { return Walked::Failed };
-            self.set_planned_values(&absolute, &expansion);
-            context.working.set_expansion(absolute.clone(), expansion);
-            expansions.push(absolute);
+        if is_expanded {
+            for module in self.plan.modules(&resource.module).iter() {
+                let absolute = resource.resource.absolute(module);
+                let Some(expansion) = self.expand(&absolute).await else { return Walked::Failed };
+                self.set_planned_values(&absolute, &expansion);
+                context.working.set_expansion(absolute.clone(), expansion);
+                expansions.push(absolute);
+            }
         }
         if let Some(work) = self.work.get(resource) {
             if is_expanded && !work.changes.is_empty() {
@@ -234,7 +236,7 @@ impl Walk {
         succeeded: bool,
         adjust: impl FnOnce(ResourceInstanceChange) -> ResourceInstanceChange,
     ) -> bool {
-        if let Some(change) = self.plan.outcome.planned(address).filter(|_| succeeded) {
+        if succeeded && let Some(change) = self.plan.outcome.planned(address) {
             // Moves follow from the configuration and the records, which are the plan's.
             let previous_address = saved.and_then(|saved| saved.previous_address.clone());
             let change = adjust(ResourceInstanceChange { previous_address, ..(*change).clone() });

@@ -33,7 +33,10 @@ pub(super) fn with_saved_unset_values(
     for path in changed_unset_paths(ty, schema, config, &saved.before, &fresh.before) {
         let [in_saved, in_fresh] =
             [saved, &fresh].map(|change| Untouched::at(&path, &change.before, &change.after));
-        let Some(untouched) = in_saved.filter(|_| in_saved == in_fresh) else { continue };
+        if in_saved != in_fresh {
+            continue;
+        }
+        let Some(untouched) = in_saved else { continue };
         before = restore_path(&before, &saved.before, &path);
         if untouched == Untouched::Kept {
             after = restore_path(&after, &saved.after, &path);

@@ -13,9 +13,10 @@ pub(super) fn deleted_except(excludes: &[Target], prior: &State) -> HashSet<Reso
     let mut pending: Vec<&ResourceInstance> = excluded.collect();
     let mut kept = HashSet::default();
     while let Some(address) = pending.pop() {
-        let Some(instance) = prior.instances.get(address).filter(|_| kept.insert(address)) else {
+        let Some(instance) = prior.instances.get(address) else { continue };
+        if !kept.insert(address) {
             continue;
-        };
+        }
         for object in instance.current.iter().chain(instance.deposed.values()) {
             pending.extend(
                 object.dependencies.iter().filter_map(|on| by_resource.remove(on)).flatten(),

@@ -38,7 +38,8 @@ pub(crate) fn report_undefined_outputs(walk: &PlanWalk, deferred: &[Vertex]) {
                 Some(Expansion::ForEach(elements)) => !elements.is_empty(),
                 Some(_) => true,
             };
-            let checked = block.content.iter().filter(|_| has_instances).chain(&keys);
+            let content = if has_instances { block.content.as_slice() } else { &[] };
+            let checked = content.iter().chain(&keys);
             let mut errors: Vec<Diagnostic> =
                 checked.flat_map(|content| check(walk, module, &data, content)).collect();
             errors.sort_by_key(|error| error.subject.map(|at| at.start));
@@ -67,8 +68,12 @@ fn check(
             .filter(|read| error.subject.is_some_and(|at| read.span.start < at.start));
         let sources = Sources::of_reads(walk, module, earlier.max_by_key(|read| read.span.start));
         sources.0.iter().any(|(address, path)| {
-            let state = walk.context.working.instance(address).filter(|_| is_upstream(address));
-            state.is_some_and(|state| path.get(&state).is_none())
+            is_upstream(address)
+                && walk
+                    .context
+                    .working
+                    .instance(address)
+                    .is_some_and(|state| path.get(&state).is_none())
         })
     };
     found.diagnostics.iter().filter(is_undefined_output).cloned().collect()

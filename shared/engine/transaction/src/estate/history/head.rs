@@ -86,7 +86,7 @@ impl Estate {
     /// The state that the history ends with. `at_least` is a number that is known to be taken.
     pub(super) async fn history_head(&self, at_least: u64) -> Result<Head, EstateError> {
         let (head, is_exact) = self.readable_head(at_least).await?;
-        Ok(Head { index: head.index.filter(|_| is_exact), ..head })
+        if is_exact { Ok(head) } else { Ok(Head { index: None, ..head }) }
     }
 
     /// Reads the newest entries, back to one that lists all records. Also returns whether none was

@@ -133,7 +133,8 @@ impl Estate {
         let number = head.number + 1;
         let contents = contents(&self.keys.history_entry(number)?, &reading.state)?;
         let is_first = head.number == 0 && moment == Moment::Before;
-        let previous = head.index.as_ref().filter(|_| extent == Extent::Changes && !is_first);
+        let previous =
+            if extent == Extent::Changes && !is_first { head.index.as_ref() } else { None };
         let mut index = index_of(&contents);
         let mut missing = Vec::new();
         let mut changes = BTreeMap::new();
@@ -178,7 +179,10 @@ impl Estate {
             run: checkpoint.by.run.clone(),
             moment,
             principal: checkpoint.by.principal.clone(),
-            commit: self.commit.as_ref().filter(|_| moment == Moment::After).and_then(|f| f()),
+            commit: match moment {
+                Moment::Before => None,
+                Moment::After => self.commit.as_ref().and_then(|source| source()),
+            },
             time: self.clock.seconds(),
             lineage: header.map(|header| header.lineage.0.to_string()).unwrap_or_default(),
             serial: match moment {

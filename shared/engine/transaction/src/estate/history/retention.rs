@@ -53,7 +53,9 @@ impl Estate {
         let count = log.entries.iter().take_while(|stored| stored.entry.time < cutoff).count();
         let expired = log.entries.get(..count).unwrap_or_default();
         if let [_, .., last] = expired {
-            if let Some(replay) = Replay::exact(expired).filter(|_| !last.entry.complete) {
+            if !last.entry.complete
+                && let Some(replay) = Replay::exact(expired)
+            {
                 let records = replay.records.into_iter();
                 let changes = records.map(|(s, change)| (s.clone(), change.clone())).collect();
                 let merged = Entry { changes, complete: true, index: None, ..last.entry.clone() };

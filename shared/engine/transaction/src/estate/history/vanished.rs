@@ -69,8 +69,11 @@ impl Estate {
         head: &Head,
         reading: &EstateReading,
     ) -> Result<BTreeSet<ResourceInstance>, EstateError> {
-        let index = head.index.as_ref().filter(|_| summary_in(reading.header.as_ref()).is_some());
-        let known = index.into_iter().flat_map(|index| index.keys()).filter_map(Subject::managed);
+        let Some(index) = &head.index else { return Ok(BTreeSet::new()) };
+        if summary_in(reading.header.as_ref()).is_none() {
+            return Ok(BTreeSet::new());
+        }
+        let known = index.keys().filter_map(Subject::managed);
         let is_absent = |address: &&ResourceInstance| {
             let facts = reading.records.get(*address);
             facts.is_none_or(|facts| is_blank(facts.kind, facts.doubt.as_ref()))

@@ -88,8 +88,9 @@ impl EstateRecorder {
                 .extend(call.sensitive_paths.iter().filter(|path| !known.contains(*path)).cloned());
         }
         // An instance outside the write set has no claim, so its call is not recorded.
-        let announced = self.own_claim(&slot).filter(|_| call.needs_announcement());
-        if let Some(mut claim) = announced {
+        if call.needs_announcement()
+            && let Some(mut claim) = self.own_claim(&slot)
+        {
             let before = claim.clone();
             claim.attempt = self.attempt;
             claim.object = call.object.clone();

@@ -65,7 +65,8 @@ impl Candidate {
         let attributes = crate::stored_json::parse(attributes).ok();
         let id = attributes.and_then(|all| Some(all.get("id")?.as_str()?.to_owned()));
         let reason = "an earlier release of Plumbline found it without checking who created it";
-        Candidate::found(id.filter(|_| !has_sensitive_values), reason.into())
+        let shown_id = if has_sensitive_values { None } else { id };
+        Candidate::found(shown_id, reason.into())
     }
 
     /// Says what was found, and why it was not adopted.

@@ -43,10 +43,11 @@ impl Updating {
 
 /// `None` unless both values are maps or objects whose keys are no secret.
 fn changed_members(before: &Value, after: &Value) -> Option<Vec<String>> {
-    let [before, after] =
-        [before, after].map(|value| value.as_map().filter(|_| value.marks().is_empty()));
-    let before = before?;
-    let after = after?;
+    if !before.marks().is_empty() || !after.marks().is_empty() {
+        return None;
+    }
+    let before = before.as_map()?;
+    let after = after.as_map()?;
     let added = after.keys().filter(|name| !before.contains_key(*name));
     let changed = before.keys().filter(|name| before.get(*name) != after.get(*name));
     Some(changed.chain(added).map(ToString::to_string).collect())
