@@ -133,8 +133,8 @@ impl Comparison<'_> {
         if self.ignored.iter().any(|i| path.starts_with(i)) {
             return;
         }
-        let marked = |v: Option<&Value>| v.is_some_and(|v| v.deep_marks().is_secret());
-        context.sensitive |= marked(planned) || marked(actual);
+        context.sensitive |=
+            planned.into_iter().chain(actual).any(|value| value.deep_marks().is_secret());
         let text = |v: Option<&Value>| v.map_or_else(|| "absent".into(), |v| show(v, context));
         self.found.push(Difference {
             path: path.clone(),

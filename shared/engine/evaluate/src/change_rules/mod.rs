@@ -93,12 +93,14 @@ fn same(a: &Value, b: &Value) -> bool {
 
 /// Whether the same parts of two values are sensitive.
 pub fn same_marks(a: &Value, b: &Value) -> bool {
-    let sensitive = |v: &Value| {
-        let paths = v.marked_paths().into_iter().filter(|(_, marks)| marks.is_sensitive());
-        paths.map(|(path, _)| path).collect::<BTreeSet<_>>()
-    };
-    let marks = |v: &Value| v.deep_marks().without(values::Marks::CONCEALED);
-    marks(a) == marks(b) && (marks(a).is_empty() || sensitive(a) == sensitive(b))
+    let marks = a.deep_marks().without(values::Marks::CONCEALED);
+    marks == b.deep_marks().without(values::Marks::CONCEALED)
+        && (marks.is_empty() || sensitive_parts(a) == sensitive_parts(b))
+}
+
+fn sensitive_parts(value: &Value) -> BTreeSet<Path> {
+    let paths = value.marked_paths().into_iter().filter(|(_, marks)| marks.is_sensitive());
+    paths.map(|(path, _)| path).collect()
 }
 
 /// The attribute of an object that may be null or unknown.

@@ -10,25 +10,30 @@ use values::address::{InstanceKey, ModuleInstance};
 
 /// The check results of a planning walk. Conditions that the walk did not reach are unknown.
 pub fn planned_checks(context: &EvalContext, mode: PlanMode) -> CheckResults {
-    let blocks = blocks_with_rules(&context.configuration);
-    let result = |(block, rules): (CheckedBlock, usize)| {
-        let instances = match mode {
-            PlanMode::Normal | PlanMode::RefreshOnly => instances(context, &block),
-            // A destroy plan checks nothing. As in Terraform, it still lists root outputs.
-            PlanMode::Destroy => root_output(&block).map(|output| vec![output]),
-        };
-        let found = |instance: CheckedInstance| {
-            let object = block.checkable(&instance);
-            let found = match mode {
-                PlanMode::Destroy => None,
-                _ => context.checks.result(&instance.module, object, rules),
-            };
-            (instance, found.unwrap_or_else(CheckResult::unknown))
-        };
-        let instances = instances.map(|all| all.into_iter().map(found).collect());
-        (block, BlockResult { instances })
-    };
-    blocks.into_iter().map(result).collect()
+    let results = blocks_with_rules(&context.configuration).into_iter().map(|(block, rules)| {
+        let result = block_result(context, mode, &block, rules);
+        (block, result)
+    });
+    results.collect()
+}
+
+fn block_result(
+    context: &EvalContext,
+    mode: PlanMode,
+    block: &CheckedBlock,
+    rules: usize,
+) -> BlockResult {
+    if mode == PlanMode::Destroy {
+        // A destroy plan checks nothing. As in Terraform, it still lists root outputs.
+        let instances = root_output(block).map(|output| [(output, CheckResult::unknown())].into());
+        return BlockResult { instances };
+    }
+    let Some(instances) = instances(context, block) else { return BlockResult { instances: None } };
+    let results = instances.into_iter().map(|instance| {
+        let result = context.checks.result(&instance.module, block.checkable(&instance), rules);
+        (instance, result.unwrap_or_else(CheckResult::unknown))
+    });
+    BlockResult { instances: Some(results.collect()) }
 }
 
 /// The instances of a block. `None` unless the walk reached it in every instance of its module.

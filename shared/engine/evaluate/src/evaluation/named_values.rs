@@ -100,16 +100,23 @@ fn root_variable(context: &EvalContext, variable: &Variable) -> Option<Value> {
 
 /// Where a variable's value was given: the argument, or the declaration.
 pub(super) fn place(context: &EvalContext, module: &ModuleInstance, variable: &Variable) -> Span {
-    let argument = || {
-        let parent = context.node(&module.parent()?.path())?;
-        let call = parent.module.module_calls.get(&module.0.last()?.name)?;
-        Some(call.config.attribute(&variable.name)?.expression.span)
-    };
-    let tested = || match &context.variables.get(&variable.name)?.source {
-        ValueSource::Test(span) if module.is_root() => Some(*span),
-        _ => None,
-    };
-    argument().or_else(tested).unwrap_or(variable.span)
+    if let Some(span) = argument_span(context, module, variable) {
+        return span;
+    }
+    match context.variables.get(&variable.name).map(|given| &given.source) {
+        Some(ValueSource::Test(span)) if module.is_root() => *span,
+        _ => variable.span,
+    }
+}
+
+fn argument_span(
+    context: &EvalContext,
+    module: &ModuleInstance,
+    variable: &Variable,
+) -> Option<Span> {
+    let parent = context.node(&module.parent()?.path())?;
+    let call = parent.module.module_calls.get(&module.0.last()?.name)?;
+    Some(call.config.attribute(&variable.name)?.expression.span)
 }
 
 fn argument(context: &EvalContext, module: &ModuleInstance, variable: &Variable) -> Option<Value> {

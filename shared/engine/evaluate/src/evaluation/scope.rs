@@ -124,12 +124,15 @@ impl<'a> ModuleScope<'a> {
         }
         let working = &self.context.working;
         let absolute = resource.absolute(self.module);
-        let unfinished = || match self.context.operation {
-            Operation::Apply => working.resource_at(&absolute, key()?),
+        if let Some(value) = working.resource(&absolute) {
+            return value;
+        }
+        let unfinished = match self.context.operation {
+            Operation::Apply => key().and_then(|key| working.resource_at(&absolute, key)),
             Operation::Inspect => self.unplanned_resource(resource),
             Operation::Validate | Operation::Plan => None,
         };
-        working.resource(&absolute).or_else(unfinished).unwrap_or_else(Value::dynamic)
+        unfinished.unwrap_or_else(Value::dynamic)
     }
 
     /// The attributes of a resource before planning. As in Terraform, not even the type of a

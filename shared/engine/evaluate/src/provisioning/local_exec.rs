@@ -46,21 +46,25 @@ impl LocalExec {
         let concealment = Concealment::from_marks(config.deep_marks());
         let config = config.unmark_deep();
         let text = |value: &Value| value.as_str().map(str::to_owned);
-        let argument = |name: &str| config.attribute(name);
-        let environment = argument("environment");
+
+        let environment = config.attribute("environment");
         let environment = environment.as_ref().and_then(Value::as_map);
-        let interpreter = argument("interpreter");
+        let interpreter = config.attribute("interpreter");
         let interpreter = interpreter.as_ref().and_then(Value::as_slice).unwrap_or_default();
         LocalExec {
-            command: argument("command").as_ref().and_then(text).unwrap_or_default(),
+            command: config.attribute("command").as_ref().and_then(text).unwrap_or_default(),
             interpreter: interpreter.iter().filter_map(text).collect(),
-            working_dir: argument("working_dir").as_ref().and_then(text).unwrap_or_default(),
+            working_dir: config
+                .attribute("working_dir")
+                .as_ref()
+                .and_then(text)
+                .unwrap_or_default(),
             environment: environment
                 .into_iter()
                 .flat_map(|map| map.iter())
                 .filter_map(|(name, value)| Some((name.to_string(), text(value)?)))
                 .collect(),
-            quiet: argument("quiet").is_some_and(|quiet| quiet == Value::bool(true)),
+            quiet: config.attribute("quiet").is_some_and(|quiet| quiet == Value::bool(true)),
             concealment,
         }
     }

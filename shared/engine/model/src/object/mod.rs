@@ -147,21 +147,24 @@ pub fn mark_for_display(ty: &str, value: &Value) -> Value {
 /// `output` is hidden. A path that is concealed on one side is hidden on both, so that the mark
 /// never shows as a change.
 pub fn mark_change_for_display(ty: &str, before: &Value, after: &Value) -> (Value, Value) {
-    let hide = |value, other| {
-        concealment::mark_like(&concealment::as_sensitive(value), other, Marks::SENSITIVE)
-    };
-    let hidden_before = hide(before, after);
-    let hidden_after = hide(after, before);
-    let before = &hidden_before;
-    let after = &hidden_after;
+    let (before, after) = hide_concealed(before, after);
     let output = Path::attribute("output");
-    let had_output = || output.get(before).is_some_and(|output| !output.is_null());
-    if (has_sensitive_input(ty, before) || has_sensitive_input(ty, after)) && had_output() {
-        let mark = |value: &Value| value.mark_paths([(&output, Marks::SENSITIVE)]);
-        (mark(before), mark(after))
+    let has_sensitive_side = has_sensitive_input(ty, &before) || has_sensitive_input(ty, &after);
+    if has_sensitive_side && output.get(&before).is_some_and(|output| !output.is_null()) {
+        let marks = [(&output, Marks::SENSITIVE)];
+        (before.mark_paths(marks), after.mark_paths(marks))
     } else {
-        (before.clone(), mark_for_display(ty, after))
+        (before, mark_for_display(ty, &after))
     }
+}
+
+/// Marks the paths that are concealed on either side as sensitive on both.
+fn hide_concealed(before: &Value, after: &Value) -> (Value, Value) {
+    use concealment::{as_sensitive, mark_like};
+    (
+        mark_like(&as_sensitive(before), after, Marks::SENSITIVE),
+        mark_like(&as_sensitive(after), before, Marks::SENSITIVE),
+    )
 }
 
 fn has_sensitive_input(ty: &str, value: &Value) -> bool {

@@ -224,28 +224,19 @@ fn project(
     prior: Option<&Value>,
     ignored: &[&[PathStep]],
 ) -> Value {
-    let members = |members: &BTreeMap<Arc<str>, Value>| {
-        let kept = members.iter().filter_map(|(name, member)| {
-            let prior = prior.and_then(Value::as_map).and_then(|prior| prior.get(name));
-            let ignored = below(
-                ignored,
-                |step| matches!(step, PathStep::Attribute(own) | PathStep::Key(own) if own == name),
-            );
-            Some((name.clone(), child(shape.member(name), member, prior, &ignored)?))
-        });
-        kept.collect::<Vec<_>>()
-    };
     let projected = deep(|| match value.kind() {
         // A map that has only ignored keys is the same as no map.
         Kind::Null(Type::Map(_)) if !ignored.is_empty() => {
-            Value::map(Type::Dynamic, members(&BTreeMap::new()))
+            Value::map(Type::Dynamic, Vec::<(Arc<str>, Value)>::new())
         }
         Kind::Null(_) => Value::dynamic_null(),
         Kind::Unknown(_, None) => Value::dynamic(),
         Kind::Unknown(_, Some(_)) => stored_refinement(value),
         Kind::Bool(_) | Kind::Number(_) | Kind::String(_) => value.clone(),
-        Kind::Object(items) => Value::object(members(items)),
-        Kind::Map(_, items) => Value::map(Type::Dynamic, members(items)),
+        Kind::Object(items) => Value::object(project_members(shape, items, prior, ignored)),
+        Kind::Map(_, items) => {
+            Value::map(Type::Dynamic, project_members(shape, items, prior, ignored))
+        }
         Kind::List(_, items) | Kind::Tuple(items) => {
             let items = items.iter().enumerate().map(|(index, item)| {
                 let prior = prior.and_then(Value::as_slice).and_then(|prior| prior.get(index));
@@ -269,6 +260,27 @@ fn project(
         }
     });
     projected.with_marks(value.marks())
+}
+
+/// Like [`project`], for the members of an object or a map.
+fn project_members(
+    shape: Shape<'_>,
+    members: &BTreeMap<Arc<str>, Value>,
+    prior: Option<&Value>,
+    ignored: &[&[PathStep]],
+) -> Vec<(Arc<str>, Value)> {
+    let mut kept = Vec::new();
+    for (name, member) in members {
+        let prior = prior.and_then(Value::as_map).and_then(|prior| prior.get(name));
+        let ignored = below(
+            ignored,
+            |step| matches!(step, PathStep::Attribute(own) | PathStep::Key(own) if own == name),
+        );
+        if let Some(projected) = child(shape.member(name), member, prior, &ignored) {
+            kept.push((name.clone(), projected));
+        }
+    }
+    kept
 }
 
 /// Reduces one attribute or element to its canonical form. Returns `None` if it is left out.

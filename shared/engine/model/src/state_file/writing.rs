@@ -124,16 +124,17 @@ fn instance_form(
 }
 
 fn path_form(path: &Path) -> Result<Vec<StepForm>, JsonError> {
-    let index = |value: Json| StepForm { kind: StepKind::Index, value };
-    let step = |step: &PathStep| {
-        Ok(match step {
-            PathStep::Attribute(name) => {
-                StepForm { kind: StepKind::GetAttr, value: (&**name).into() }
-            }
-            PathStep::Key(key) => index(json!({ "value": &**key, "type": "string" })),
-            PathStep::Index(position) => index(json!({ "value": position, "type": "number" })),
-            PathStep::Element(value) => index(parsed(&to_json(value, &Type::Dynamic)?)?.0),
-        })
+    path.0.iter().map(step_form).collect()
+}
+
+fn step_form(step: &PathStep) -> Result<StepForm, JsonError> {
+    let (kind, value) = match step {
+        PathStep::Attribute(name) => (StepKind::GetAttr, Json::from(&**name)),
+        PathStep::Key(key) => (StepKind::Index, json!({ "value": &**key, "type": "string" })),
+        PathStep::Index(position) => {
+            (StepKind::Index, json!({ "value": position, "type": "number" }))
+        }
+        PathStep::Element(value) => (StepKind::Index, parsed(&to_json(value, &Type::Dynamic)?)?.0),
     };
-    path.0.iter().map(step).collect()
+    Ok(StepForm { kind, value })
 }

@@ -256,13 +256,14 @@ impl Definitions<'_> {
         let node = self.context.node(&parent.path())?;
         let names = node.children.get(name)?.module.outputs.keys();
         let names = Vec::from_iter(names.filter(|name| output.is_none_or(|only| only == *name)));
-        let instance = |key: InstanceKey| {
+        let expansion = self.context.working.call(parent, name)?;
+        instances(&expansion, |key: InstanceKey| {
             let module = parent.child(name.clone(), key);
-            let value =
-                |name: &Arc<str>| self.residual(&module, Part::Named(Named::Output(name.clone())));
-            object(names.iter().map(|name| (Arc::clone(name), value(name))).collect())
-        };
-        instances(&*self.context.working.call(parent, name)?, instance)
+            let outputs = names.iter().map(|&name| {
+                (name.clone(), self.residual(&module, Part::Named(Named::Output(name.clone()))))
+            });
+            object(outputs.collect())
+        })
     }
 }
 

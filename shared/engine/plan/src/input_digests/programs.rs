@@ -5,6 +5,7 @@ use engine_evaluate::graph::Graph;
 use engine_evaluate::graph::vertex::{ConfigurationEdges, Vertex};
 use engine_model::plan::Plan;
 use engine_model::saved_plan::inputs::effects::runs_program;
+use language::module::{Configuration, ResourceBlock};
 use std::collections::BTreeSet;
 use values::address::{ConfigResource, ResourceMode};
 
@@ -13,13 +14,9 @@ use values::address::{ConfigResource, ResourceMode};
 /// time of the apply.
 pub(crate) fn read_once(context: &EvalContext, plan: &Plan) -> BTreeSet<String> {
     let configuration = &*context.configuration;
-    let blocks = || {
-        let of = configuration.modules().map(|node| (&node.path, &node.module.resources));
-        of.flat_map(|(path, all)| {
-            all.values().map(move |block| (block.address.in_module(path), block))
-        })
-    };
-    let programs = blocks().filter(|(_, block)| runs_program(block)).map(|(address, _)| address);
+    let programs = resource_blocks(configuration)
+        .filter(|(_, block)| runs_program(block))
+        .map(|(address, _)| address);
     let programs: Vec<ConfigResource> = programs.collect();
     if programs.is_empty() {
         return BTreeSet::new();
@@ -27,16 +24,20 @@ pub(crate) fn read_once(context: &EvalContext, plan: &Plan) -> BTreeSet<String> 
     let mut graph = Graph::new();
     let mut edges = ConfigurationEdges { configuration, graph: &mut graph };
     edges.add_named_values();
-    for (address, _) in blocks().filter(|(at, _)| at.resource.mode != ResourceMode::Ephemeral) {
+    for (address, _) in resource_blocks(configuration) {
+        if address.resource.mode == ResourceMode::Ephemeral {
+            continue;
+        }
         let id = edges.graph.add(Vertex::Resource(address.clone()));
         edges.add_resource_edges(id, &address);
     }
     // Waiting for a module is no use of the programs in it.
     for id in graph.ids() {
         if matches!(graph.vertex(id), Vertex::WholeModule(_)) {
-            Vec::from_iter(graph.dependencies(id))
-                .into_iter()
-                .for_each(|on| graph.disconnect(id, on));
+            let dependencies: Vec<_> = graph.dependencies(id).collect();
+            for dependency in dependencies {
+                graph.disconnect(id, dependency);
+            }
         }
     }
     let users = graph.ids().filter(|id| match graph.vertex(*id) {
@@ -53,4 +54,16 @@ pub(crate) fn read_once(context: &EvalContext, plan: &Plan) -> BTreeSet<String> 
             || graph.id(&Vertex::Resource(address.clone())).is_some_and(|id| is_used[id.index()])
     };
     programs.into_iter().filter(is_once).map(|address| address.to_string()).collect()
+}
+
+/// The resource blocks of all modules, with their addresses.
+fn resource_blocks(
+    configuration: &Configuration,
+) -> impl Iterator<Item = (ConfigResource, &ResourceBlock)> {
+    configuration.modules().flat_map(|node| {
+        node.module
+            .resources
+            .values()
+            .map(move |block| (block.address.in_module(&node.path), block))
+    })
 }

@@ -265,22 +265,16 @@ impl<'a> Tracer<'a> {
         let node = self.context.node(&parent.path())?;
         let repetition = &node.module.module_calls.get(name)?.repetition;
         let is_keyed = matches!(repetition, Repetition::Count(_) | Repetition::ForEach(_));
-        let step = |at: usize| steps.get(at).and_then(step_name);
-        let selected = step(usize::from(is_keyed));
+        let selected = steps.get(usize::from(is_keyed)).and_then(step_name);
         let names = node.children.get(name)?.module.outputs.keys();
         let names: Vec<_> =
             names.filter(|output| selected.as_ref().is_none_or(|s| s == *output)).collect();
-        let outputs = |key: InstanceKey| {
-            let module = parent.child(name.clone(), key);
-            let pending =
-                |name: &Arc<str>| self.named(&module, Named::Output(name.clone())).pending;
-            Pending::of_members(names.iter().map(|name| (Arc::clone(name), pending(name))))
-        };
+        let outputs = |key: InstanceKey| self.outputs(&parent.child(name.clone(), key), &names);
         if self.is_source() {
             return Some(Pending::new("module", [outputs(InstanceKey::None).digest()]));
         }
         let expansion = self.context.working.call(parent, name)?;
-        let keys = match (&*expansion, step(0)) {
+        let keys = match (&*expansion, steps.first().and_then(step_name)) {
             (Expansion::ForEach(_), Some(key)) => vec![InstanceKey::String(key)],
             (Expansion::Count(_), Some(key)) => vec![InstanceKey::Int(key.parse().ok()?)],
             _ if is_keyed => expansion.keys(),
@@ -294,6 +288,15 @@ impl<'a> Tracer<'a> {
             };
             Some((member, outputs(key)))
         })))
+    }
+
+    /// Traces these outputs of a module instance.
+    fn outputs(&self, module: &ModuleInstance, names: &[&Arc<str>]) -> Pending {
+        Pending::of_members(
+            names.iter().map(|&name| {
+                (name.clone(), self.named(module, Named::Output(name.clone())).pending)
+            }),
+        )
     }
 }
 

@@ -146,12 +146,13 @@ impl Behind {
         let held_back: Vec<Deferred> = held_back.collect();
         deferred
             .extend(held_back.into_iter().map(|what| (what, DeferralReason::DeferredPrerequisite)));
-        let keeps_deposed =
-            |address: &ResourceInstance| deferred.contains_key(&Deferred::Deposed(address.clone()));
+
         let stays = |address: &ResourceInstance| reason_of(&deferred, address).is_none();
         let changes = &mut plan.changes;
         changes.resources.retain(|change| {
-            stays(&change.address) && !(change.deposed.is_some() && keeps_deposed(&change.address))
+            let is_held_back = change.deposed.is_some()
+                && deferred.contains_key(&Deferred::Deposed(change.address.clone()));
+            stays(&change.address) && !is_held_back
         });
         changes
             .actions

@@ -246,38 +246,42 @@ impl<'a> Subject<'a> {
 
     fn changed(&self, thing: &str, found: Difference) -> Verdict {
         let path = &found.path;
-        let at_path = |verdict: Verdict| Verdict { path: Some(path.to_string()), ..verdict };
-        let remark =
-            |outcome, message| at_path(Verdict::new(self.stage, outcome, message).on(self.address));
         let changed = format!("{thing} has changed since the plan was made");
-        let verdict = match self.effects {
-            _ if self.is_only_filled(&found) => remark(
-                Outcome::Warn,
-                format!(
-                    "{thing} has a previously absent attribute that its provider has filled in"
-                ),
-            ),
-            Some(effects) if self.waiver(Some(path)).is_none() => {
-                match effects.consequence(self.address, path) {
-                    _ if effects.is_volatile(self.address, path) => remark(
-                        Outcome::Warn,
-                        "this value differs on every read, so no plan could match it; the planned value is applied".into(),
-                    ),
-                    Some(consequence) => {
-                        at_path(self.finding(format!("{changed}, so {consequence}"), Some(path), true))
-                    }
-                    // Without values: an unused attribute may repeat a secret that is marked only
-                    // in another one.
-                    None => return remark(Outcome::Pass, format!("{changed}, but no planned change differs")),
-                }
+        let verdict = if self.is_only_filled(&found) {
+            let message = format!(
+                "{thing} has a previously absent attribute that its provider has filled in"
+            );
+            self.remark(Outcome::Warn, message, path)
+        } else if let Some(effects) = self.effects
+            && self.waiver(Some(path)).is_none()
+        {
+            if effects.is_volatile(self.address, path) {
+                let message = "this value differs on every read, so no plan could match it; the planned value is applied";
+                self.remark(Outcome::Warn, message.into(), path)
+            } else if let Some(consequence) = effects.consequence(self.address, path) {
+                self.waivable_finding(format!("{changed}, so {consequence}"), path)
+            } else {
+                // Without values: an unused attribute may repeat a secret that is marked only in another one.
+                let message = format!("{changed}, but no planned change differs");
+                return self.remark(Outcome::Pass, message, path);
             }
-            _ => at_path(self.finding(changed, Some(path), true)),
+        } else {
+            self.waivable_finding(changed, path)
         };
         if self.looked_at.is_sensitive(path) {
             verdict.compared(HIDDEN, HIDDEN)
         } else {
             verdict.compared(&found.planned, &found.actual)
         }
+    }
+
+    fn remark(&self, outcome: Outcome, message: String, path: &Path) -> Verdict {
+        let verdict = Verdict::new(self.stage, outcome, message).on(self.address);
+        Verdict { path: Some(path.to_string()), ..verdict }
+    }
+
+    fn waivable_finding(&self, message: String, path: &Path) -> Verdict {
+        Verdict { path: Some(path.to_string()), ..self.finding(message, Some(path), true) }
     }
 
     fn finding(&self, message: String, path: Option<&Path>, waivable: bool) -> Verdict {

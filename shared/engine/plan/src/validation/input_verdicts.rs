@@ -43,28 +43,31 @@ pub(super) fn provider(
             return vec![Verdict::new(Stage::Resources, Outcome::Warn, message)];
         }
     };
-    let is_used = |(address, path): &&(ResourceInstance, Path)| match saved
-        .read_set
-        .get(address)
-        .map(|member| &member.looked_at)
-    {
-        Some(LookedAt::Configuring(used)) => used.iter().any(|used| overlap(used, path)),
-        _ => true,
-    };
-    let is_narrowed = causes.iter().any(|cause| is_used(&cause));
-    let verdict = |(address, path): &(ResourceInstance, Path)| {
+    let is_narrowed = causes.iter().any(|(address, path)| may_configure(saved, address, path));
+    let mut verdicts = Vec::new();
+    for (address, path) in causes {
+        if is_narrowed && !may_configure(saved, address, path) {
+            continue;
+        }
+        if waivers.iter().any(|waiver| waiver.accepts(address, Some(path))) {
+            continue;
+        }
         let input = Waiver::at(address, path);
         let message = format!(
             "this value configures a provider and has changed since the plan was made, so {argument} would differ{advice}"
         );
         let remedy = Remedy::PlanAgainOrAccept(&input.to_string()).to_string();
-        on_input(refusal(message), &input).remedy(remedy)
-    };
-    let is_accepted = |(address, path): &(ResourceInstance, Path)| {
-        waivers.iter().any(|waiver| waiver.accepts(address, Some(path)))
-    };
-    let used = causes.iter().filter(|cause| !is_narrowed || is_used(cause));
-    used.filter(|cause| !is_accepted(cause)).map(verdict).collect()
+        verdicts.push(on_input(refusal(message), &input).remedy(remedy));
+    }
+    verdicts
+}
+
+/// Whether a provider block may use this path of a data source, as far as the read set shows.
+fn may_configure(saved: &SavedPlan, address: &ResourceInstance, path: &Path) -> bool {
+    match saved.read_set.get(address).map(|member| &member.looked_at) {
+        Some(LookedAt::Configuring(used)) => used.iter().any(|used| overlap(used, path)),
+        _ => true,
+    }
 }
 
 pub(super) fn outputs(planned: &Parts, now: &Parts) -> Vec<Verdict> {

@@ -386,13 +386,11 @@ impl Validation<'_> {
             let effects = self.effects(&fresh, Some(baseline));
             let mut suspects = self.moved_reads(&fresh);
             suspects.retain(|address, paths| {
-                let is_kept = |path: &Path| {
-                    self.waivers
-                        .iter()
-                        .chain(&self.volatile)
-                        .any(|w| w.accepts(address, Some(path)))
-                };
-                paths.retain(|path| effects.consequence(address, path).is_some() && !is_kept(path));
+                paths.retain(|path| {
+                    let mut kept = self.waivers.iter().chain(&self.volatile);
+                    effects.consequence(address, path).is_some()
+                        && !kept.any(|waiver| waiver.accepts(address, Some(path)))
+                });
                 address.resource.mode == ResourceMode::Data
                     && !is_upstream(address)
                     && !probed.contains(address)
@@ -440,10 +438,12 @@ impl Validation<'_> {
     /// Traces the changes that differ only with fresh values back to what they read.
     fn effects(&self, fresh: &Compared, baseline: Option<&Compared>) -> Effects {
         let mut effects = Effects::new(&self.saved.plan, &self.volatile, &fresh.pass.skipped);
-        let describe = |key: &ChangeKey, how: &ChangeDifference| how.describe(key, fresh.failed());
+
         for (key, how) in &fresh.differences {
             if let ChangeKey::Object(address, _) = key {
-                how.before().iter().for_each(|path| effects.add(address, path, describe(key, how)));
+                for path in how.before() {
+                    effects.add(address, path, how.describe(key, fresh.failed()));
+                }
             }
         }
         if let Some(baseline) = baseline {
@@ -453,7 +453,7 @@ impl Validation<'_> {
             for (address, reads) in baseline.pass.readers(&self.saved, &fresh.pass, is_drifted) {
                 for (path, key) in reads {
                     if let Some(how) = fresh.differences.get(&key) {
-                        effects.add(&address, &path, describe(&key, how));
+                        effects.add(&address, &path, how.describe(&key, fresh.failed()));
                     }
                 }
             }

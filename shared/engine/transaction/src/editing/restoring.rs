@@ -48,15 +48,9 @@ pub fn restore(
     vanished: &BTreeMap<ResourceInstance, Arc<InstanceState>>,
 ) -> (Vec<RecordChange>, Edits) {
     let now = &*reading.state;
-    let differs = |address: &&ResourceInstance| match (
-        now.instances.get(*address),
-        past.instances.get(*address),
-    ) {
-        (Some(now), Some(past)) => !now.same_objects(past),
-        _ => true,
-    };
+
     let all = now.instances.keys().chain(past.instances.keys()).chain(vanished.keys());
-    let differing: Addresses = all.filter(differs).cloned().collect();
+    let differing: Addresses = all.filter(|address| differs(now, past, address)).cloned().collect();
     let mut last_known = State { instances: vanished.clone(), ..State::default() };
     last_known.instances.extend(now.instances.clone());
     let mut moves = moves(reading, &last_known, past, &differing);
@@ -129,6 +123,18 @@ fn identity(object: &StoredObject) -> String {
     id.unwrap_or_else(|| object.attributes.to_string())
 }
 
+/// Whether either state lacks the instance, or its objects differ.
+fn differs(now: &State, past: &State, address: &ResourceInstance) -> bool {
+    match (now.instances.get(address), past.instances.get(address)) {
+        (Some(now), Some(past)) => !now.same_objects(past),
+        _ => true,
+    }
+}
+
+fn is_only_in(state: &State, other: &State, address: &ResourceInstance) -> bool {
+    state.instances.contains_key(address) && !other.instances.contains_key(address)
+}
+
 /// Finds the objects that have changed their address: by their identity, or else by the move that
 /// their record names.
 fn moves(reading: &EstateReading, now: &State, past: &State, differing: &Addresses) -> Moves {
@@ -142,7 +148,9 @@ fn moves(reading: &EstateReading, now: &State, past: &State, differing: &Address
         let then = id(past, address);
         let now = id(now, address);
         if then != now {
-            then.into_iter().for_each(|id| earlier.entry(id).or_default().push(address));
+            if let Some(id) = then {
+                earlier.entry(id).or_default().push(address);
+            }
             present.extend(now.map(|id| (id, address)));
         }
     }
@@ -153,9 +161,7 @@ fn moves(reading: &EstateReading, now: &State, past: &State, differing: &Address
         }
     }
     let found: Addresses = moves.values().cloned().collect();
-    let is_only_in = |one: &State, other: &State, address: &ResourceInstance| {
-        one.instances.contains_key(address) && !other.instances.contains_key(address)
-    };
+
     for from in differing.difference(&found).filter(|from| is_only_in(now, past, from)) {
         let origin = reading.records.get(from).and_then(|facts| facts.moved_from.as_ref());
         let origin = origin.and_then(|origin| origin.address.parse::<ResourceInstance>().ok());

@@ -56,21 +56,26 @@ impl Estate {
     /// If the store fails or a record cannot be read.
     pub async fn history(&self) -> Result<Vec<RunHistory>, EstateError> {
         let mut runs = BTreeMap::<RunId, RunHistory>::new();
-        let empty = |run: &RunId| RunHistory::new(run.clone());
+
         for (key, record) in self.bodies(Part::Transactions).await?.records {
             let body = decode::<TransactionBody>(&key, &record.body)?;
-            let run = runs.entry(body.run.clone()).or_insert_with(|| empty(&body.run));
+            let run =
+                runs.entry(body.run.clone()).or_insert_with(|| RunHistory::new(body.run.clone()));
             run.transaction = Some(body);
         }
         for (key, journal) in self.journals().await? {
             let kind = serde_json::from_slice::<Kind>(&journal);
             if kind.is_ok_and(|kind| kind.decision.is_some()) {
                 let body = decode::<DecisionBody>(&key, &journal)?;
-                let run = runs.entry(body.run.clone()).or_insert_with(|| empty(&body.run));
+                let run = runs
+                    .entry(body.run.clone())
+                    .or_insert_with(|| RunHistory::new(body.run.clone()));
                 run.decision = Some(body);
             } else {
                 let body = decode::<JournalBody>(&key, &journal)?;
-                let run = runs.entry(body.run.clone()).or_insert_with(|| empty(&body.run));
+                let run = runs
+                    .entry(body.run.clone())
+                    .or_insert_with(|| RunHistory::new(body.run.clone()));
                 run.attempts.push(body);
             }
         }

@@ -23,24 +23,13 @@ impl Estate {
         expiry: i64,
     ) -> usize {
         let before = self.clock.seconds().saturating_sub(expiry);
-        // Keep the tombstone of a move's target while the source still exists. Without it, the
-        // source would count as live again.
-        let keeps_void = |facts: &RecordFacts| {
-            let source = facts.moved_from.as_ref().and_then(|from| from.address.parse().ok());
-            let source = source.and_then(|source: ResourceInstance| reading.records.get(&source));
-            source.is_some_and(RecordFacts::is_void)
-        };
-        // A claim ends with its transaction.
-        let claimed = |facts: &RecordFacts| {
-            facts.claim.as_ref().is_some_and(|c| header.under_way.contains(&c.transaction))
-        };
         let old = reading.records.iter().filter(|(address, facts)| {
             facts.kind != RecordKind::Live
-                && !claimed(facts)
+                && !is_claimed(facts, header)
                 && facts.doubt.is_none()
                 && facts.written_at < before
                 && !written.contains(address)
-                && !keeps_void(facts)
+                && !keeps_source_void(facts, reading)
         });
         let mut swept = 0;
         for (address, facts) in old.take(MAX_REMOVED_RECORDS) {
@@ -74,4 +63,17 @@ impl Estate {
         let ended = body.phase.is_ended() && !header.under_way.contains(&body.plan);
         ended && body.expires < now && self.store.delete(key, &record.version).await.is_ok()
     }
+}
+
+/// A claim ends with its transaction.
+fn is_claimed(facts: &RecordFacts, header: &EstateHeader) -> bool {
+    facts.claim.as_ref().is_some_and(|claim| header.under_way.contains(&claim.transaction))
+}
+
+/// Whether the record is the target of a move whose source still exists. Without its tombstone, the
+/// source would count as live again.
+fn keeps_source_void(facts: &RecordFacts, reading: &EstateReading) -> bool {
+    let Some(from) = &facts.moved_from else { return false };
+    let Ok(source) = from.address.parse::<ResourceInstance>() else { return false };
+    reading.records.get(&source).is_some_and(RecordFacts::is_void)
 }

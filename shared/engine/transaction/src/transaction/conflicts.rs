@@ -387,26 +387,27 @@ fn recorded_meanwhile(
     assumptions: Option<&Assumptions>,
     reading: &EstateReading,
 ) -> Vec<Verdict> {
-    let is_known =
-        |last: &String| assumptions.is_some_and(|assumptions| assumptions.removed.contains(last));
-    let verdict = |Namesake { of, address, facts }: Namesake<'_, '_>| {
+    let mut verdicts = Vec::new();
+    for Namesake { of, address, facts } in namesakes(plan, assumptions, reading) {
         let is_member = plan.write_set.contains_key(address) || plan.read_set.contains_key(address);
         let is_newer = reading.is_newer(address, &plan.plan.previous);
         let is_renamed = is_newer && plan.plan.previous.instances.contains_key(address);
-        if facts.last_revision().is_some_and(|last| !is_known(&last)) {
+        if let Some(last) = facts.last_revision()
+            && assumptions.is_none_or(|assumptions| !assumptions.removed.contains(&last))
+        {
             let and = format!("its object was removed or moved, but the plan would add it as {of}");
-            Some(written_since(reading, address, &and))
+            verdicts.push(written_since(reading, address, &and));
         } else if is_member && !is_renamed {
             // Its revision and its doubt have been checked.
-            None
+            continue;
         } else if is_newer {
             let and = format!("has the object that the plan would add as {of}");
-            Some(written_since(reading, address, &and))
-        } else {
-            Some(doubtful(address, facts.doubt.as_ref()?, &reading.candidates(address)))
+            verdicts.push(written_since(reading, address, &and));
+        } else if let Some(doubt) = &facts.doubt {
+            verdicts.push(doubtful(address, doubt, &reading.candidates(address)));
         }
-    };
-    namesakes(plan, assumptions, reading).into_iter().filter_map(verdict).collect()
+    }
+    verdicts
 }
 
 /// Rejects a destroy plan that would leave an object: one that was recorded since the plan was

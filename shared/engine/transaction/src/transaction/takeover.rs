@@ -515,17 +515,15 @@ fn move_target(reading: &EstateReading, source: &ResourceInstance) -> Option<Res
 /// target, so that no other transaction can claim the source while the target may still receive its
 /// object.
 fn waves(reading: &EstateReading, open: Vec<ResourceInstance>) -> Vec<Vec<ResourceInstance>> {
-    let target = |address: &ResourceInstance| move_target(reading, address);
-    let (moved, mut waves) = {
-        let (moved, first): (Vec<_>, Vec<_>) =
-            open.into_iter().partition(|address| target(address).is_some());
-        (moved, vec![first])
-    };
+    let (moved, first): (Vec<_>, Vec<_>) =
+        open.into_iter().partition(|address| move_target(reading, address).is_some());
+    let mut waves = vec![first];
     let mut left: BTreeSet<ResourceInstance> = moved.into_iter().collect();
     while !left.is_empty() {
-        let waits =
-            |address: &&ResourceInstance| target(address).is_some_and(|t| left.contains(&t));
-        let mut wave: BTreeSet<_> = left.iter().filter(|a| !waits(a)).cloned().collect();
+        let ready = left.iter().filter(|address| {
+            move_target(reading, address).is_none_or(|target| !left.contains(&target))
+        });
+        let mut wave: BTreeSet<_> = ready.cloned().collect();
         if wave.is_empty() {
             // The remaining moves form a cycle, so no order is better than another.
             wave.clone_from(&left);

@@ -50,6 +50,16 @@ impl LimitPermits {
 }
 
 impl Rule {
+    fn new(limit: CallLimit) -> Rule {
+        let permits = limit.concurrency.map(|max| max.get().min(Semaphore::MAX_PERMITS));
+        Rule {
+            running: permits.map(|permits| Arc::new(Semaphore::new(permits))),
+            turn: Mutex::default(),
+            next_start: watch::Sender::new(Duration::ZERO),
+            limit,
+        }
+    }
+
     /// The caller must hold `turn`.
     async fn wait_for_rate(&self, clock: &dyn Clock) {
         let mut next_start = self.next_start.subscribe();
@@ -74,14 +84,7 @@ impl Rule {
 
 impl Limiter {
     pub(crate) fn new(limits: Vec<CallLimit>) -> Limiter {
-        let semaphore = |most: usize| Arc::new(Semaphore::new(most.min(Semaphore::MAX_PERMITS)));
-        let rule = |limit: CallLimit| Rule {
-            running: limit.concurrency.map(|most| semaphore(most.get())),
-            turn: Mutex::default(),
-            next_start: watch::Sender::new(Duration::ZERO),
-            limit,
-        };
-        Limiter(limits.into_iter().map(rule).collect())
+        Limiter(limits.into_iter().map(Rule::new).collect())
     }
 
     pub(crate) fn has_limits(&self) -> bool {

@@ -31,33 +31,39 @@ pub struct Coordinate {
 impl Destination {
     /// How a provider that reaches `now` would miss this call, as a clause that follows "because".
     pub fn difference(&self, now: &Destination) -> Option<String> {
-        let other = |what: &str, then: &Option<Coordinate>, now: &Option<Coordinate>| {
-            let then = then.as_ref()?;
-            let now = now.as_ref();
-            if now.is_some_and(|now| now.digest == then.digest) {
-                return None;
-            }
-            Some(match (&then.name, now.and_then(|now| now.name.as_ref())) {
-                (Some(then), Some(now)) => {
-                    format!("the call went to {what} {then}, and a later apply used {now}")
-                }
-                _ => format!("the call went to another {what} than a later apply used"),
-            })
-        };
-        let argument = || {
-            let mut names = self.arguments.keys().chain(now.arguments.keys());
-            let name = names.find(|name| self.arguments.get(*name) != now.arguments.get(*name))?;
-            Some(Destination::other_value(name))
-        };
-        other("account", &self.account, &now.account)
-            .or_else(|| other("region", &self.region, &now.region))
-            .or_else(argument)
+        other_coordinate("account", self.account.as_ref(), now.account.as_ref())
+            .or_else(|| other_coordinate("region", self.region.as_ref(), now.region.as_ref()))
+            .or_else(|| self.other_argument(now))
+    }
+
+    fn other_argument(&self, now: &Destination) -> Option<String> {
+        let mut names = self.arguments.keys().chain(now.arguments.keys());
+        let name = names.find(|name| self.arguments.get(*name) != now.arguments.get(*name))?;
+        Some(Destination::other_value(name))
     }
 
     /// The difference if a setting of the provider has changed. Its values may be secret.
     pub fn other_value(name: &str) -> String {
         format!("the provider of a later apply had another value for {}", quoted(name))
     }
+}
+
+/// How the account or region of a call differs from that of a later apply, if it does.
+fn other_coordinate(
+    what: &str,
+    then: Option<&Coordinate>,
+    now: Option<&Coordinate>,
+) -> Option<String> {
+    let then = then?;
+    if now.is_some_and(|now| now.digest == then.digest) {
+        return None;
+    }
+    Some(match (&then.name, now.and_then(|now| now.name.as_ref())) {
+        (Some(then), Some(now)) => {
+            format!("the call went to {what} {then}, and a later apply used {now}")
+        }
+        _ => format!("the call went to another {what} than a later apply used"),
+    })
 }
 
 #[cfg(test)]

@@ -61,23 +61,24 @@ pub(super) fn into_set(
         .collect()
 }
 
+impl ReadForm {
+    fn from_read(address: &ResourceInstance, read: &ReadPath) -> Result<ReadForm, SavedPlanError> {
+        let place = || format!("{address}{}", read.path);
+        let planned = read.planned.as_ref().map(|value| ValueForm::from_value(value, place));
+        Ok(ReadForm { path: PathForm::from_path(&read.path)?, planned: planned.transpose()? })
+    }
+}
+
 impl LookedAtForm {
     fn from_looked_at(
         address: &ResourceInstance,
         looked_at: &LookedAt,
     ) -> Result<LookedAtForm, SavedPlanError> {
-        let read = |read: &ReadPath| {
-            let place = || format!("{address}{}", read.path);
-            let planned = read.planned.as_ref().map(|value| ValueForm::from_value(value, place));
-            Ok::<_, SavedPlanError>(ReadForm {
-                path: PathForm::from_path(&read.path)?,
-                planned: planned.transpose()?,
-            })
-        };
         Ok(match looked_at {
             LookedAt::Whole => LookedAtForm::Whole,
             LookedAt::Paths(paths) => {
-                LookedAtForm::Paths(paths.iter().map(read).collect::<Result<_, _>>()?)
+                let forms = paths.iter().map(|read| ReadForm::from_read(address, read));
+                LookedAtForm::Paths(forms.collect::<Result<_, _>>()?)
             }
             LookedAt::Configuring(paths) => LookedAtForm::Configuring(
                 paths.iter().map(PathForm::from_path).collect::<Result<_, _>>()?,

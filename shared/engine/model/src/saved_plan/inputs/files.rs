@@ -75,10 +75,13 @@ fn of_content(content: &io::Result<Vec<u8>>) -> InputDigest {
 }
 
 fn of_listing(entries: &io::Result<Vec<DirectoryEntry>>) -> InputDigest {
-    let line =
-        |entry: &DirectoryEntry| [entry.name.as_encoded_bytes(), &[0, entry.kind as u8]].concat();
-    let lines = |all: &Vec<DirectoryEntry>| of_bytes(&Vec::from_iter(all.iter().flat_map(line)));
-    entries.as_ref().map_or_else(|_| failure(), lines)
+    let Ok(entries) = entries else { return failure() };
+    let mut bytes = Vec::new();
+    for entry in entries {
+        bytes.extend_from_slice(entry.name.as_encoded_bytes());
+        bytes.extend([0, entry.kind as u8]);
+    }
+    of_bytes(&bytes)
 }
 
 fn of_kind(kind: &io::Result<FileKind>) -> InputDigest {

@@ -62,39 +62,51 @@ impl FreshInputs {
     ) -> Option<Walked> {
         let vertex = Vertex::Provider(address.clone());
         let fresh = self.scope(caller, &vertex, DataSources::ReadAgain).await?;
-        let report = |scope: &Arc<EvalContext>, walked| {
-            if !Arc::ptr_eq(scope, caller) {
-                caller.report(scope.take_diagnostics());
-            }
-            Some(walked)
-        };
+
         let Some(planned) = self.planned_arguments(caller, address, &fresh).await else {
-            return report(&fresh.context, provider(&fresh.context, address).await);
+            return Some(configure_as_evaluated(caller, &fresh.context, address).await);
         };
         let now = arguments(&fresh.context, address).await;
         let differing = differences(&planned, &now);
         self.examine(caller, address, &fresh, &planned, differing.clone()).await?;
         let examined = read(&self.progress).arguments.examined.clone();
-        let counts_as_credential = |at: &(String, String)| examined.get(at) == Some(&true);
-        if differing.keys().all(counts_as_credential) {
-            return report(&fresh.context, provider(&fresh.context, address).await);
+        if differing.keys().all(|at| examined.get(at) == Some(&true)) {
+            return Some(configure_as_evaluated(caller, &fresh.context, address).await);
+        }
+
+        /// Configures a provider block with the arguments that it has in `scope`.
+        async fn configure_as_evaluated(
+            caller: &Arc<EvalContext>,
+            scope: &Arc<EvalContext>,
+            address: &ProviderConfigAddress,
+        ) -> Walked {
+            let walked = provider(scope, address).await;
+            forward_diagnostics(scope, caller);
+            walked
+        }
+
+        fn forward_diagnostics(scope: &Arc<EvalContext>, caller: &Arc<EvalContext>) {
+            if !Arc::ptr_eq(scope, caller) {
+                caller.report(scope.take_diagnostics());
+            }
         }
         let list = listed(caller, address);
         let adjust = |instance: &ProviderConfigAddress, kept: Value| {
             let Some(fresh) = instance_arguments(&fresh.context, instance) else { return kept };
             let name = instance.to_string();
-            let is_credential = |path: &str| match list {
+            with_credentials(&kept, &fresh, "", &|path: &str| match list {
                 Some(list) => list.covers(path),
                 None => {
                     let mut both = [&planned, &now].into_iter().filter_map(|all| all.get(&name));
                     both.any(|arguments| arguments.is_credential(path))
-                        || counts_as_credential(&(name.clone(), path.to_owned()))
+                        || examined.get(&(name.clone(), path.to_owned())) == Some(&true)
                 }
-            };
-            with_credentials(&kept, &fresh, "", &is_credential)
+            })
         };
         let scope = self.scope(caller, &vertex, DataSources::Planned).await?.context;
-        report(&scope, adjusted_provider(&scope, address, &adjust).await)
+        let walked = adjusted_provider(&scope, address, &adjust).await;
+        forward_diagnostics(&scope, caller);
+        Some(walked)
     }
 
     /// Finds out why arguments differ, unless that is known. `None` after an error.

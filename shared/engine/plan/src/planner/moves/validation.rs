@@ -5,10 +5,10 @@ use super::statement::{Statement, in_order};
 use engine_evaluate::evaluation::EvalContext;
 use engine_model::plan::PlanMode;
 use language::diagnostics::{Diagnostic, Diagnostics};
-use language::module::Repetition;
+use language::module::{ModuleCall, Repetition};
 use language::source::Span;
 use std::collections::BTreeMap;
-use values::address::{ConfigResource, ModuleInstance};
+use values::address::ModuleInstance;
 
 pub(super) fn validate(
     context: &EvalContext,
@@ -123,33 +123,41 @@ fn place(context: &EvalContext, span: Span) -> String {
 
 /// `Some` if the object is still declared, with the span that declares it if that is known.
 fn declared(context: &EvalContext, object: &Endpoint) -> Option<Option<Span>> {
-    let call = |caller: &ModuleInstance, name: &str| {
-        let node = context.node(&caller.path())?;
-        node.module.module_calls.get(name)
-    };
-    let deciding = |repetition: &Repetition, block: Span| {
-        let expression = repetition.for_each().or(repetition.count());
-        expression.map_or(block, |expression| expression.span)
-    };
-    let resource = |config: &ConfigResource| context.configuration.resource(config);
+    let configuration = &context.configuration;
     match object {
         Endpoint::Module(module) => context.working.has_module(module).then(|| {
-            let call = call(&module.parent()?, &module.0.last()?.name)?;
-            Some(deciding(&call.repetition, call.span))
+            let call = module_call(context, &module.parent()?, &module.0.last()?.name)?;
+            Some(deciding_span(&call.repetition, call.span))
         }),
         Endpoint::Call(caller, name) => {
-            let call = call(caller, name)?;
+            let call = module_call(context, caller, name)?;
             context.working.has_module(caller).then_some(Some(call.span))
         }
         Endpoint::Instance(instance) => {
             let expansion = context.working.expansion(&instance.containing())?;
-            expansion
-                .contains(&instance.key)
-                .then(|| resource(&instance.config()).map(|r| deciding(&r.repetition, r.span)))
+            if !expansion.contains(&instance.key) {
+                return None;
+            }
+            let block = configuration.resource(&instance.config());
+            Some(block.map(|block| deciding_span(&block.repetition, block.span)))
         }
         Endpoint::Resource(whole) => {
             context.working.expansion(whole)?;
-            Some(resource(&whole.config()).map(|r| r.span))
+            Some(configuration.resource(&whole.config()).map(|block| block.span))
         }
     }
+}
+
+fn module_call<'c>(
+    context: &'c EvalContext,
+    caller: &ModuleInstance,
+    name: &str,
+) -> Option<&'c ModuleCall> {
+    context.node(&caller.path())?.module.module_calls.get(name)
+}
+
+/// The span of a block's `for_each` or `count`, or else that of the block.
+fn deciding_span(repetition: &Repetition, block: Span) -> Span {
+    let expression = repetition.for_each().or(repetition.count());
+    expression.map_or(block, |expression| expression.span)
 }

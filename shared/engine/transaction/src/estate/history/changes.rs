@@ -8,6 +8,7 @@ use engine_model::environment::identifiers::Principal;
 use engine_model::object::StoredObject;
 use engine_model::record_format::body::WrittenBy;
 use engine_model::state::InstanceState;
+use engine_model::stored_json;
 use records::Key;
 use serde_json::value::RawValue;
 use std::collections::{BTreeMap, BTreeSet};
@@ -117,17 +118,17 @@ pub(crate) fn instance_differences(old: &InstanceState, new: &InstanceState) -> 
 }
 
 fn object_differences(old: &StoredObject, new: &StoredObject) -> Vec<String> {
-    let attributes = |object: &StoredObject| -> BTreeMap<String, Box<RawValue>> {
-        serde_json::from_str(&object.attributes).unwrap_or_default()
-    };
     let before = attributes(old);
     let after = attributes(new);
-    let differs = |name: &&String| {
-        let [a, b] = [&before, &after].map(|all| all.get(*name).map_or("null", |raw| raw.get()));
-        let parsed = |text: &str| engine_model::stored_json::parse(text).ok();
-        a != b && parsed(a).is_none_or(|a| Some(a) != parsed(b))
-    };
     let names: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
+    let mut differing = Vec::new();
+    for name in names {
+        let old_text = before.get(name).map_or("null", |raw| raw.get());
+        let new_text = after.get(name).map_or("null", |raw| raw.get());
+        if !is_same_json(old_text, new_text) {
+            differing.push(name.clone());
+        }
+    }
     let lifecycle = |object: &StoredObject| (object.create_before_destroy, object.prevent_destroy);
     let others = [
         ("(status)", old.status != new.status),
@@ -136,6 +137,19 @@ fn object_differences(old: &StoredObject, new: &StoredObject) -> Vec<String> {
         ("(sensitivity)", old.sensitive_paths != new.sensitive_paths),
         ("(lifecycle)", lifecycle(old) != lifecycle(new)),
     ];
-    let others = others.into_iter().filter(|(_, differs)| *differs).map(|(name, _)| name.into());
-    names.into_iter().filter(differs).cloned().chain(others).collect()
+    for (name, differs) in others {
+        if differs {
+            differing.push(name.into());
+        }
+    }
+    differing
+}
+
+fn attributes(object: &StoredObject) -> BTreeMap<String, Box<RawValue>> {
+    serde_json::from_str(&object.attributes).unwrap_or_default()
+}
+
+/// Whether two texts are equal, or are valid JSON for the same value.
+fn is_same_json(a: &str, b: &str) -> bool {
+    a == b || matches!((stored_json::parse(a), stored_json::parse(b)), (Ok(a), Ok(b)) if a == b)
 }

@@ -65,11 +65,11 @@ pub(super) fn contents(key: &Key, state: &State) -> Result<Contents, BodyError> 
     if !state.checks.results.is_empty() {
         all.push((Subject::Checks, json(key, &to_forms(&state.checks.results))?));
     }
-    let with_digest = |(subject, content): (Subject, Box<RawValue>)| {
+    let digested = all.into_iter().map(|(subject, content)| {
         let digest = Digest::new(&subject.stored_name(), content.get());
         (subject, (digest, content))
-    };
-    Ok(all.into_iter().map(with_digest).collect())
+    });
+    Ok(digested.collect())
 }
 
 fn json(key: &Key, content: &impl Serialize) -> Result<Box<RawValue>, BodyError> {

@@ -179,35 +179,55 @@ impl HistoryLog {
     }
 
     pub(super) fn position(&self, name: &str) -> Result<usize, HistoryError> {
-        let entries = || self.entries.iter().map(|stored| &stored.entry);
-        let unknown = || HistoryError::NoSuchPoint(name.to_owned());
         if name == LATEST {
-            let newest = self.entries.last().ok_or_else(unknown)?.entry.number;
-            return if self.damaged().filter_map(number_of).any(|number| number > newest) {
-                Err(HistoryError::Incomplete(name.to_owned()))
-            } else {
-                Ok(self.entries.len() - 1)
-            };
+            return self.latest_position();
         }
-        let Some(prefix) = name.strip_prefix(BEFORE) else {
-            let run = self.run(name)?.ok_or_else(unknown)?;
-            let is_end = |entry: &Entry| entry.run == *run && entry.moment == Moment::After;
-            return entries().rposition(is_end).ok_or_else(unknown);
+        if let Some(prefix) = name.strip_prefix(BEFORE) {
+            return self.position_before(prefix, name);
+        }
+        let unknown = || HistoryError::NoSuchPoint(name.to_owned());
+        let run = self.run(name)?.ok_or_else(unknown)?;
+        let end = self
+            .entries
+            .iter()
+            .rposition(|stored| stored.entry.run == *run && stored.entry.moment == Moment::After);
+        end.ok_or_else(unknown)
+    }
+
+    fn latest_position(&self) -> Result<usize, HistoryError> {
+        let Some(newest) = self.entries.last() else {
+            return Err(HistoryError::NoSuchPoint(LATEST.to_owned()));
         };
+        if self.damaged().filter_map(number_of).any(|number| number > newest.entry.number) {
+            return Err(HistoryError::Incomplete(LATEST.to_owned()));
+        }
+        Ok(self.entries.len() - 1)
+    }
+
+    /// The position of the state that a run started from. `prefix` selects the run, and `name` is shown
+    /// in errors.
+    fn position_before(&self, prefix: &str, name: &str) -> Result<usize, HistoryError> {
+        let unknown = || HistoryError::NoSuchPoint(name.to_owned());
         let run = self.run(prefix)?.ok_or_else(unknown)?;
-        let first = entries().enumerate().find(|(_, entry)| runs_in(entry).any(|r| r == run));
-        let (position, first) = first.ok_or_else(unknown)?;
+        let position = self
+            .entries
+            .iter()
+            .position(|stored| runs_in(&stored.entry).any(|named| named == run))
+            .ok_or_else(unknown)?;
+        let first = &self.entries[position].entry;
         if first.run == *run && first.moment == Moment::Before {
             return Ok(position);
         }
         let position = position.checked_sub(1).ok_or_else(unknown)?;
-        let previous = entries().nth(position).filter(|entry| entry.number + 1 == first.number);
-        let previous = previous.ok_or_else(|| HistoryError::Incomplete(name.to_owned()))?;
+        let previous = &self.entries[position].entry;
+        if previous.number + 1 != first.number {
+            return Err(HistoryError::Incomplete(name.to_owned()));
+        }
         // A run without an entry may be of an earlier release, and have started from another such
         // run's result. The serial rules that out if it rose by no more than the two steps of one
         // transaction.
         let is_only_run = first.serial.saturating_sub(previous.serial) <= 2;
-        if is_only_run || entries().any(|entry| entry.run == *run) {
+        if is_only_run || self.entries.iter().any(|stored| stored.entry.run == *run) {
             Ok(position)
         } else {
             Err(unknown())

@@ -239,19 +239,22 @@ impl EstateRecorder {
 
     /// Instances with a create of this transaction that is in doubt, or was never answered.
     pub(crate) fn in_doubt(&self) -> Vec<ResourceInstance> {
-        let is_doubtful = |slot: &Slot| {
-            let doubt = slot.carried.as_ref().and_then(|facts| facts.doubt.as_ref());
-            let is_unanswered = |claim: Claim| {
-                (claim.state, claim.action) == (ClaimState::Applying, ClaimedAction::Create)
-            };
-            doubt.is_some_and(|doubt| doubt.transaction == self.plan)
-                || !self.is_provisioning(slot) && self.own_claim(slot).is_some_and(is_unanswered)
-        };
         let slots = lock(&self.slots);
-        let doubtful = slots.iter().filter(|(_, slot)| is_doubtful(slot));
+        let doubtful = slots.iter().filter(|(_, slot)| self.is_in_doubt(slot));
         let mut addresses: Vec<_> = doubtful.map(|(address, _)| address.clone()).collect();
         addresses.sort();
         addresses
+    }
+
+    fn is_in_doubt(&self, slot: &Slot) -> bool {
+        let doubt = slot.carried.as_ref().and_then(|facts| facts.doubt.as_ref());
+        if doubt.is_some_and(|doubt| doubt.transaction == self.plan) {
+            return true;
+        }
+        !self.is_provisioning(slot)
+            && self.own_claim(slot).is_some_and(|claim| {
+                claim.state == ClaimState::Applying && claim.action == ClaimedAction::Create
+            })
     }
 
     /// Calls that were begun and never answered.

@@ -349,8 +349,10 @@ impl Recorder for EstateRecorder {
             lock(&self.journal).output(name);
             outcome = OutputsWritten::Written;
         }
-        let gone = |name: &Arc<str>| planned.contains_key(name) && !outputs.contains_key(name);
-        for (name, before) in known.iter().filter(|(name, _)| gone(name)) {
+        for (name, before) in &known {
+            if !planned.contains_key(name) || outputs.contains_key(name) {
+                continue;
+            }
             let version = before.version.clone().unwrap_or_default();
             let deleted = self.estate.delete_output(name, &version).await;
             if deleted.map_err(|error| failed(name, error))?.is_err() {

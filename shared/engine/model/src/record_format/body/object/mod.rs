@@ -101,12 +101,16 @@ impl SharedAddresses {
 impl ObjectBody {
     /// Whether both name one remote object: by their `id`, or else by their identity.
     pub fn has_id_of(&self, other: &ObjectBody) -> bool {
-        let json = |raw: &RawValue| crate::stored_json::parse(raw.get()).ok();
-        let id = |object: &ObjectBody| {
-            let id = json(&object.values)?.get("id").filter(|id| !id.is_null()).cloned();
-            id.or_else(|| json(&object.identity.as_ref()?.values))
-        };
-        self.provider == other.provider && id(self).is_some_and(|own| Some(own) == id(other))
+        self.provider == other.provider
+            && self.id_or_identity().is_some_and(|own| Some(own) == other.id_or_identity())
+    }
+
+    fn id_or_identity(&self) -> Option<serde_json::Value> {
+        let values = crate::stored_json::parse(self.values.get()).ok()?;
+        match values.get("id") {
+            Some(id) if !id.is_null() => Some(id.clone()),
+            _ => crate::stored_json::parse(self.identity.as_ref()?.values.get()).ok(),
+        }
     }
 
     /// Adds the resources to its dependencies.
