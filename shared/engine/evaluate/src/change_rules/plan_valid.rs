@@ -217,14 +217,12 @@ fn value(
     }
     let shown = |v: &Value| format!("{v:?}");
     if config.is_null() && !planned.is_null() {
-        out.push(Violation::new(
-            path,
-            if schema.sensitive {
-                "sensitive planned value for a non-computed attribute".into()
-            } else {
-                format!("planned value {} for a non-computed attribute", shown(planned))
-            },
-        ));
+        let message = if schema.sensitive {
+            "sensitive planned value for a non-computed attribute".into()
+        } else {
+            format!("planned value {} for a non-computed attribute", shown(planned))
+        };
+        out.push(Violation::new(path, message));
         return;
     }
     if !config.is_null() && planned.is_null() && schema.write_only {

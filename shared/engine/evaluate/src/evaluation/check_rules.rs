@@ -123,10 +123,7 @@ fn check_rule(
             .at(rule.condition.span)
             .with_values(values)
             .of_condition(module, object.checkable());
-        evaluation.diagnostics.push(if context.conditions_warn {
-            failed.as_warning()
-        } else {
-            failed
-        });
+        let diagnostic = if context.conditions_warn { failed.as_warning() } else { failed };
+        evaluation.diagnostics.push(diagnostic);
     }
 }

@@ -42,7 +42,8 @@ impl Deferrals {
 
     /// Defers an instance if the failure is its provider's request to defer, and that is allowed.
     pub fn grant(&self, address: &ResourceInstance, failure: &CallFailure) -> bool {
-        matches!(failure, CallFailure::Deferred(reason) if self.put_off(Obstacle::Instance(address.clone()), *reason))
+        let CallFailure::Deferred(reason) = failure else { return false };
+        self.put_off(Obstacle::Instance(address.clone()), *reason)
     }
 
     /// Defers a vertex or instance until other estates are applied. That needs no permission,

@@ -43,7 +43,10 @@ pub fn instance_arguments(context: &EvalContext, address: &ProviderConfigAddress
         let repetition = Repetition::ForEach(for_each.clone());
         let expansion = context
             .evaluate(&module, &data, None, |e| evaluate_expansion(e, &repetition, false))??;
-        let is_own = |key: &InstanceKey| matches!(key, InstanceKey::String(key) if address.without_key().with_key(key.clone()) == *address);
+        let is_own = |key: &InstanceKey| match key {
+            InstanceKey::String(key) => address.without_key().with_key(key.clone()) == *address,
+            _ => false,
+        };
         data = expansion.data(&expansion.keys().into_iter().find(is_own)?);
     }
     let schema = context.pool.schema(&address.provider)?;

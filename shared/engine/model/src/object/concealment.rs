@@ -93,7 +93,9 @@ pub fn mark_copies(config: &Value, object: Value) -> Value {
         return object;
     }
     let mut texts = SecretTexts::default();
-    concealed_paths(config).iter().for_each(|path| texts.add(path.get(config)));
+    for path in concealed_paths(config) {
+        texts.add(path.get(config));
+    }
     // Skip booleans and unknown values, which are often equal by chance.
     let is_source = |argument: &&Value| {
         has_concealed(argument) && argument.is_known() && argument.as_bool().is_none()

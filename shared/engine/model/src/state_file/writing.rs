@@ -86,7 +86,9 @@ fn resources(state: &State) -> Result<Vec<ResourceForm>, JsonError> {
         if with_provider_instances.contains(order) {
             form.provider.clear();
         } else {
-            form.instances.iter_mut().for_each(|instance| instance.provider = None);
+            for instance in &mut form.instances {
+                instance.provider = None;
+            }
         }
     }
     Ok(resources.into_values().collect())

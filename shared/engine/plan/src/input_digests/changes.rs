@@ -86,12 +86,12 @@ pub(super) fn provisioner_arguments(
         let data = &data(context.working.expansion(&address.containing()), &address.key);
         let place = ExpressionSite::new(&address.module, data, block.repetition.for_each());
         let place = ExpressionSite { this: Some(&change.after), ..place };
-        for one in block
-            .provisioners
-            .iter()
-            .filter(|provisioner| provisioner.when == ProvisionerWhen::Create)
-        {
-            let reduced = tracer.reduce(place, |reducer| reducer.body(&one.config, &|_| true));
+        for provisioner in &block.provisioners {
+            if provisioner.when != ProvisionerWhen::Create {
+                continue;
+            }
+            let reduced =
+                tracer.reduce(place, |reducer| reducer.body(&provisioner.config, &|_| true));
             found
                 .entry(address.config())
                 .or_default()
@@ -166,8 +166,12 @@ fn arguments(
 /// Whether an argument or a type of block is write-only, or has write-only attributes.
 fn is_write_only(schema: &Block, name: &str) -> bool {
     fn has_write_only(attribute: &Attribute) -> bool {
-        attribute.write_only
-            || matches!(&attribute.ty, AttributeType::Nested(nested) if nested.attributes.values().any(has_write_only))
+        match &attribute.ty {
+            AttributeType::Nested(nested) => {
+                attribute.write_only || nested.attributes.values().any(has_write_only)
+            }
+            AttributeType::Plain(_) => attribute.write_only,
+        }
     }
     schema.attributes.get(name).is_some_and(has_write_only)
         || schema

@@ -146,10 +146,11 @@ async fn read_now(
         && StateSelector::of_data_source(&address.resource, config).is_some();
     let mut answer =
         read_unchecked(&*provider, schema, address, config, deferrals.permission).await;
-    if !may_be_planned {
-        answer = answer.and_then(|response| {
-            check_storable(&*provider, schema, address, &response.0.value).map(|()| response)
-        });
+    if !may_be_planned
+        && let Ok((object, _)) = &answer
+        && let Err(failure) = check_storable(&*provider, schema, address, &object.value)
+    {
+        answer = Err(failure);
     }
     let mut object = match answer {
         Ok((object, warnings)) => {

@@ -33,11 +33,11 @@ pub fn check(configuration: &Configuration, previous: &State) -> Diagnostics {
         ),
     ));
     let removed = configuration.modules().flat_map(|node| &node.module.removed);
-    diagnostics.extend(removed.filter(|block| block.destroy && block.destroy_is_default).map(|block| {
+    for block in removed.filter(|block| block.destroy && block.destroy_is_default) {
         let detail = format!(
             "OpenTofu wrote this state, and would forget these objects. Terraform would destroy them. Add lifecycle {{ destroy = false }} or lifecycle {{ destroy = true }}, or {remedy}."
         );
-        Diagnostic::error("Ambiguous removed block", detail).at(block.span)
-    }));
+        diagnostics.push(Diagnostic::error("Ambiguous removed block", detail).at(block.span));
+    }
     diagnostics
 }

@@ -50,10 +50,9 @@ impl Rebuilding<'_> {
             errors = self.read(Goal::Files, &failed | &behind).await;
         }
         if self.differing(&failed, select).is_empty() {
-            Rebuilt { sources, errors: Diagnostics::new() }
-        } else {
-            Rebuilt { sources, errors }
+            errors = Diagnostics::new();
         }
+        Rebuilt { sources, errors }
     }
 
     /// Builds the missing files that no change needs, if an output reads them. Evaluating that

@@ -241,11 +241,12 @@ impl Validation<'_> {
         if let Some(Compared { pass, differences }) = baseline.as_ref().filter(|b| !b.holds()) {
             let saved = &*self.saved;
             let planned = &self.planned;
-            findings.extend(if providers.changed.is_empty() {
+            let verdicts = if providers.changed.is_empty() {
                 unexplained::changes(saved, configuration, planned, pass, differences)
             } else {
                 unexplained::changed_inputs(&providers.changed, pass, differences)
-            });
+            };
+            findings.extend(verdicts);
         }
         let failed = [Some(&fresh), baseline.as_ref()].into_iter().flatten().find(|c| !c.holds());
         let fallback =

@@ -27,5 +27,8 @@ pub fn forget(
             }
         }
     }
-    if forgotten.is_empty() { Err(EditError::NothingToForget) } else { Ok((forgotten, edits)) }
+    if forgotten.is_empty() {
+        return Err(EditError::NothingToForget);
+    }
+    Ok((forgotten, edits))
 }

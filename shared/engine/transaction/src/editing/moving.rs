@@ -169,13 +169,14 @@ impl Records<'_> {
 
 /// Checks that both resources have the same mode and type.
 fn check_kinds(from: &AbsoluteResource, to: &AbsoluteResource) -> Result<(), EditError> {
-    let both = (Box::new(from.clone()), Box::new(to.clone()));
+    let from = Box::new(from.clone());
+    let to = Box::new(to.clone());
     if from.resource.mode != to.resource.mode {
-        return Err(EditError::OtherMode(both.0, both.1, from.resource.mode.as_str()));
+        let mode = from.resource.mode.as_str();
+        return Err(EditError::OtherMode(from, to, mode));
     }
-    if from.resource.ty == to.resource.ty {
-        Ok(())
-    } else {
-        Err(EditError::OtherType(both.0, both.1))
+    if from.resource.ty != to.resource.ty {
+        return Err(EditError::OtherType(from, to));
     }
+    Ok(())
 }

@@ -15,8 +15,7 @@ pub fn record_import(
     object: &StoredObject,
 ) -> Result<Edits, EditError> {
     if state.instances.contains_key(address) {
-        Err(EditError::AlreadyManaged(Box::new(address.clone())))
-    } else {
-        Ok(Edits::of_one(address.clone(), Edit::Import(Box::new(object.clone()))))
+        return Err(EditError::AlreadyManaged(Box::new(address.clone())));
     }
+    Ok(Edits::of_one(address.clone(), Edit::Import(Box::new(object.clone()))))
 }

@@ -13,14 +13,13 @@ use values::address::ResourceInstance;
 pub fn select(state: &State, target: &Target) -> Result<Vec<ResourceInstance>, EditError> {
     let found = matching(state, target);
     if found.is_empty() {
-        Err(match target.clone() {
+        return Err(match target.clone() {
             Target::Module(module) => EditError::UnknownModule(module),
             Target::Resource(resource) => EditError::UnknownResource(Box::new(resource)),
             Target::Instance(instance) => EditError::UnknownInstance(Box::new(instance)),
-        })
-    } else {
-        Ok(found)
+        });
     }
+    Ok(found)
 }
 
 /// Like [`select`], but the result may be empty.

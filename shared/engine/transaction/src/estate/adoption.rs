@@ -499,11 +499,10 @@ impl Estate {
             decision,
             unknown: UnknownFields::new(),
         };
-        if self.put_journal(&key, encode(&key, &body)?).await? {
-            Ok(run)
-        } else {
+        if !self.put_journal(&key, encode(&key, &body)?).await? {
             // Unexpected, since the key contains a new run id.
-            Err(EstateError::Contended { key, attempts: 1 }.into())
+            return Err(EstateError::Contended { key, attempts: 1 }.into());
         }
+        Ok(run)
     }
 }

@@ -168,11 +168,10 @@ impl Estate {
     /// Fails if the header has changed. Checked after reading a record, so that no record of a copy
     /// that another process has finished is deleted.
     async fn require_header(&self, sealed: &EstateHeader) -> Result<(), EstateError> {
-        if self.read_header_of_sealed().await?.as_ref() == Some(sealed) {
-            Ok(())
-        } else {
-            Err(EstateError::Contended { key: self.keys.estate()?, attempts: 1 })
+        if self.read_header_of_sealed().await?.as_ref() != Some(sealed) {
+            return Err(EstateError::Contended { key: self.keys.estate()?, attempts: 1 });
         }
+        Ok(())
     }
 
     /// The journals that the source or the target keeps as artifacts. Any that are in `bodies` are

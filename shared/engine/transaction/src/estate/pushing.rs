@@ -389,10 +389,9 @@ fn check_rules(state: &State, header: &EstateHeader, recorded: &State) -> Result
         return Err(PushError::Older { given: state.serial, recorded: header.serial });
     }
     if state.serial == header.serial && !same(state, recorded) {
-        Err(PushError::SameSerial { serial: state.serial })
-    } else {
-        Ok(())
+        return Err(PushError::SameSerial { serial: state.serial });
     }
+    Ok(())
 }
 
 /// A pulled state also lists the attributes that a schema makes sensitive, which records omit.

@@ -35,10 +35,10 @@ impl InMemoryRecorder {
     fn put(&self, address: &ResourceInstance, state: &InstanceState) {
         let mut all = self.lock();
         if state.current.is_none() && state.deposed.is_empty() {
-            all.instances.remove(address)
+            all.instances.remove(address);
         } else {
-            all.instances.insert(address.clone(), Arc::new(state.clone()))
-        };
+            all.instances.insert(address.clone(), Arc::new(state.clone()));
+        }
     }
 }
 

@@ -104,7 +104,8 @@ impl Lease {
                     // The previous process is gone, but a request that it sent may still be in
                     // flight.
                     let ended = if found.released {
-                        // The time may come from another machine's clock. Allow for skew, and round up.
+                        // The time may come from another machine's clock. Allow for skew, and round
+                        // up.
                         found.lease_until.min(began.0) + request.terms.skew + 1
                     } else if hold.is_some() {
                         began.0
@@ -157,10 +158,9 @@ impl Lease {
         let skew = shared.config.skew;
         let skewed = elapsed + Duration::from_secs(skew.unsigned_abs());
         if wall + skew >= ends.wall || skewed >= ends.elapsed {
-            Err(NothingMore::LeaseEnded)
-        } else {
-            Ok(())
+            return Err(NothingMore::LeaseEnded);
         }
+        Ok(())
     }
 
     /// The transaction's record as this invocation last wrote it.

@@ -31,7 +31,7 @@ pub(super) fn deleted_with_readers<'a>(
 ) -> Leaving<'a> {
     let mut readers = HashMap::<&ConfigResource, Vec<&ResourceInstance>>::default();
     for (address, instance) in
-        state.instances.iter().filter(|entry| entry.0.resource.mode == ResourceMode::Data)
+        state.instances.iter().filter(|(address, _)| address.resource.mode == ResourceMode::Data)
     {
         for on in instance.current.iter().flat_map(|object| object.dependencies.iter()) {
             readers.entry(on).or_default().push(address);
@@ -57,10 +57,11 @@ pub(super) fn users_of_deleted<'r>(
     reading: &'r EstateReading,
 ) -> Vec<Overlap<'r>> {
     let deleted = deleted_by_prefix(&plan.plan);
-    let others = reading
-        .records
-        .iter()
-        .filter(|record| !deleted.is_empty() && !plan.write_set.contains_key(record.0));
+    if deleted.is_empty() {
+        return Vec::new();
+    }
+    let others =
+        reading.records.iter().filter(|(address, _)| !plan.write_set.contains_key(*address));
     let overlaps = others.filter_map(|(address, facts)| {
         let footprint = facts.footprint();
         let [recorded, claimed] = [footprint.recorded_uses(&facts.revision.0), footprint.uses]

@@ -42,10 +42,11 @@ impl User {
     }
 
     fn add_value(&mut self, value: &Value) {
-        strings(value)
-            .iter()
-            .filter_map(|(_, string)| string.as_str())
-            .for_each(|text| self.add_text(text));
+        for (_, string) in strings(value) {
+            if let Some(text) = string.as_str() {
+                self.add_text(text);
+            }
+        }
     }
 
     fn add_text(&mut self, text: &str) {

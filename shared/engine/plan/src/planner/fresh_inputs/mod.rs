@@ -109,8 +109,9 @@ impl FreshInputs {
     }
 
     fn reads_data(&self, scope: &Graph<Vertex>) -> bool {
-        scope.ids().any(|id| {
-            matches!(scope.vertex(id), Vertex::Resource(resource) if self.readable.contains(resource))
+        scope.ids().any(|id| match scope.vertex(id) {
+            Vertex::Resource(resource) => self.readable.contains(resource),
+            _ => false,
         })
     }
 

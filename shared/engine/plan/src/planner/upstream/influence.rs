@@ -86,12 +86,12 @@ impl Influences {
     /// Turns the errors of deferred providers and imports into warnings.
     pub(crate) fn soften(&self, diagnostics: Diagnostics) -> Diagnostics {
         let noted = read(&self.0);
-        let soften = |diagnostic: Diagnostic| {
+        let softened = diagnostics.into_iter().map(|diagnostic| {
             let is_excused =
                 diagnostic.address.as_ref().is_some_and(|address| noted.excused.contains(address));
             if is_excused { diagnostic.as_warning() } else { diagnostic }
-        };
-        diagnostics.into_iter().map(soften).collect()
+        });
+        softened.collect()
     }
 
     /// Reports the changes that follow from each upstream estate.

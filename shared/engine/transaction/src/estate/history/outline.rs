@@ -143,10 +143,10 @@ impl<'l> Unread<'l> {
         }
         for (subject, change) in &stored.entry.changes {
             if change.lacks_content() {
-                self.0.insert(subject, &stored.key)
+                self.0.insert(subject, &stored.key);
             } else {
-                self.0.remove(subject)
-            };
+                self.0.remove(subject);
+            }
         }
     }
 }

@@ -161,10 +161,13 @@ impl Estate {
         }
         for (subject, (digest, content)) in contents {
             if previous.and_then(|previous| previous.get(&subject)) != Some(&digest) {
-                let digest = Some(digest);
-                let content = Some(content);
-                let by = writer(&subject);
-                changes.insert(subject, Change { digest, content, by, attributes: None });
+                let change = Change {
+                    digest: Some(digest),
+                    content: Some(content),
+                    by: writer(&subject),
+                    attributes: None,
+                };
+                changes.insert(subject, change);
             }
         }
         let header = checkpoint.header.or(reading.header.as_ref());

@@ -117,11 +117,10 @@ impl EstateRecorder {
             return Ok(());
         }
         if slot.stray.is_some() {
-            return if yields {
-                Ok(())
-            } else {
-                self.put_stray(address, state, &slot, body, None).await
-            };
+            if yields {
+                return Ok(());
+            }
+            return self.put_stray(address, state, &slot, body, None).await;
         }
         let encoded = encode(&key, &body).map_err(|e| unwritable(address, &e.into()))?;
         let store = &*self.estate.store;
@@ -186,7 +185,8 @@ impl EstateRecorder {
     /// Reads the header again, because the claim's transaction may have begun while the records
     /// were being read.
     async fn has_ended(&self, claim: &Claim) -> bool {
-        matches!(self.estate.read_header().await, Ok(Some(header)) if !header.under_way.contains(&claim.transaction))
+        let Ok(Some(header)) = self.estate.read_header().await else { return false };
+        !header.under_way.contains(&claim.transaction)
     }
 
     /// Updates the cached content and version of a record after a successful write.
