@@ -90,7 +90,7 @@ pub(crate) fn group_members_with(group: i32, variable: &str) -> Vec<i32> {
             return None;
         }
         let environment = fs::read(entry.path().join("environ")).ok()?;
-        environment.split(|byte| *byte == 0).any(|it| it == variable.as_bytes()).then_some(id)
+        environment.split(|byte| *byte == 0).any(|entry| entry == variable.as_bytes()).then_some(id)
     };
     fs::read_dir("/proc").into_iter().flatten().flatten().filter_map(member).collect()
 }

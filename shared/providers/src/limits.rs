@@ -52,6 +52,7 @@ impl CallLimit {
             name.rsplit('/').zip(parts).all(|(named, part)| named.eq_ignore_ascii_case(part))
         };
         self.provider.as_ref().is_none_or(is_named)
-            && (self.types.is_empty() || self.types.iter().any(|it| wildcard::matches(it, ty)))
+            && (self.types.is_empty()
+                || self.types.iter().any(|pattern| wildcard::matches(pattern, ty)))
     }
 }

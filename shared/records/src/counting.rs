@@ -137,7 +137,7 @@ impl<S> CountingStore<S> {
         let accessor = Arc::clone(&origin.accessor);
         let target = Arc::from(target);
         let site =
-            origin.site.map_or_else(String::new, |it| format!("{}:{}", it.file(), it.line()));
+            origin.site.map_or_else(String::new, |site| format!("{}:{}", site.file(), site.line()));
         self.locked().push(Call { method, target, accessor, site: site.into() });
         &self.inner
     }

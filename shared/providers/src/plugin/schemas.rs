@@ -35,7 +35,9 @@ impl PluginProvider {
         // Do not cache the schema of a provider that must be called anyway, or one with warnings,
         // which would be lost.
         let is_cacheable = found.is_empty()
-            && answer.server_capabilities.is_some_and(|it| it.get_provider_schema_optional);
+            && answer
+                .server_capabilities
+                .is_some_and(|capabilities| capabilities.get_provider_schema_optional);
         let entry = self.shared.take_missing_entry().filter(|_| is_cacheable);
         let to_store = entry.map(|entry| (entry, stored_schema::encode(&answer, &identities)));
         let schema = schema::provider_schema(answer, identities.identity_schemas)

@@ -74,9 +74,9 @@ pub struct Report {
 impl Report {
     /// The findings that are violations.
     pub fn violations(&self) -> impl Iterator<Item = (&'static str, &Violation)> {
-        self.findings
-            .iter()
-            .filter_map(|finding| finding.outcome.as_ref().err().map(|it| (finding.property, it)))
+        self.findings.iter().filter_map(|finding| {
+            finding.outcome.as_ref().err().map(|violation| (finding.property, violation))
+        })
     }
 
     fn add(&mut self, property: &'static str, outcome: Result<(), Violation>) {

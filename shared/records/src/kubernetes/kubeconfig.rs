@@ -50,7 +50,8 @@ pub(super) fn client_config(
 }
 
 fn certificates(pem: &[u8], cluster: &Cluster) -> Result<Vec<Vec<u8>>, KubeconfigError> {
-    let parsed = CertificateDer::pem_slice_iter(pem).map(|it| it.map(|der| der.to_vec()));
+    let parsed =
+        CertificateDer::pem_slice_iter(pem).map(|certificate| certificate.map(|der| der.to_vec()));
     parsed.collect::<Result<_, _>>().map_err(|error| {
         let origin = match (&cluster.certificate_authority_data, &cluster.certificate_authority) {
             (None, Some(file)) => file,

@@ -278,7 +278,8 @@ impl Requests {
 
 /// Whether a 404 means that this Secret does not exist, and not that the URL is wrong.
 fn is_absent(status: &Status, name: &str) -> bool {
-    is_of_kind(status, "secrets") && status.details.as_ref().is_some_and(|it| it.name == name)
+    is_of_kind(status, "secrets")
+        && status.details.as_ref().is_some_and(|details| details.name == name)
 }
 
 pub(super) fn is_of_kind(status: &Status, kind: &str) -> bool {
@@ -291,7 +292,7 @@ pub(super) fn is_of_kind(status: &Status, kind: &str) -> bool {
 /// when it loses a race to update a ResourceQuota. For a create, only the reason `AlreadyExists`
 /// means that the name is taken.
 fn is_admission_conflict(verb: &str, status: &Status) -> bool {
-    let of_quota = status.details.as_ref().is_some_and(|it| it.kind == "resourcequotas");
+    let of_quota = status.details.as_ref().is_some_and(|details| details.kind == "resourcequotas");
     status.code == 409 && (of_quota || (verb == "create" && status.reason != "AlreadyExists"))
 }
 

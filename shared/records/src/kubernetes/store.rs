@@ -461,7 +461,9 @@ impl RecordStore for KubernetesStore {
                     self.used();
                     // A Secret with finalizers is only marked for deletion, which `check_read`
                     // reports.
-                    if let Some(left) = left.filter(|it| it.metadata.deletion_timestamp.is_some()) {
+                    if let Some(left) =
+                        left.filter(|secret| secret.metadata.deletion_timestamp.is_some())
+                    {
                         self.estate.check_read(key, &left)?;
                     }
                     self.remove_parts(key, Some(&seen), None).await;

@@ -110,7 +110,7 @@ impl ArtifactStore for S3Artifacts {
 
     async fn list(&self, prefix: &str) -> Result<Vec<ArtifactEntry>, StoreError> {
         let listed = self.objects.list(prefix).await?.into_iter();
-        Ok(listed.map(|it| ArtifactEntry { key: it.key, size: it.size }).collect())
+        Ok(listed.map(|object| ArtifactEntry { key: object.key, size: object.size }).collect())
     }
 
     async fn delete(&self, key: &Key) -> Result<(), StoreError> {

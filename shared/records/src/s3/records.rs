@@ -93,7 +93,9 @@ impl RecordStore for S3Store {
 
     async fn list_first(&self, prefix: &str, limit: usize) -> Result<Vec<Entry>, StoreError> {
         let listed = self.objects.list_first(prefix, limit).await?.into_iter();
-        Ok(listed.map(|it| Entry { key: it.key, version: it.version, size: it.size }).collect())
+        Ok(listed
+            .map(|object| Entry { key: object.key, version: object.version, size: object.size })
+            .collect())
     }
 
     async fn get_all(&self, prefix: &str) -> Result<Vec<(Key, Record)>, StoreError> {
@@ -111,7 +113,9 @@ impl RecordStore for S3Store {
             match reads.join_next().await {
                 None => break,
                 // Skip objects that were deleted after they were listed.
-                Some(Ok((object, key))) => records.extend(object?.map(|it| (key, record(it)))),
+                Some(Ok((object, key))) => {
+                    records.extend(object?.map(|object| (key, record(object))))
+                }
                 Some(Err(failure)) => match failure.try_into_panic() {
                     Ok(panic) => std::panic::resume_unwind(panic),
                     Err(cancelled) => {

@@ -91,13 +91,13 @@ fn store_errors() -> Vec<StoreError> {
     let many: Vec<String> = (0..11).map(|number| number.to_string()).collect();
     let many = tags(&many.iter().map(String::as_str).collect::<Vec<_>>());
     all.extend([
-        settings_refused(|it| it.bucket = String::new()),
-        settings_refused(|it| it.bucket = "mfzwi23gnjvgw.mrap".to_owned()),
-        settings_refused(|it| it.bucket = "fast--euc1-az1--x-s3".to_owned()),
-        settings_refused(|it| it.prefix = "../a".to_owned()),
-        settings_refused(|it| it.expected_bucket_owner = Some("me".to_owned())),
-        settings_refused(|it| it.tags = many),
-        settings_refused(|it| it.tags = tags(&["aws:x"])),
+        settings_refused(|settings| settings.bucket = String::new()),
+        settings_refused(|settings| settings.bucket = "mfzwi23gnjvgw.mrap".to_owned()),
+        settings_refused(|settings| settings.bucket = "fast--euc1-az1--x-s3".to_owned()),
+        settings_refused(|settings| settings.prefix = "../a".to_owned()),
+        settings_refused(|settings| settings.expected_bucket_owner = Some("me".to_owned())),
+        settings_refused(|settings| settings.tags = many),
+        settings_refused(|settings| settings.tags = tags(&["aws:x"])),
     ]);
     all
 }

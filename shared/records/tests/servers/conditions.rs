@@ -350,6 +350,6 @@ async fn an_honest_server_is_asked_once() {
     let other = S3Store::new(connection(settings)).unwrap();
     other.put_if_absent(&key("c"), body("1")).await.unwrap();
     assert_eq!(methods(&proxy), ["GET", "PUT"]);
-    let keys: Vec<_> = store.list("").await.unwrap().into_iter().map(|it| it.key).collect();
+    let keys: Vec<_> = store.list("").await.unwrap().into_iter().map(|entry| entry.key).collect();
     assert_eq!(keys, [key("a"), key("b"), key("c")]);
 }

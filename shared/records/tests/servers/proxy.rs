@@ -153,7 +153,8 @@ impl Shared {
         if headers.contains_key("expect") {
             client.write_all(b"HTTP/1.1 100 Continue\r\n\r\n").await.ok()?;
         }
-        let length: usize = headers.get("content-length").map_or(Some(0), |it| it.parse().ok())?;
+        let length: usize =
+            headers.get("content-length").map_or(Some(0), |length| length.parse().ok())?;
         while body.len() < length {
             if client.read_buf(&mut body).await.ok()? == 0 {
                 return None;

@@ -69,7 +69,9 @@ impl Lambda {
 
     fn response(&self, state: &str) -> Value {
         let mut responses = self.responses.lock().unwrap();
-        let own = responses.iter().position(|it| it.0 == state.trim_start_matches("Protected"));
+        let own = responses
+            .iter()
+            .position(|response| response.0 == state.trim_start_matches("Protected"));
         own.map_or(json!({"answer": "success"}), |position| responses.remove(position).1)
     }
 }
@@ -111,7 +113,8 @@ struct Trace {
 
 impl Story {
     fn new(input: Value, responses: &[(&str, Value)]) -> Story {
-        let responses = responses.iter().map(|(state, it)| ((*state).to_owned(), it.clone()));
+        let responses =
+            responses.iter().map(|(state, response)| ((*state).to_owned(), response.clone()));
         Story { input, is_protected: false, responses: responses.collect() }
     }
 

@@ -222,7 +222,9 @@ impl System for Model {
     }
 
     fn judge(&self, state: &State, is_last: bool, outcome: &mut Outcome) -> Result<(), Invariant> {
-        if state.running() || state.invocations.iter().any(|it| it.in_flight.is_some()) {
+        if state.running()
+            || state.invocations.iter().any(|invocation| invocation.in_flight.is_some())
+        {
             return if is_last { Err(Invariant::Ends) } else { Ok(()) };
         }
         outcome.finals += 1;

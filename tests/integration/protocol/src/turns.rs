@@ -158,10 +158,10 @@ impl TurnModel {
 
     /// Whether a request of an invocation may still edit a parent.
     fn edits(&self, state: &State, index: usize, parent: usize) -> bool {
-        let it = &state.invocations[index];
-        it.unanswered[parent]
-            || it.position == Position::Await
-                && self.invocations[index][it.calls_made].contains(&parent)
+        let invocation = &state.invocations[index];
+        invocation.unanswered[parent]
+            || invocation.position == Position::Await
+                && self.invocations[index][invocation.calls_made].contains(&parent)
     }
 
     fn may_take(&self, state: &State, index: usize, parent: usize, turn: Turn) -> bool {
@@ -251,8 +251,8 @@ impl TurnModel {
                 }
             }
             Position::Wait { parent } => {
-                let is_free =
-                    state.turns[parent].is_none_or(|it| self.may_take(state, index, parent, it));
+                let is_free = state.turns[parent]
+                    .is_none_or(|turn| self.may_take(state, index, parent, turn));
                 (is_free || own.lease != Lease::Valid).then_some(Position::Next)?
             }
             Position::Gone => return None,
@@ -269,7 +269,9 @@ impl TurnModel {
             (Event::Request, _) => {
                 state.invocations[index].position = self.request(&mut state, index)?;
             }
-            (Event::LateEffect, _) => *own.unanswered.iter_mut().find(|it| **it)? = false,
+            (Event::LateEffect, _) => {
+                *own.unanswered.iter_mut().find(|unanswered| **unanswered)? = false
+            }
             (Event::Expiry, Position::Gone) if own.lease == Lease::Valid => {
                 own.lease = Lease::Expired;
             }
@@ -321,26 +323,30 @@ impl System for TurnModel {
     }
 
     fn transitions(&self, state: &State) -> Transitions<(usize, Event), State> {
-        let events = (0..self.invocations.len()).flat_map(|index| EVENTS.map(|it| (index, it)));
-        events.filter_map(|it| Some((it, Ok(self.after(state, it.0, it.1)?)))).collect()
+        let events =
+            (0..self.invocations.len()).flat_map(|index| EVENTS.map(|event| (index, event)));
+        events.filter_map(|event| Some((event, Ok(self.after(state, event.0, event.1)?)))).collect()
     }
 
     fn judge(&self, state: &State, is_last: bool, outcome: &mut Outcome) -> Result<(), Invariant> {
         let all = || 0..self.invocations.len();
-        if (0..PARENTS).any(|parent| all().filter(|it| self.edits(state, *it, parent)).count() > 1)
+        if (0..PARENTS)
+            .any(|parent| all().filter(|index| self.edits(state, *index, parent)).count() > 1)
         {
             return Err(Invariant::Exclusive);
         }
-        let is_stuck =
-            |it: &Invocation| it.writes > MAX_WRITES || is_last && it.position != Position::Gone;
+        let is_stuck = |invocation: &Invocation| {
+            invocation.writes > MAX_WRITES || is_last && invocation.position != Position::Gone
+        };
         if state.invocations.iter().any(is_stuck) {
             return Err(Invariant::Ends);
         }
         if is_last {
             outcome.finals += 1;
-            let finished =
-                all().filter(|it| state.invocations[*it].calls_made == self.invocations[*it].len());
-            outcome.winners.insert(finished.map(|it| 1_u8 << it).sum());
+            let finished = all().filter(|index| {
+                state.invocations[*index].calls_made == self.invocations[*index].len()
+            });
+            outcome.winners.insert(finished.map(|index| 1_u8 << index).sum());
         }
         Ok(())
     }

@@ -123,9 +123,9 @@ macro_rules! shape {
         }
     };
     ([$path:path] { $($name:tt: $type:ty),* $(,)? }) => {
-        let it = any::<It>();
-        if let $path { $($name: _),* } = &it {}
-        $(if let $path { $name: field, .. } = &it {
+        let instance = any::<It>();
+        if let $path { $($name: _),* } = &instance {}
+        $(if let $path { $name: field, .. } = &instance {
             let _: PhantomData<$type> = type_of(field);
         })*
     };

@@ -120,12 +120,15 @@ impl Epoch {
     /// Whether it has the object that a plan only read, with the same values wherever the plan read
     /// it.
     fn is_as_read(&self, saved: &SavedPlan, address: &ResourceInstance) -> bool {
-        let Some(LookedAt::Paths(reads)) = saved.read_set.get(address).map(|it| &it.looked_at)
+        let Some(LookedAt::Paths(reads)) =
+            saved.read_set.get(address).map(|member| &member.looked_at)
         else {
             return false;
         };
-        let read = saved.plan.refreshed.get(address).and_then(|it| it.current.as_ref());
-        let Some(read) = read.filter(|_| !self.absent).map(|it| it.value.unmark_deep()) else {
+        let read =
+            saved.plan.refreshed.get(address).and_then(|refreshed| refreshed.current.as_ref());
+        let Some(read) = read.filter(|_| !self.absent).map(|object| object.value.unmark_deep())
+        else {
             return false;
         };
         let json = values::json::to_json(&read, &read.ty()).unwrap_or_default();
@@ -174,14 +177,15 @@ fn unserializable(scene: &Scene) -> Vec<String> {
             // Later states that are the same in all that the plan read explain its reads too.
             let is_as_read = |epoch: &Epoch| epoch.is_as_read(&made.saved, address);
             let later = record_history.epochs.iter().enumerate().skip(epoch + 1);
-            let at_decision = later.take_while(|(_, it)| it.begun <= decided).last();
+            let at_decision = later.take_while(|(_, later)| later.begun <= decided).last();
             let last_read =
-                at_decision.filter(|(_, it)| is_as_read(it)).map_or(epoch, |(at, _)| at);
+                at_decision.filter(|(_, later)| is_as_read(later)).map_or(epoch, |(at, _)| at);
             let wrote = record_history.epochs.get(epoch).and_then(|epoch| epoch.writer.as_ref());
             if let Some(writer) = wrote.filter(|writer| *writer != plan) {
                 before.entry(writer.clone()).or_default().insert(plan.clone());
             }
-            let next = record_history.epochs.iter().skip(last_read + 1).find(|it| !is_as_read(it));
+            let next =
+                record_history.epochs.iter().skip(last_read + 1).find(|later| !is_as_read(later));
             let next = next.and_then(|epoch| epoch.writer.as_ref());
             if let Some(writer) = next.filter(|writer| *writer != plan) {
                 before.entry(plan.clone()).or_default().insert(writer.clone());

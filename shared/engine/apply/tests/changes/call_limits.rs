@@ -123,7 +123,7 @@ fn a_limit_on_the_rate_spaces_every_call_of_its_provider() {
         let starts: Vec<_> = limited.map(|call| call.started).collect();
         assert_eq!(starts.len(), 12);
         assert!(
-            starts.windows(2).all(|it| it[1] - it[0] >= Duration::from_millis(250)),
+            starts.windows(2).all(|pair| pair[1] - pair[0] >= Duration::from_millis(250)),
             "{starts:?}"
         );
     }

@@ -266,7 +266,9 @@ async fn observe(
     let mut diagnostics: Vec<_> = observed
         .diagnostics
         .iter()
-        .map(|it| format!("{} {} {:?}", it.summary, it.detail, it.address))
+        .map(|diagnostic| {
+            format!("{} {} {:?}", diagnostic.summary, diagnostic.detail, diagnostic.address)
+        })
         .collect();
     read.sort();
     diagnostics.sort();

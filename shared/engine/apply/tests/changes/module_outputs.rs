@@ -26,7 +26,10 @@ fn apply(output: &str) -> (State, Vec<String>) {
     let estate = cloud.estate(CallLimits::default());
     let files = [("main.tf", ROOT), ("m/main.tf", &*module)];
     let (_, _, found) = cloud.run(estate.apply_in(&files, &[], PlanMode::Normal));
-    let errors = found.into_iter().filter(|it| it.is_error()).map(|it| it.summary);
+    let errors = found
+        .into_iter()
+        .filter(|diagnostic| diagnostic.is_error())
+        .map(|diagnostic| diagnostic.summary);
     (estate.state(), errors.collect())
 }
 

@@ -11,7 +11,8 @@ fn every_file_is_compiled_in_and_parses() {
     let folder = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../model/providers"));
     let files = folder.unwrap().map(|file| file.unwrap().file_name().into_string().unwrap());
     let files: BTreeSet<_> = files.filter(|name| name.ends_with(".toml")).collect();
-    let parsed: BTreeSet<_> = ProviderFacts::all().map(|(it, _)| format!("{it}.toml")).collect();
+    let parsed: BTreeSet<_> =
+        ProviderFacts::all().map(|(name, _)| format!("{name}.toml")).collect();
     assert_eq!(parsed, files);
 }
 
@@ -29,8 +30,9 @@ fn every_attachment_and_its_parent_take_turns() {
 
 #[test]
 fn a_service_sets_a_listed_path_and_everything_below_it() {
-    let step =
-        |it: &str| it.parse().map_or_else(|_| PathStep::Attribute(it.into()), PathStep::Index);
+    let step = |segment: &str| {
+        segment.parse().map_or_else(|_| PathStep::Attribute(segment.into()), PathStep::Index)
+    };
     for (ty, path, expected) in [
         ("kubernetes_deployment_v1", "spec 0 replicas", true),
         ("kubernetes_deployment_v1", "spec 0", false),

@@ -40,7 +40,7 @@ async fn a_destroy_shows_the_removal_of_an_output_that_was_recorded_as_null() {
     assert!(estate.state().outputs["id"].value.is_null());
     let (_, plan, _) = estate.plan_in(&files, &[], PlanMode::Destroy).await;
     let changes =
-        Vec::from_iter(plan.changes.outputs.iter().map(|(name, it)| (&**name, it.action)));
+        Vec::from_iter(plan.changes.outputs.iter().map(|(name, output)| (&**name, output.action)));
     assert_eq!(changes, [("constant", Action::Delete), ("id", Action::Delete)]);
 }
 

@@ -125,7 +125,10 @@ async fn a_doubt_rejects_the_plan_by_itself_although_another_create_was_recorded
     let members = members_now(&empty, &[CREATED, DONE]).await;
     let mut next = undecided(&scene.ours, request("p2", "r2")).await;
     let verdicts = next.claim(members, None).await.unwrap();
-    assert_eq!(Vec::from_iter(verdicts.iter().map(|it| it.code)), [Some(RejectCode::InDoubt)]);
+    assert_eq!(
+        Vec::from_iter(verdicts.iter().map(|verdict| verdict.code)),
+        [Some(RejectCode::InDoubt)]
+    );
 }
 
 /// A settler that knows the outcome of every call.

@@ -59,10 +59,11 @@ impl Certificate {
     /// a signature from each of the two keys, or anyone could claim another author's subkey.
     pub(super) fn check_subkey(&self, subkey: &PublicSubkey) -> Result<(), SignatureError> {
         policy::check_key(subkey)?;
-        let by_primary = |it: &Signature| it.verify_subkey_binding(&self.primary, subkey).is_ok();
-        let by_subkey = |it: &Signature| {
-            policy::check_signature(it).is_ok()
-                && it.verify_primary_key_binding(subkey, &self.primary).is_ok()
+        let by_primary =
+            |signature: &Signature| signature.verify_subkey_binding(&self.primary, subkey).is_ok();
+        let by_subkey = |signature: &Signature| {
+            policy::check_signature(signature).is_ok()
+                && signature.verify_primary_key_binding(subkey, &self.primary).is_ok()
         };
         if self.signatures(SignatureType::SubkeyRevocation).any(by_primary) {
             return Err(SignatureError::Revoked);

@@ -55,7 +55,8 @@ impl ProviderCredentials for AwsCredentials {
         let signed =
             request.and_then(|request| sign(request, &params)).map_err(|error| failed(&error))?;
         let (headers, _) = signed.into_parts().0.into_parts();
-        let owned = headers.iter().map(|it| (it.name().to_owned(), it.value().to_owned()));
+        let owned =
+            headers.iter().map(|header| (header.name().to_owned(), header.value().to_owned()));
         Ok(owned.collect())
     }
 }

@@ -83,8 +83,11 @@ pub(super) async fn finding(store: &KubernetesStore, access: Access) -> Finding 
     let labels = namespace_labels(store).await;
     let bound: Vec<_> = bindings
         .iter()
-        .filter(|it| {
-            it.spec.as_ref().is_some_and(|it| it.policy_name.as_deref() == Some(POLICY_NAME))
+        .filter(|binding| {
+            binding
+                .spec
+                .as_ref()
+                .is_some_and(|spec| spec.policy_name.as_deref() == Some(POLICY_NAME))
         })
         .collect();
     if bound.is_empty() {
@@ -138,18 +141,19 @@ fn difference_from_shipped(policy: &ValidatingAdmissionPolicy) -> Option<String>
         return Some("it does not match every create, update and delete of Secrets".to_owned());
     }
     let conditions = spec.match_conditions.iter().flatten();
-    let conditions: Vec<_> = conditions.map(|it| it.expression.as_str()).collect();
+    let conditions: Vec<_> = conditions.map(|condition| condition.expression.as_str()).collect();
     if conditions != [CONDITION] {
         return Some("its match conditions differ".to_owned());
     }
     let variables = spec.variables.iter().flatten();
     let variables: Vec<_> =
-        variables.map(|it| (it.name.as_str(), it.expression.as_str())).collect();
+        variables.map(|variable| (variable.name.as_str(), variable.expression.as_str())).collect();
     if variables != [("before", BEFORE), ("after", AFTER)] {
         return Some("its variables differ".to_owned());
     }
     let validations = spec.validations.iter().flatten();
-    let validations: Vec<_> = validations.map(|it| it.expression.as_str()).collect();
+    let validations: Vec<_> =
+        validations.map(|validation| validation.expression.as_str()).collect();
     // Extra validations are fine, because they can only deny more.
     let missing = VALIDATIONS.iter().any(|expression| !validations.contains(expression));
     missing.then(|| "its validations differ".to_owned())
@@ -171,16 +175,18 @@ fn covers_secrets(spec: &ValidatingAdmissionPolicySpec) -> bool {
             && has(&rule.api_groups, "")
             && has(&rule.api_versions, "v1")
             && has(&rule.resources, "secrets")
-            && ["CREATE", "UPDATE", "DELETE"].iter().all(|it| has(&rule.operations, it))
+            && ["CREATE", "UPDATE", "DELETE"]
+                .iter()
+                .all(|operation| has(&rule.operations, operation))
     })
 }
 
 /// Whether no selector limits the match to some namespaces or objects.
 fn is_everywhere(resources: &MatchResources) -> bool {
     let empty = |selector: &Option<LabelSelector>| {
-        selector.as_ref().is_none_or(|it| {
-            it.match_labels.iter().flatten().count() == 0
-                && it.match_expressions.iter().flatten().count() == 0
+        selector.as_ref().is_none_or(|selector| {
+            selector.match_labels.iter().flatten().count() == 0
+                && selector.match_expressions.iter().flatten().count() == 0
         })
     };
     empty(&resources.namespace_selector) && empty(&resources.object_selector)
@@ -215,10 +221,11 @@ fn is_unrestricted(resources: &MatchResources) -> bool {
 fn selects(selector: &LabelSelector, labels: &BTreeMap<String, String>) -> bool {
     let by_label =
         selector.match_labels.iter().flatten().all(|(name, value)| labels.get(name) == Some(value));
-    let by_expression = selector.match_expressions.iter().flatten().all(|it| {
-        let found = labels.get(&it.key);
-        let among = || found.is_some_and(|value| it.values.iter().flatten().any(|v| v == value));
-        match it.operator.as_str() {
+    let by_expression = selector.match_expressions.iter().flatten().all(|requirement| {
+        let found = labels.get(&requirement.key);
+        let among =
+            || found.is_some_and(|value| requirement.values.iter().flatten().any(|v| v == value));
+        match requirement.operator.as_str() {
             "In" => among(),
             "NotIn" => !among(),
             "Exists" => found.is_some(),

@@ -297,7 +297,9 @@ fn judge(
             );
             Finding::not_checked(setting, found)
         }
-        Description::Known { endpoints, .. } if !endpoints.iter().any(|it| is_same(it, server)) => {
+        Description::Known { endpoints, .. }
+            if !endpoints.iter().any(|endpoint| is_same(endpoint, server)) =>
+        {
             mistaken(format!(
                 "{server} is not the cluster {cluster}, which is at {}.",
                 endpoints.join(", ")
@@ -426,17 +428,20 @@ struct GkeEncryption {
 fn of_gke(body: &[u8]) -> Result<Description, serde_json::Error> {
     let cluster: GkeCluster = serde_json::from_slice(body)?;
     let control = cluster.control_plane_endpoints_config;
-    let (dns, ip) =
-        control.map_or((None, None), |it| (it.dns_endpoint_config, it.ip_endpoints_config));
+    let (dns, ip) = control
+        .map_or((None, None), |control| (control.dns_endpoint_config, control.ip_endpoints_config));
     let of_private = |private: Option<GkePrivate>| {
-        private.into_iter().flat_map(|it| [it.private_endpoint, it.public_endpoint]).flatten()
+        private
+            .into_iter()
+            .flat_map(|config| [config.private_endpoint, config.public_endpoint])
+            .flatten()
     };
     let endpoints = cluster
         .endpoint
         .into_iter()
         .chain(of_private(cluster.private_cluster_config))
         .chain(of_private(ip))
-        .chain(dns.and_then(|it| it.endpoint))
+        .chain(dns.and_then(|config| config.endpoint))
         .collect();
     let encryption = match cluster.database_encryption {
         Some(GkeEncryption { state, key_name })
@@ -503,7 +508,9 @@ fn host_and_port(address: &str) -> (String, String) {
     let rest = address.split_once("://").map_or(address, |(_, rest)| rest);
     let rest = rest.split('/').next().unwrap_or_default();
     let (host, port) = match rest.rsplit_once(':') {
-        Some((host, port)) if !port.is_empty() && port.bytes().all(|it| it.is_ascii_digit()) => {
+        Some((host, port))
+            if !port.is_empty() && port.bytes().all(|byte| byte.is_ascii_digit()) =>
+        {
             (host, port)
         }
         _ => (rest, "443"),

@@ -31,7 +31,7 @@ const PART: &str = "part";
 /// Returns the problem as a clause for an error message.
 pub(super) fn from_annotations(secret: &Secret) -> Result<Option<PartsOf>, &'static str> {
     let annotations = secret.metadata.annotations.as_ref();
-    let annotation = |name| annotations.and_then(|it| it.get(name));
+    let annotation = |name| annotations.and_then(|annotations| annotations.get(name));
     match (annotation(PARTS), annotation(DIGEST)) {
         (None, None) => Ok(None),
         (Some(count), Some(digest)) => match count.parse() {

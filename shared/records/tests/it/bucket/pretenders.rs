@@ -43,11 +43,11 @@ impl Objects {
         let holds =
             (names("if-none-match").is_none() || present.is_none() || ignores("if-none-match"))
                 && names("if-match")
-                    .is_none_or(|it| present.as_ref() == Some(it) || ignores("if-match"));
+                    .is_none_or(|tag| present.as_ref() == Some(tag) || ignores("if-match"));
         let holds =
             holds && !(server_fault == ServerFault::RefusesAll && names("if-match").is_some());
-        let was_once = names("if-match").is_some_and(|it| {
-            u32::from_str_radix(it.trim_matches('"'), 16).is_ok_and(|version| version > 0)
+        let was_once = names("if-match").is_some_and(|tag| {
+            u32::from_str_radix(tag.trim_matches('"'), 16).is_ok_and(|version| version > 0)
         });
         let conditional = names("if-match").or(names("if-none-match")).is_some();
         match asked.method.as_str() {
@@ -184,7 +184,8 @@ async fn an_answer_without_a_version_is_none() {
     let error = S3Store::new(connection(&url)).unwrap().get(&key("a")).await.unwrap_err();
     let StoreError::Service { operation, source, .. } = &error else { panic!("{error:?}") };
     assert_eq!(operation, "GetObject");
-    let cause = std::iter::successors(Some(&**source as &dyn std::error::Error), |it| it.source());
+    let cause =
+        std::iter::successors(Some(&**source as &dyn std::error::Error), |error| error.source());
     let text: Vec<_> = cause.map(ToString::to_string).collect();
     assert!(text.iter().any(|text| text.contains("has no ETag")), "{text:?}");
 }

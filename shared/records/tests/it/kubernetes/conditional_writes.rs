@@ -75,7 +75,7 @@ async fn no_write_is_without_its_condition_and_nothing_is_read_before_it() {
     let first = put(&store, "prod/a", "first").await;
     let second = store.put_if_version(&key("prod/a"), Bytes::from_static(b"second"), &first).await;
     store.delete(&key("prod/a"), &second.unwrap()).await.unwrap();
-    let methods: Vec<_> = server.world.take_log().iter().map(|it| it[..4].to_owned()).collect();
+    let methods: Vec<_> = server.world.take_log().iter().map(|line| line[..4].to_owned()).collect();
     assert_eq!(methods, ["POST", "PUT ", "DELE"]);
 }
 
@@ -242,7 +242,7 @@ async fn a_missing_or_wrong_part_is_reported() {
     let claimed = put(&store, "prod/a", "claimed").await;
     store.put_in_parts(&key("prod/a"), noise(2 * MAX_STORED_SIZE, 1), &claimed).await.unwrap();
     let secrets = server.world.secrets("team");
-    let names = secrets.iter().map(|it| it["metadata"]["name"].as_str().unwrap());
+    let names = secrets.iter().map(|secret| secret["metadata"]["name"].as_str().unwrap());
     let part = names.max_by_key(|name| name.len()).unwrap().to_owned();
     assert!(part.ends_with("-part-2"), "{part}");
     server.world.edit("team", &part, |secret| secret["data"]["part"] = json!("AAAA"));
@@ -266,7 +266,7 @@ async fn parts_that_nobody_names_are_swept_once_they_are_old() {
     store.put_in_parts(&key("prod/a"), large.clone(), &claimed).await.unwrap();
     let name = |secret: &serde_json::Value| secret["metadata"]["name"].as_str().unwrap().to_owned();
     let secrets = server.world.secrets("team");
-    let part = secrets.iter().find(|it| name(it).ends_with("-part-2")).unwrap();
+    let part = secrets.iter().find(|secret| name(secret).ends_with("-part-2")).unwrap();
     // The part that a writer leaves if it is killed before it writes its record.
     let digits = "0".repeat(8);
     let left =

@@ -47,7 +47,8 @@ async fn every_setting_is_found_in_its_order() {
     let server = StrictServer::start().await;
     let contract = ClusterContract::new(Arc::new(store(&server.cluster().await)));
     for access in [Access::Read, Access::Write] {
-        let found: Vec<_> = contract.check(access).await.iter().map(|it| it.setting).collect();
+        let found: Vec<_> =
+            contract.check(access).await.iter().map(|finding| finding.setting).collect();
         assert_eq!(found, contract.settings());
     }
 }

@@ -113,7 +113,9 @@ async fn every_finding_is_on_the_page_and_the_page_says_nothing_else() {
     ambiguous.world.deny("list", "all secrets");
     put(&store(&ambiguous.cluster().await), "prod/a", "body").await;
     let name = ambiguous.world.secrets("team")[0]["metadata"]["name"].as_str().unwrap().to_owned();
-    ambiguous.world.edit("team", &name, |it| it["metadata"]["labels"][MANAGED_BY] = json!("Helm"));
+    ambiguous
+        .world
+        .edit("team", &name, |secret| secret["metadata"]["labels"][MANAGED_BY] = json!("Helm"));
     all.push(check_contract(&ambiguous).await);
     // Access reviews are denied.
     let silent = StrictServer::start().await;

@@ -11,8 +11,10 @@ pub(crate) fn manifest(name: &str) -> Vec<Value> {
 
 #[test]
 fn a_planner_may_only_read() {
-    let roles: Vec<_> =
-        manifest("planner.yaml").into_iter().filter(|it| it["kind"] == "Role").collect();
+    let roles: Vec<_> = manifest("planner.yaml")
+        .into_iter()
+        .filter(|document| document["kind"] == "Role")
+        .collect();
     for rule in roles.iter().flat_map(|role| role["rules"].as_array().unwrap()) {
         for verb in rule["verbs"].as_array().unwrap() {
             assert!(verb == "get" || verb == "list", "{rule}");

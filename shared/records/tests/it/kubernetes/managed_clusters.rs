@@ -74,7 +74,7 @@ async fn finding(
         .managed_as(cluster.parse().unwrap())
         .asking(Arc::new(provider));
     let findings = contract.check(Access::Write).await;
-    findings.into_iter().find(|it| it.setting == Setting::EncryptionAtRest).unwrap()
+    findings.into_iter().find(|finding| finding.setting == Setting::EncryptionAtRest).unwrap()
 }
 
 fn answer(
@@ -179,7 +179,7 @@ fn a_credential_command_tells_which_cluster_it_is() {
         let owned = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
         ManagedCluster::infer(&ExecPlugin {
             command: command.to_owned(),
-            arguments: arguments.iter().map(|it| (*it).to_owned()).collect(),
+            arguments: arguments.iter().map(|argument| (*argument).to_owned()).collect(),
             variables: variables.iter().map(owned).collect(),
         })
         .map(|cluster| cluster.to_string())

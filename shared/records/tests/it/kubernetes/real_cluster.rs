@@ -99,7 +99,8 @@ impl RealCluster {
             let policy = policies.get(POLICY_NAME).await.unwrap();
             let status = policy.status.unwrap_or_default();
             if status.observed_generation.is_some() {
-                let warnings = status.type_checking.and_then(|it| it.expression_warnings);
+                let warnings =
+                    status.type_checking.and_then(|checking| checking.expression_warnings);
                 return assert_eq!(warnings, None);
             }
             assert!(started.elapsed() < Duration::from_secs(60), "nobody looks at the policy");
@@ -393,7 +394,7 @@ async fn the_shipped_manifests_keep_the_whole_contract() {
     ];
     for (denied, verb) in denied.into_iter().zip(["update", "delete"]) {
         assert!(
-            matches!(&denied, Refusal::AdmissionDenied { verb: it, .. } if *it == verb),
+            matches!(&denied, Refusal::AdmissionDenied { verb: denied_verb, .. } if *denied_verb == verb),
             "{denied}"
         );
     }

@@ -41,11 +41,11 @@ async fn a_second_copy_of_a_key_is_refused() {
         server.world.plant("team", name, copy.clone());
         let found = refusal(store.list("").await);
         assert!(
-            matches!(&found, Refusal::DuplicateKey { right: it, .. } if *it == right),
+            matches!(&found, Refusal::DuplicateKey { right: right_name, .. } if *right_name == right),
             "{found}"
         );
         assert_mends(&found, &format!("kubectl --context strict -n team delete secret {name}"));
-        server.world.edit("team", name, |it| *it = json!({ "metadata": { "name": name } }));
+        server.world.edit("team", name, |secret| *secret = json!({ "metadata": { "name": name } }));
     }
     assert_eq!(store.list("").await.unwrap().len(), 1);
 }
@@ -55,7 +55,9 @@ async fn a_record_under_another_name_is_refused() {
     let server = StrictServer::start().await;
     let store = store(&server.cluster().await);
     put(&store, "prod/a", "body").await;
-    server.world.edit("team", &only(&server), |it| it["metadata"]["name"] = json!("renamed"));
+    server
+        .world
+        .edit("team", &only(&server), |secret| secret["metadata"]["name"] = json!("renamed"));
     let found = refusal(store.list("").await);
     assert!(matches!(&found, Refusal::Misnamed { secret, .. } if secret == "renamed"), "{found}");
     assert_mends(&found, "-n team delete secret renamed");
@@ -125,14 +127,16 @@ async fn labels_are_never_mended_silently() {
         ];
         for found in found {
             assert!(
-                matches!(&found, Refusal::Unlabelled { label: it, .. } if *it == label),
+                matches!(&found, Refusal::Unlabelled { label: missing_label, .. } if *missing_label == label),
                 "{found}"
             );
             assert_mends(&found, "plumbline.dev/estate=prod");
         }
         server.world.edit("team", &name, |secret| secret["metadata"] = before["metadata"].clone());
     }
-    server.world.edit("team", &name, |it| it["metadata"]["labels"][MANAGED_BY] = json!("Helm"));
+    server
+        .world
+        .edit("team", &name, |secret| secret["metadata"]["labels"][MANAGED_BY] = json!("Helm"));
     let found = refusal(store.list("").await);
     assert!(found.to_string().contains("is \"Helm\""), "{found}");
 }
@@ -144,7 +148,7 @@ async fn a_record_that_does_not_say_its_key_is_refused() {
     put(&store, "prod/a", "body").await;
     let name = only(&server);
     for annotations in [json!({}), json!({ KEY: "/no/key" })] {
-        server.world.edit("team", &name, |it| it["metadata"]["annotations"] = annotations);
+        server.world.edit("team", &name, |secret| secret["metadata"]["annotations"] = annotations);
         for found in [refusal(store.list("").await), refusal(store.get(&key("prod/a")).await)] {
             assert!(matches!(found, Refusal::Unannotated { .. }), "{found}");
             assert_mends(&found, "annotate --overwrite secret");
@@ -157,9 +161,9 @@ async fn a_name_that_holds_another_key_is_refused() {
     let server = StrictServer::start().await;
     let store = store(&server.cluster().await);
     put(&store, "prod/a", "body").await;
-    server
-        .world
-        .edit("team", &only(&server), |it| it["metadata"]["annotations"][KEY] = json!("prod/b"));
+    server.world.edit("team", &only(&server), |secret| {
+        secret["metadata"]["annotations"][KEY] = json!("prod/b")
+    });
     let found = refusal(store.get(&key("prod/a")).await);
     assert!(
         matches!(&found, Refusal::KeyCollision { found, .. } if *found == key("prod/b")),
@@ -175,9 +179,9 @@ async fn what_finalizers_keep_is_not_taken_for_a_record() {
     let store = store(&server.cluster().await);
     put(&store, "prod/a", "body").await;
     let name = only(&server);
-    server
-        .world
-        .edit("team", &name, |it| it["metadata"]["finalizers"] = json!(["example.com/keep"]));
+    server.world.edit("team", &name, |secret| {
+        secret["metadata"]["finalizers"] = json!(["example.com/keep"])
+    });
     let version = store.get(&key("prod/a")).await.unwrap().unwrap().version;
     let found = refusal(store.delete(&key("prod/a"), &version).await);
     assert!(matches!(&found, Refusal::BeingDeleted { .. }), "{found}");
@@ -257,7 +261,7 @@ async fn the_authorizers_denial_is_told_from_admissions() {
     ];
     for (found, verb) in refused.into_iter().zip(["create", "update", "delete"]) {
         assert!(
-            matches!(&found, Refusal::AdmissionDenied { verb: it, .. } if *it == verb),
+            matches!(&found, Refusal::AdmissionDenied { verb: denied_verb, .. } if *denied_verb == verb),
             "{found}"
         );
         assert!(!found.is_authorizers_denial());
@@ -273,7 +277,7 @@ async fn the_authorizers_denial_is_told_from_admissions() {
     ];
     for (found, verb) in refused.into_iter().zip(["create", "update", "delete"]) {
         assert!(
-            matches!(&found, Refusal::NotAuthorized { verb: it, .. } if *it == verb),
+            matches!(&found, Refusal::NotAuthorized { verb: denied_verb, .. } if *denied_verb == verb),
             "{found}"
         );
         assert!(found.is_authorizers_denial());

@@ -29,7 +29,7 @@ pub(crate) fn serializable(model: &Model, state: &State) -> Result<(), Invariant
     for reader in (0..PLANS).filter(|&plan| effective(plan)) {
         for writer in (0..PLANS).filter(|&plan| plan != reader && effective(plan)) {
             let replaced = model.plans[reader].identity_reads.iter().filter(|&&read| {
-                model.plans[writer].member(read).is_some_and(|it| !it.action.keeps_object())
+                model.plans[writer].member(read).is_some_and(|member| !member.action.keeps_object())
             });
             for &read in model.plans[reader].reads.iter().chain(replaced) {
                 match state.changed[writer][read as usize] {

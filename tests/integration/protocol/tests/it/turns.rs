@@ -37,7 +37,7 @@ fn every_invocation_makes_all_its_calls_unless_it_dies_itself() {
     for case in CASES {
         for (faults, deaths) in [(FAILURES, 0), (CRASH, 1), (EXPIRY, 1)] {
             let winners = explore(case, faults).winners;
-            let fewest = winners.iter().map(|it| it.count_ones() as usize).min();
+            let fewest = winners.iter().map(|winners| winners.count_ones() as usize).min();
             assert_eq!(fewest, Some(case.len() - deaths), "{case:?} with {faults:?}");
         }
     }
@@ -59,6 +59,10 @@ fn every_rule_of_turns_is_needed() {
         (TurnMutation::NoCleanup, CROSSED, FAILURES, Invariant::Ends),
     ] {
         let outcome = TurnModel { invocations, faults, mutation: Some(mutation) }.explore();
-        assert_eq!(outcome.violation.map(|it| it.invariant), Some(invariant), "{mutation:?}");
+        assert_eq!(
+            outcome.violation.map(|violation| violation.invariant),
+            Some(invariant),
+            "{mutation:?}"
+        );
     }
 }

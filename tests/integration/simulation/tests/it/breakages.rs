@@ -23,7 +23,10 @@ const LIKELY: &[(Breakage, u64)] = &[
 fn rules_that_are_taken_away_are_missed() {
     let unnoticed = Mutex::new(Vec::new());
     let look = |breakage: Breakage| {
-        let likely = LIKELY.iter().filter(|(it, _)| *it == breakage).map(|(_, seed)| *seed);
+        let likely = LIKELY
+            .iter()
+            .filter(|(likely_breakage, _)| *likely_breakage == breakage)
+            .map(|(_, seed)| *seed);
         match likely.chain(1..=SEEDS).find(|seed| failure(*seed, Some(breakage)).is_some()) {
             Some(seed) => println!("(Breakage::{breakage:?}, {seed}),"),
             None => unnoticed.lock().unwrap().push(breakage),

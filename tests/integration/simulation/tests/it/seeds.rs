@@ -77,7 +77,9 @@ fn check_until_all_are_reached() -> Vec<Situation> {
     let mut more = Vec::from_iter(FEWEST_SEEDS + 1..=MAX_SEEDS);
     // Every fourth seed is about names, as most situations are.
     more.sort_by_key(|seed| !seed.is_multiple_of(4));
-    check(more.into_iter(), reached, |reached| Situation::ALL.iter().all(|it| reached.contains(it)))
+    check(more.into_iter(), reached, |reached| {
+        Situation::ALL.iter().all(|situation| reached.contains(situation))
+    })
 }
 
 #[test]

@@ -56,12 +56,16 @@ fn findings(estate: &Estate) -> Vec<String> {
     let report = estate.succeed(&["drift", "-json"]).json();
     let found = report["estates"][0]["findings"].as_array().cloned().unwrap_or_default();
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    found.iter().map(|it| format!("{} {}", text(&it["kind"]), text(&it["attribute"]))).collect()
+    found
+        .iter()
+        .map(|finding| format!("{} {}", text(&finding["kind"]), text(&finding["attribute"])))
+        .collect()
 }
 
 fn reads_of_server(estate: &Estate) -> usize {
-    let calls = estate.calls().into_iter().filter(|it| it.call == "read" && it.phase == "started");
-    calls.filter(|it| it.object.as_deref() == Some("server")).count()
+    let calls =
+        estate.calls().into_iter().filter(|call| call.call == "read" && call.phase == "started");
+    calls.filter(|call| call.object.as_deref() == Some("server")).count()
 }
 
 #[test]
@@ -195,7 +199,7 @@ fn a_failed_apply_records_its_side_effects() {
     let failing = "resource \"test_thing\" \"bad\" {\nname = \"bad\"\nfail_on = \"create\"\n}\n";
     estate.configure(&(server("") + ATTACHMENT + failing));
     assert_eq!(estate.run(&APPLY).status.code(), Some(1));
-    assert!(findings(&estate).iter().all(|it| it.starts_with("pending")));
+    assert!(findings(&estate).iter().all(|finding| finding.starts_with("pending")));
     apply(&estate, &(server("") + ATTACHMENT));
     assert_eq!(findings(&estate), [""; 0]);
 }

@@ -58,7 +58,11 @@ fn a_refused_create_does_not_suspect_the_object_of_another_create_in_flight() {
     eventually("the first object exists", || !estate.names().is_empty());
     estate.write("go", "");
     let ended = |call: &str| {
-        estate.calls().iter().filter(|it| it.call == call && it.phase != "started").count()
+        estate
+            .calls()
+            .iter()
+            .filter(|logged| logged.call == call && logged.phase != "started")
+            .count()
     };
     eventually("the refusal is checked", || ended("create") == 1 && ended("list") != 1);
     drop(held);

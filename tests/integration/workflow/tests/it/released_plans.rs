@@ -31,7 +31,10 @@ fn the_previous_release_has_fixtures() {
     let changelog = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../CHANGELOG.md");
     let changelog = std::fs::read_to_string(changelog).unwrap();
     let previous = changelog.lines().filter(|line| line.starts_with("## ")).nth(1).unwrap();
-    assert!(RELEASES.iter().any(|it| previous.contains(it)), "save plans with {previous}");
+    assert!(
+        RELEASES.iter().any(|release| previous.contains(release)),
+        "save plans with {previous}"
+    );
 }
 
 #[test]

@@ -28,7 +28,7 @@ fn findings(estate: &Estate, options: &[&str]) -> Vec<Value> {
     let ran = estate.run(&[options, &["drift", "-json", "-detailed-exitcode"]].concat());
     let estates = ran.json()["estates"].as_array().unwrap().clone();
     let all = estates.iter().flat_map(|estate| estate["findings"].as_array().unwrap());
-    let found: Vec<_> = all.filter(|it| it["kind"] != "unmanaged").cloned().collect();
+    let found: Vec<_> = all.filter(|finding| finding["kind"] != "unmanaged").cloned().collect();
     assert_eq!(ran.status.code(), Some(if found.is_empty() { 0 } else { 2 }), "{}", ran.said());
     found
 }

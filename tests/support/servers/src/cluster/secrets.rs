@@ -131,7 +131,10 @@ impl State {
             return admission_denied(name, message);
         }
         self.revision += 1;
-        if present["metadata"]["finalizers"].as_array().is_some_and(|it| !it.is_empty()) {
+        if present["metadata"]["finalizers"]
+            .as_array()
+            .is_some_and(|finalizers| !finalizers.is_empty())
+        {
             let mut secret = present.clone();
             secret["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z");
             secret["metadata"]["resourceVersion"] = json!(self.revision.to_string());

@@ -110,7 +110,7 @@ async fn annotations_and_labels_of_others_are_refused() {
     edit(&secrets, &name, json!({ "annotations": { KEY: "other/a" } })).await;
     let found = refusal(store.list("").await);
     assert!(
-        matches!(&found, Refusal::KeyOutsideEstate { secret: Some(it), .. } if *it == name),
+        matches!(&found, Refusal::KeyOutsideEstate { secret: Some(secret), .. } if *secret == name),
         "{found}"
     );
     edit(
@@ -121,7 +121,7 @@ async fn annotations_and_labels_of_others_are_refused() {
     .await;
     let found = refusal(store.list("").await);
     assert!(
-        matches!(&found, Refusal::Unlabelled { found: Some(it), .. } if it == "Helm"),
+        matches!(&found, Refusal::Unlabelled { found: Some(manager), .. } if manager == "Helm"),
         "{found}"
     );
 }

@@ -76,7 +76,8 @@ async fn an_outside_change_reaches_an_output_that_another_run_has_written() {
     let estate = applied("").await;
     let y = plan(&estate, [1, 8, 3], "").await;
     estate.change_cloud(|cloud| {
-        let z = cloud.objects.values_mut().find(|it| text(it, "a").unwrap() == "3").unwrap();
+        let z =
+            cloud.objects.values_mut().find(|object| text(object, "a").unwrap() == "3").unwrap();
         *z = with(z, "a", Value::string("9"));
     });
     assert_output(&estate, [&y, &plan(&estate, [1, 2, 9], "").await], "189 v0").await;
@@ -90,7 +91,8 @@ async fn a_new_result_waits_for_a_deferred_read_and_then_replaces_its_record() {
     let y = plan(&estate, [1, 8, 3], setting).await;
     let z = plan(&estate, [1, 2, 9], setting).await;
     assert_output(&estate, [&y, &z], "189 v0").await;
-    let codes = Vec::from_iter(estate.apply_during(&y, &x).await.into_iter().map(|it| it.code));
+    let codes =
+        Vec::from_iter(estate.apply_during(&y, &x).await.into_iter().map(|verdict| verdict.code));
     assert_eq!(codes, [Some(RejectCode::Busy)], "{}", output(&estate).await);
     assert_eq!([estate.apply(&x).await, estate.apply(&z).await], [[], []]);
     assert_eq!(output(&estate).await, "789 v0");

@@ -240,7 +240,7 @@ impl Edit {
             }
             Edit::Remove(id) => drop(remove(&mut next, id)?),
             Edit::Forget(id) => {
-                let can_be_forgotten = |it: &Block| it.kind != Kind::Data && DEPTHS[id] == 0;
+                let can_be_forgotten = |block: &Block| block.kind != Kind::Data && DEPTHS[id] == 0;
                 let block = remove(&mut next, id).filter(can_be_forgotten)?;
                 next.forgotten.insert(id, block);
             }
@@ -268,13 +268,14 @@ impl Subject {
     }
 
     fn has_new_index(self, commit: &Commit, base: &Commit) -> bool {
-        let first = |commit: &Commit| self.header(&mut commit.clone()).map(|it| it.first());
+        let first = |commit: &Commit| self.header(&mut commit.clone()).map(|header| header.first());
         first(base).is_some_and(|then| Some(then) != first(commit))
     }
 }
 
 fn repeat(subject: Subject, commit: &mut Commit, from: &Repetition, to: Repetition) -> Option<()> {
-    let header = subject.header(commit).filter(|it| it.repetition == *from && *from != to)?;
+    let header =
+        subject.header(commit).filter(|header| header.repetition == *from && *from != to)?;
     let before = header.first();
     let keys = header.keys();
     header.repetition = to;
@@ -305,7 +306,8 @@ fn is_valid(commit: &Commit) -> bool {
     let is_parent = |term: Term| {
         commit.blocks.iter().any(|(id, block)| block.kind == Kind::Plain && term == parent(*id))
     };
-    let mut terms = commit.blocks.values().map(|it| &it.a).chain(commit.outputs.values().flatten());
+    let mut terms =
+        commit.blocks.values().map(|block| &block.a).chain(commit.outputs.values().flatten());
     terms.all(|term| !matches!(term, Term::Read(read) if !commit.blocks.contains_key(&read.block)))
-        && commit.blocks.values().all(|it| it.kind != Kind::Attachment || is_parent(it.a))
+        && commit.blocks.values().all(|block| block.kind != Kind::Attachment || is_parent(block.a))
 }

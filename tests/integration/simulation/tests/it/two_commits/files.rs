@@ -30,7 +30,7 @@ pub(super) fn files(commit: &Commit) -> Files {
     (0..deepest).for_each(|depth| writer.call(depth));
     let modules = writer.modules.into_iter().take(deepest + 1).enumerate();
     modules
-        .map(|(depth, it)| ("m/".repeat(depth) + "main.tf", String::from_iter(it.blocks)))
+        .map(|(depth, module)| ("m/".repeat(depth) + "main.tf", String::from_iter(module.blocks)))
         .collect()
 }
 

@@ -152,8 +152,9 @@ impl Base {
             outcome.check_attachments()
         };
         let checked = checked.await;
-        let reasons =
-            refusals.map(|all| Vec::from_iter(all.into_iter().map(|it| (it.address, it.message))));
+        let reasons = refusals.map(|all| {
+            Vec::from_iter(all.into_iter().map(|verdict| (verdict.address, verdict.message)))
+        });
         let details = format!(
             "{}older: {older_edits:?}\nnewer: {edits:?}\nconsecutive: {is_consecutive}\n{reasons:?}",
             String::from_iter(files(base).iter().map(|(path, text)| format!("# {path}\n{text}"))),
@@ -173,7 +174,8 @@ impl Base {
         if !destroyed.is_empty() {
             let saved = self.estate.plan(&files(merged)).await;
             let alone = Planned::new(&self.commit, merged, &saved).changes;
-            destroyed.retain(|tag| !alone.iter().any(|(its, it)| its == tag && destroys(it)));
+            destroyed
+                .retain(|tag| !alone.iter().any(|(its, change)| its == tag && destroys(change)));
         }
         destroyed.first().map_or(Ok(()), |tag| Err((Fault::MergeDestroys, tag.to_string())))
     }

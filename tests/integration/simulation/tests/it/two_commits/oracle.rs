@@ -49,8 +49,10 @@ pub(super) struct Snapshot {
 
 impl Snapshot {
     pub(super) fn new(cloud: Cloud, state: &State) -> Snapshot {
-        let managed =
-            state.instances.iter().filter(|it| it.0.resource.mode == ResourceMode::Managed);
+        let managed = state
+            .instances
+            .iter()
+            .filter(|instance| instance.0.resource.mode == ResourceMode::Managed);
         let records = managed.map(|(address, instance)| {
             let stored = &instance.current.as_ref().unwrap().attributes;
             let json: serde_json::Value = serde_json::from_str(stored).unwrap();
@@ -58,7 +60,7 @@ impl Snapshot {
         });
         let outputs = std::array::from_fn(|index| {
             let parts = state.outputs.get(&*format!("o{index}"))?.value.as_slice().unwrap();
-            Some(parts.iter().flat_map(|it| items(it.as_str().unwrap_or("null"))).collect())
+            Some(parts.iter().flat_map(|part| items(part.as_str().unwrap_or("null"))).collect())
         });
         Snapshot { cloud, records: records.collect(), outputs }
     }
@@ -80,13 +82,15 @@ impl Snapshot {
             Source::Literal(number) => [number.to_string()].into(),
             Source::Object(tag, attribute) => {
                 let objects = self.recorded().filter(|object| tag_of(object) == *tag);
-                objects.flat_map(|it| items(&text(it, attribute.name()).unwrap())).collect()
+                objects.flat_map(|object| items(&text(object, attribute.name()).unwrap())).collect()
             }
         }
     }
 
     fn all_exist(&self, items: &Items) -> bool {
-        items.iter().all(|it| !it.starts_with(ID_PREFIX) || self.cloud.objects.contains_key(it))
+        items
+            .iter()
+            .all(|item| !item.starts_with(ID_PREFIX) || self.cloud.objects.contains_key(item))
     }
 }
 
@@ -137,10 +141,12 @@ impl Outcome<'_> {
         // An update that turns out to change nothing leaves its object to the other plan.
         changes.sort_by_key(|change| may_change_nothing(change));
         let mut changed = BTreeSet::new();
-        changes.retain(|it| changed.insert(text(&it.before, "id")) || !may_change_nothing(it));
+        changes.retain(|change| {
+            changed.insert(text(&change.before, "id")) || !may_change_nothing(change)
+        });
         for (id, calls) in &self.after.cloud.updates {
-            let is_shown = changes.iter().any(|it| {
-                it.action == Action::Update && text(&it.before, "id").as_ref() == Some(id)
+            let is_shown = changes.iter().any(|change| {
+                change.action == Action::Update && text(&change.before, "id").as_ref() == Some(id)
             });
             require(*calls == 1 && is_shown, Fault::LostChange, format!("an update of {id}"))?;
         }
@@ -167,7 +173,8 @@ impl Outcome<'_> {
     pub(super) fn check_attachments(&self) -> Checked {
         let Cloud { objects, attached, .. } = &self.after.cloud;
         attached.iter().try_for_each(|(parent, listed)| {
-            let own = objects.iter().filter(|(_, it)| text(it, PARENT).as_ref() == Some(parent));
+            let own =
+                objects.iter().filter(|(_, object)| text(object, PARENT).as_ref() == Some(parent));
             require(own.map(|(id, _)| id).eq(listed), Fault::LostAttachment, parent)
         })
     }
@@ -176,10 +183,11 @@ impl Outcome<'_> {
         let mut written = plan
             .changes
             .iter()
-            .filter(|(_, it)| it.action == Action::Update || it.action.creates());
+            .filter(|(_, change)| change.action == Action::Update || change.action.creates());
         written.all(|(tag, _)| {
             let sources = plan.commit.sources(plan.commit.blocks[&tag.block].a, tag.module(), tags);
-            let current: Items = sources.iter().flat_map(|it| self.after.value(it)).collect();
+            let current: Items =
+                sources.iter().flat_map(|source| self.after.value(source)).collect();
             current == self.after.value(&Source::Object(tag.clone(), Attribute::A))
         })
     }
@@ -199,12 +207,15 @@ impl Outcome<'_> {
             let sources = |extra: &[Tag]| {
                 Vec::from_iter(terms.iter().flat_map(|term| commit.sources(*term, &[], extra)))
             };
-            let mut allowed: Items =
-                sources(&self.after.tags()).iter().flat_map(|it| self.after.value(it)).collect();
+            let mut allowed: Items = sources(&self.after.tags())
+                .iter()
+                .flat_map(|source| self.after.value(source))
+                .collect();
             let mut required = Items::new();
             for source in sources(&[]) {
-                let [before, after] = [self.before, self.after].map(|it| it.value(&source));
-                let is_own = matches!(&source, Source::Object(tag, _) if plan.changes.iter().any(|it| it.0 == *tag));
+                let [before, after] =
+                    [self.before, self.after].map(|snapshot| snapshot.value(&source));
+                let is_own = matches!(&source, Source::Object(tag, _) if plan.changes.iter().any(|change| change.0 == *tag));
                 // A plan cannot add its changes to an output whose definition it lacks.
                 if is_redefined && !is_own && before.is_subset(found) {
                     allowed.extend(before);
@@ -239,7 +250,7 @@ impl Outcome<'_> {
                 let now = &merged.commit.calls[depth];
                 then.name != now.name
                     && now.moves.first().is_none_or(|[from, _]| *from != then.name)
-                    && self.before.tags().iter().all(|it| DEPTHS[it.block] <= depth)
+                    && self.before.tags().iter().all(|other| DEPTHS[other.block] <= depth)
             });
             destroys(change)
                 && !is_unseen_rename

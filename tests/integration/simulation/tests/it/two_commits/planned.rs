@@ -24,8 +24,10 @@ fn is_in_place(change: &ResourceInstanceChange) -> bool {
 
 /// Whether an update shows no new value but unknown ones.
 pub(super) fn may_change_nothing(change: &ResourceInstanceChange) -> bool {
-    let is_kept =
-        |name| text(&change.after, name).is_none_or(|it| Some(it) == text(&change.before, name));
+    let is_kept = |name| {
+        text(&change.after, name)
+            .is_none_or(|planned_text| Some(planned_text) == text(&change.before, name))
+    };
     is_in_place(change) && Attribute::ALL.map(Attribute::name).into_iter().all(is_kept)
 }
 
@@ -52,7 +54,7 @@ impl<'a> Planned<'a> {
         let mut commit = self.commit.clone();
         for (id, theirs) in &other.commit.blocks {
             let own = commit.blocks.entry(*id).or_insert_with(|| theirs.clone());
-            let earlier = self.base.blocks.get(id).map(|it| (it.a, it.b));
+            let earlier = self.base.blocks.get(id).map(|block| (block.a, block.b));
             if own.kind == Kind::Data && earlier == Some((own.a, own.b)) {
                 own.a = theirs.a;
                 own.b = theirs.b;
@@ -73,8 +75,8 @@ impl<'a> Planned<'a> {
     /// Whether an instance of the block, or a module on the way to it, goes or changes its address.
     fn vacates(&self, block: BlockId) -> bool {
         let mut calls = self.base.calls.iter().zip(&self.commit.calls).take(DEPTHS[block]);
-        let reaches = |it: &Commit| it.blocks.keys().map(|id| DEPTHS[*id]).max();
-        let first = |it: &Commit| it.blocks.get(&block).map(|block| block.header.first());
+        let reaches = |commit: &Commit| commit.blocks.keys().map(|id| DEPTHS[*id]).max();
+        let first = |commit: &Commit| commit.blocks.get(&block).map(|block| block.header.first());
         let loses_module = calls.any(|(then, now)| {
             then.first() != now.first() || then.keys().iter().any(|key| !now.keys().contains(key))
         });
@@ -120,13 +122,13 @@ impl<'a> Planned<'a> {
     fn relies_on(&self, other: &Planned<'_>) -> bool {
         let is_disturbed = |block: BlockId| {
             let own = self.commit.blocks.get(&block);
-            let reads = own.map(|it| self.commit.reads(it.a)).unwrap_or_default();
+            let reads = own.map(|own| self.commit.reads(own.a)).unwrap_or_default();
             let loses_input = [self.base, self.commit].into_iter().any(|commit| {
-                let a = commit.blocks.get(&block).map(|it| it.a);
+                let a = commit.blocks.get(&block).map(|block| block.a);
                 let used = a.map(|a| used(commit, a)).unwrap_or_default();
                 used.into_iter().any(|id| other.deletes(id) || other.vacates(id))
             });
-            let is_data = own.is_some_and(|it| it.kind == Kind::Data);
+            let is_data = own.is_some_and(|own| own.kind == Kind::Data);
             other.vacates(block)
                 || loses_input
                 || reads.into_iter().any(|read| other.alters(read))

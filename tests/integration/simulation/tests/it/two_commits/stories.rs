@@ -38,12 +38,15 @@ async fn orders(base: &str, first: &str, second: &str) -> [bool; 2] {
         let estate = estate.copy(Dice::new(1)).await;
         assert_eq!(estate.apply(&plans[index]).await, []);
         let refusals = estate.apply(&plans[1 - index]).await;
-        assert!(refusals.iter().all(|it| it.code == Some(RejectCode::Stale)), "{refusals:?}");
+        assert!(
+            refusals.iter().all(|refusal| refusal.code == Some(RejectCode::Stale)),
+            "{refusals:?}"
+        );
         *applies = refusals.is_empty();
     }
     if applies == [false; 2] {
         let refusals = estate.apply_at_once(&plans).await;
-        assert!(refusals.iter().any(|it| !it.is_empty()), "{first}\n{second}");
+        assert!(refusals.iter().any(|refusals| !refusals.is_empty()), "{first}\n{second}");
     }
     applies
 }
@@ -81,7 +84,7 @@ async fn a_loop_over_a_module_reads_its_set_of_instances() {
         assert!(orders(&base, &other, &user("a = module.m[\"a\"].id")).await[0], "{other}");
     }
     let chained = block("resource PLAIN user", &["for_each = module.m", "a = each.value.id"]);
-    let [base, one, other] = [call(&["a"]), base, call(&["a", "c"])].map(|it| it + &chained);
+    let [base, one, other] = [call(&["a"]), base, call(&["a", "c"])].map(|call| call + &chained);
     assert_eq!(orders(&base, &one, &other).await, [true; 2]);
 }
 
@@ -188,7 +191,13 @@ async fn a_stored_key_does_not_depend_on_a_secret() {
     let mut keys = Vec::new();
     for secret in ["a = sensitive(\"one\")", "a = sensitive(\"other\")"] {
         let plan = estate.plan(&files(&block("resource PLAIN x", &["name = \"x\"", secret]))).await;
-        keys.extend(plan.assumptions().unwrap().footprints.into_values().filter_map(|it| it.key));
+        keys.extend(
+            plan.assumptions()
+                .unwrap()
+                .footprints
+                .into_values()
+                .filter_map(|footprint| footprint.key),
+        );
     }
     assert_eq!(keys[0], keys[1]);
 }
@@ -231,7 +240,8 @@ async fn a_use_follows_its_record_through_state_mv() {
     let user = key(1) + "resource PLAIN user { a = \"object-0001\" }";
     assert_eq!(estate.apply(&estate.plan(&files(&user)).await).await, []);
     estate.move_instance("aws_network_interface.user", "aws_network_interface.moved").await;
-    let refused = Vec::from_iter(estate.apply(&replacement).await.into_iter().map(|it| it.address));
+    let refused =
+        Vec::from_iter(estate.apply(&replacement).await.into_iter().map(|verdict| verdict.address));
     assert_eq!(refused, [Some("aws_network_interface.moved".into())]);
 }
 

@@ -31,7 +31,8 @@ pub(super) fn reviewed_changes(estate: &Estate) -> BTreeMap<String, String> {
         let change = format!("{values} {:?}", inputs.changes.get(&name));
         (name, change)
     });
-    let outputs = saved.plan.changes.outputs.iter().filter(|(_, it)| it.action != Action::NoOp);
+    let outputs =
+        saved.plan.changes.outputs.iter().filter(|(_, output)| output.action != Action::NoOp);
     let outputs = outputs.map(|(name, output)| {
         let change = format!("{:?} {:?}", output.after, inputs.outputs.get(&**name));
         (format!("output {name}"), change)
