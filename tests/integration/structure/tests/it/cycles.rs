@@ -57,7 +57,7 @@ fn cycles(files: &[(PathBuf, String)], allowed: &[Import]) -> BTreeMap<String, B
             let mut open = vec![to];
             while let Some(module) = open.pop() {
                 let next = imports.get(module).into_iter().flat_map(BTreeMap::keys);
-                open.extend(next.filter(|it| reached.insert(*it)));
+                open.extend(next.filter(|module| reached.insert(*module)));
             }
             if reached.contains(from) {
                 cycles.insert(format!("{} -> {}", from.join("::"), to.join("::")), causes.clone());
@@ -68,14 +68,14 @@ fn cycles(files: &[(PathBuf, String)], allowed: &[Import]) -> BTreeMap<String, B
 }
 
 fn recursive_in(folder: &std::path::Path) -> Vec<Import> {
-    RECURSIVE.iter().filter(|(name, _)| folder.ends_with(name)).map(|(_, it)| *it).collect()
+    RECURSIVE.iter().filter(|(name, _)| folder.ends_with(name)).map(|(_, module)| *module).collect()
 }
 
 #[test]
 fn no_modules_import_each_other() {
     let mut report = String::new();
     let crates = ["shared", "functions", "tests"].into_iter().flat_map(crates_in);
-    for folder in crates.filter(|it| it.join("src").exists()) {
+    for folder in crates.filter(|folder| folder.join("src").exists()) {
         for (import, causes) in cycles(&sources(&folder), &recursive_in(&folder)) {
             let causes = Vec::from_iter(causes).join(", ");
             report += &format!("\n{}: {import} ({causes})", folder.display());
@@ -89,7 +89,7 @@ fn every_recursive_import_still_closes_a_cycle() {
     for (name, import) in RECURSIVE {
         let folder = root().join(name);
         let mut others = recursive_in(&folder);
-        others.retain(|it| *it != import);
+        others.retain(|other| *other != import);
         assert!(!cycles(&sources(&folder), &others).is_empty(), "remove {import:?} from the list");
     }
 }

@@ -24,8 +24,10 @@ impl<'a> Modules<'a> {
     pub(crate) fn new(files: &'a [(PathBuf, String)]) -> Self {
         let mut modules = Modules::default();
         for (file, text) in files {
-            let mut path: Path<'a> =
-                file.iter().map(|it| it.to_str().unwrap().trim_end_matches(".rs")).collect();
+            let mut path: Path<'a> = file
+                .iter()
+                .map(|segment| segment.to_str().unwrap().trim_end_matches(".rs"))
+                .collect();
             if path == ["lib"] || path == ["main"] || path.ends_with(&["mod"]) {
                 path.pop();
             }
@@ -127,7 +129,7 @@ fn segments<'a>(tokens: &mut &[&'a str]) -> Path<'a> {
 
 /// Takes a tree such as `a::{b, c as d}`, and returns the names that it declares with their paths.
 fn use_tree<'a>(mut path: Path<'a>, tokens: &mut &[&'a str]) -> Vec<(&'a str, Path<'a>)> {
-    path.extend(segments(tokens).into_iter().filter(|it| *it != "self"));
+    path.extend(segments(tokens).into_iter().filter(|segment| *segment != "self"));
     match **tokens {
         ["as", name, ref rest @ ..] => {
             *tokens = rest;

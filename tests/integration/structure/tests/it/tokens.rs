@@ -17,7 +17,9 @@ pub(crate) fn tokens(mut text: &str) -> Vec<&str> {
         }
         let length = match first {
             ':' if text.starts_with("::") => 2,
-            _ if is_in_word(first) => text.find(|it| !is_in_word(it)).unwrap_or(text.len()),
+            _ if is_in_word(first) => {
+                text.find(|character| !is_in_word(character)).unwrap_or(text.len())
+            }
             _ => first.len_utf8(),
         };
         tokens.extend((!first.is_whitespace()).then_some(&text[..length]));
@@ -28,7 +30,7 @@ pub(crate) fn tokens(mut text: &str) -> Vec<&str> {
 
 fn after_comment_or_literal(text: &str) -> Option<&str> {
     if let Some(raw) = text.strip_prefix("r").or(text.strip_prefix("br")) {
-        let hashes = &raw[..raw.find(|it| it != '#')?];
+        let hashes = &raw[..raw.find(|character| character != '#')?];
         return after(raw[hashes.len()..].strip_prefix('"')?, &format!("\"{hashes}"));
     }
     let mut characters = text.chars();

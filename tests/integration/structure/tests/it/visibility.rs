@@ -8,7 +8,8 @@ fn internal_crates_hide_nothing_from_the_docs() {
     for folder in crates_in("shared") {
         let manifest = std::fs::read_to_string(folder.join("Cargo.toml")).unwrap();
         if manifest.contains("description = \"Internal") {
-            let files = sources(&folder).into_iter().filter(|(_, it)| it.contains("[doc(hidden)]"));
+            let files =
+                sources(&folder).into_iter().filter(|(_, text)| text.contains("[doc(hidden)]"));
             hiding.extend(files.map(|(file, _)| folder.join("src").join(file)));
         }
     }
