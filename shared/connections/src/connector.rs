@@ -52,7 +52,7 @@ pub enum PlainHttp {
 impl Proxy {
     /// The `Proxy-Authorization` header that a request to `target` must have itself.
     pub fn authorization_of_request(&self, target: &Uri) -> Option<HeaderValue> {
-        self.authorization().filter(|_| self.forwards(target))
+        if self.forwards(target) { self.authorization() } else { None }
     }
 
     fn forwards(&self, target: &Uri) -> bool {

@@ -29,7 +29,9 @@ impl SharedSchema {
             return;
         }
         match entry.read().await.and_then(stored_schema::decode) {
-            Some(schema) => drop(self.set(Arc::new(schema))),
+            Some(schema) => {
+                self.set(Arc::new(schema));
+            }
             None => *self.missing_from.lock().unwrap_or_else(PoisonError::into_inner) = Some(entry),
         }
     }

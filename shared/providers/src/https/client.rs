@@ -188,8 +188,8 @@ impl HttpsClient {
         let mut host = host_of(&request);
         let mut answer = self.once(request).await?;
         for _ in 0..MAX_REDIRECTS {
-            let location = answer.headers().get(LOCATION);
-            let location = location.filter(|_| followed && answer.status().is_redirection());
+            let is_redirect = followed && answer.status().is_redirection();
+            let location = if is_redirect { answer.headers().get(LOCATION) } else { None };
             let Some(location) = location else {
                 answer.extensions_mut().insert(AnsweredFrom(at));
                 return Ok((answer, host));

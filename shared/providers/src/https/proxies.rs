@@ -109,7 +109,10 @@ impl Proxies {
             let Some(Ok(proxy)) = named else { continue };
             let all = self.clone();
             let mut rule = reqwest::Proxy::custom(move |url| {
-                let uri: Uri = url.as_str().parse().ok().filter(|_| url.scheme() == scheme)?;
+                if url.scheme() != scheme {
+                    return None;
+                }
+                let uri: Uri = url.as_str().parse().ok()?;
                 Some(all.for_url(&uri).ok()??.address.to_string())
             });
             if let Some(authorization) = &proxy.authorization {

@@ -110,15 +110,15 @@ pub(super) fn package_files(directory: &Path) -> io::Result<Vec<(String, PathBuf
             let entry = entry?;
             let name = name.join(entry.file_name());
             let path = entry.path();
-            match std::fs::metadata(&path)?.is_dir() {
-                true if !entry.file_type()?.is_symlink() => pending.push((path, name)),
-                true => {
-                    return Err(io::Error::other(format!(
-                        "{} is a symbolic link to a directory, which checksums do not cover",
-                        path.display()
-                    )));
-                }
-                false => files.push((slashes(&name)?, path)),
+            if !std::fs::metadata(&path)?.is_dir() {
+                files.push((slashes(&name)?, path));
+            } else if entry.file_type()?.is_symlink() {
+                return Err(io::Error::other(format!(
+                    "{} is a symbolic link to a directory, which checksums do not cover",
+                    path.display()
+                )));
+            } else {
+                pending.push((path, name));
             }
         }
     }

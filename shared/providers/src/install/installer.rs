@@ -83,15 +83,20 @@ impl Installer {
                 Ok(Some(choice)) => chosen.push(choice),
                 Ok(None) => {
                     // Keep the lock entry, for users who do not have the override.
-                    let kept = request.locks.0.get(provider).filter(|_| !provider.is_builtin());
-                    locks.0.extend(kept.map(|lock| (provider.clone(), lock.clone())));
+                    if !provider.is_builtin()
+                        && let Some(lock) = request.locks.0.get(provider)
+                    {
+                        locks.0.insert(provider.clone(), lock.clone());
+                    }
                 }
                 Err(error) => errors.push(error),
             }
         }
         for choice in chosen {
             match self.ensure_installed(&choice, request, observer).await {
-                Ok(lock) => drop(locks.0.insert(choice.provider.clone(), lock)),
+                Ok(lock) => {
+                    locks.0.insert(choice.provider.clone(), lock);
+                }
                 Err(error) => errors.push(error),
             }
         }
@@ -107,14 +112,14 @@ impl Installer {
         observer: &mut dyn InstallObserver,
     ) -> Result<Option<Chosen<'a>>, InstallError> {
         if provider.is_builtin() {
-            return match (*provider == ProviderAddress::builtin(), constraints.is_empty()) {
-                (false, _) => Err(InstallError::UnknownBuiltin { provider: provider.clone() }),
-                (true, false) => Err(InstallError::BuiltinVersion { provider: provider.clone() }),
-                (true, true) => {
-                    observer.event(InstallEvent::Builtin { provider });
-                    Ok(None)
-                }
-            };
+            if *provider != ProviderAddress::builtin() {
+                return Err(InstallError::UnknownBuiltin { provider: provider.clone() });
+            }
+            if !constraints.is_empty() {
+                return Err(InstallError::BuiltinVersion { provider: provider.clone() });
+            }
+            observer.event(InstallEvent::Builtin { provider });
+            return Ok(None);
         }
         if let Some(directory) = self.config.dev_overrides.get(provider) {
             observer.event(InstallEvent::DevOverride { provider, directory });
@@ -125,7 +130,9 @@ impl Installer {
             return Ok(None);
         }
         let lock = request.locks.0.get(provider);
-        if let Some(lock) = lock.filter(|_| request.mode != InstallMode::Upgrade) {
+        if request.mode != InstallMode::Upgrade
+            && let Some(lock) = lock
+        {
             observer.event(InstallEvent::Reusing { provider });
             let version = lock.version.clone();
             if !constraints.allow(&version) {
@@ -256,7 +263,8 @@ impl Installer {
         }
         let cached = self.cache()?.map(|cache| Placing { root: cache, ..placing.clone() });
         let may_break = self.config.plugin_cache_may_break_dependency_lock_file;
-        if let Some(cached) = cached.as_ref().filter(|_| may_break || !locked.is_empty())
+        if (may_break || !locked.is_empty())
+            && let Some(cached) = &cached
             && let Some(hash) = cached.installed_hash().await
             && (locked.is_empty() || locked.contains(&hash))
         {

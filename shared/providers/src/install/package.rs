@@ -101,8 +101,10 @@ impl ProviderPackages {
         &self,
         provider: &ProviderAddress,
     ) -> Option<(PathBuf, &ProviderLock)> {
-        let lock =
-            self.locks.0.get(provider).filter(|_| !self.dev_overrides.contains_key(provider))?;
+        if self.dev_overrides.contains_key(provider) {
+            return None;
+        }
+        let lock = self.locks.0.get(provider)?;
         let directory =
             layout::package_directory(&self.directory, provider, &lock.version, &self.platform);
         directory.is_dir().then_some((directory, lock))

@@ -100,8 +100,10 @@ impl StreamingInstaller {
         source: &dyn ArchiveSource,
     ) -> Result<PackageHash, InstallError> {
         let placing = self.placing(provider, lock);
-        let hash = list.files_hash().filter(|_| list.matches(lock));
-        let hash = hash.ok_or_else(|| placing.lock_mismatch_error())?;
+        if !list.matches(lock) {
+            return Err(placing.lock_mismatch_error());
+        }
+        let hash = list.files_hash().ok_or_else(|| placing.lock_mismatch_error())?;
         placing.remove_package().await?;
         let staging = placing.staging().await?;
         let files = parts::join(list, source, staging.path().join("package")).await;

@@ -153,19 +153,20 @@ fn find(
     inherited: &[(OsString, OsString)],
 ) -> Result<PathBuf, CommandError> {
     let program = &command.program;
+    if program.is_empty() {
+        return Err(CommandError::NotFound { program: program.clone() });
+    }
     if program.contains('/') {
-        return if command.directory.join(program).exists() {
-            Ok(PathBuf::from(program))
-        } else {
-            Err(CommandError::NoFile { program: program.clone() })
-        };
+        if !command.directory.join(program).exists() {
+            return Err(CommandError::NoFile { program: program.clone() });
+        }
+        return Ok(PathBuf::from(program));
     }
     let path = inherited.iter().find(|(name, _)| name == "PATH").map(|(_, value)| value);
     let folders = std::env::split_paths(path.map_or(OsStr::new(""), |path| path.as_os_str()));
     let mut candidates = folders.map(|folder| folder.join(program));
     candidates
         .find(|file| is_executable(file))
-        .filter(|_| !program.is_empty())
         .ok_or_else(|| CommandError::NotFound { program: program.clone() })
 }
 

@@ -38,8 +38,12 @@ impl PluginProvider {
             && answer
                 .server_capabilities
                 .is_some_and(|capabilities| capabilities.get_provider_schema_optional);
-        let entry = self.shared.take_missing_entry().filter(|_| is_cacheable);
-        let to_store = entry.map(|entry| (entry, stored_schema::encode(&answer, &identities)));
+        let to_store = match self.shared.take_missing_entry() {
+            Some(entry) if is_cacheable => {
+                Some((entry, stored_schema::encode(&answer, &identities)))
+            }
+            _ => None,
+        };
         let schema = schema::provider_schema(answer, identities.identity_schemas)
             .map_err(|e| self.violation(&methods::GET_SCHEMA, e))?;
         if let Some((entry, content)) = to_store {

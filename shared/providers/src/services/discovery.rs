@@ -122,7 +122,7 @@ impl Services {
     /// Builds the error for a host that requires credentials or rejected the given ones.
     pub async fn unauthorized(&self, host: &HostName) -> Unauthorized {
         let given = self.token(host).await.is_ok_and(|token| token.is_some());
-        let helper = self.helper.as_ref().filter(|_| !given);
+        let helper = if given { None } else { self.helper.as_ref() };
         let helper = helper.map(|helper| match helper.program() {
             Ok(_) => {
                 format!("the credentials helper {:?} has no credentials for it", helper.name())

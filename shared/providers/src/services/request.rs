@@ -90,7 +90,7 @@ impl Services {
         limit: u64,
         into: &mut (dyn AsyncWrite + Send + Unpin),
     ) -> Result<Answer<u64>, HttpsError> {
-        let known = self.netrc.credentials(url).filter(|_| url.username().is_empty());
+        let known = if url.username().is_empty() { self.netrc.credentials(url) } else { None };
         let authorization = known.and_then(|(user, password)| https::basic_of(&user, &password));
         Ok(answer(url, self.https().download(request(url, authorization)?, limit, into).await?))
     }

@@ -86,7 +86,9 @@ fn blame(text: &str, action: &str) -> Option<Blame> {
     let policy = text.strip_prefix("because no ")?;
     let (policy, allowed) = policy.split_once(" allows the ")?;
     let allowed = allowed.trim_end_matches('.').strip_suffix(" action")?;
-    (allowed == action).then_some(())?;
+    if allowed != action {
+        return None;
+    }
     Some(Blame { policy: kind(policy)?, how: BlameKind::NoAllow, arn: None })
 }
 

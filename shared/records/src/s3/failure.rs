@@ -52,7 +52,8 @@ pub(crate) fn named(
         return StoreError::RootMissing { root };
     }
     // A write that may have happened is reported as `Unanswered`, whatever the cause.
-    let in_doubt = request.key.filter(|_| request.is_write && failure.meaning.leaves_doubt());
+    let may_have_written = request.is_write && failure.meaning.leaves_doubt();
+    let in_doubt = if may_have_written { request.key } else { None };
     match (cause(connection, request, &failure), in_doubt) {
         (Some(cause), None) => {
             StoreError::Refused(Box::new(refusal(connection, request, cause, failure)))
@@ -76,9 +77,13 @@ fn unexplained(connection: &S3Connection, request: Request<'_>, failure: Failure
 
 /// The store's location, with its server unless that is AWS's own.
 fn address(connection: &S3Connection, request: Request<'_>) -> String {
-    let server = connection.other_server().filter(|_| action(request.operation).starts_with("s3:"));
-    let server = server.map(|url| format!(" at {}", server_of(url))).unwrap_or_default();
-    format!("{}{server}", connection.location())
+    let location = connection.location();
+    match connection.other_server() {
+        Some(url) if action(request.operation).starts_with("s3:") => {
+            format!("{location} at {}", server_of(url))
+        }
+        _ => location,
+    }
 }
 
 fn unanswered(key: &Key, source: Box<dyn StdError + Send + Sync>) -> StoreError {

@@ -369,7 +369,9 @@ fn a_process_that_dies_at_work_counts_as_a_function_that_does() {
             let process = process(&store, &script, stopped_clock());
             match attempt {
                 1 => process.executions.start("r1", &input("apply")).await.unwrap(),
-                _ => drop(process.executions.resume().await.unwrap()),
+                _ => {
+                    process.executions.resume().await.unwrap();
+                }
             }
             match attempt {
                 5 => process.visited.reached(&["NotDone"]).await,

@@ -429,13 +429,10 @@ impl Model {
             Purpose::End if invocation.transaction.phase == Phase::Done => {
                 self.stop(state, index, Ending::Done)
             }
-            Purpose::End => {
-                match (invocation.transaction.phase, self.without(Mutation::StripBeforePhase)) {
-                    (Phase::Done, _) => self.stop(state, index, Ending::Done),
-                    (_, true) => self.stop(state, index, Ending::Busy),
-                    (_, false) => invocation.position = Position::Strip { member: 0, then: None },
-                }
+            Purpose::End if self.without(Mutation::StripBeforePhase) => {
+                self.stop(state, index, Ending::Busy)
             }
+            Purpose::End => invocation.position = Position::Strip { member: 0, then: None },
             Purpose::Strip { member, then } => {
                 invocation.position = Position::Strip { member: member + 1, then };
             }

@@ -184,7 +184,8 @@ impl TurnModel {
     fn next(&self, state: &mut State, index: usize) -> Position {
         let own = &mut state.invocations[index];
         let may_call = own.lease == Lease::Valid || self.has(TurnMutation::CallWithoutLease);
-        let Some(call) = self.invocations[index].get(own.calls_made).filter(|_| may_call) else {
+        let next_call = if may_call { self.invocations[index].get(own.calls_made) } else { None };
+        let Some(call) = next_call else {
             own.lease = Lease::Ended;
             return Position::Gone;
         };
@@ -253,7 +254,10 @@ impl TurnModel {
             Position::Wait { parent } => {
                 let is_free = state.turns[parent]
                     .is_none_or(|turn| self.may_take(state, index, parent, turn));
-                (is_free || own.lease != Lease::Valid).then_some(Position::Next)?
+                if !is_free && own.lease == Lease::Valid {
+                    return None;
+                }
+                Position::Next
             }
             Position::Gone => return None,
         })

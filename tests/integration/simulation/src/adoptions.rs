@@ -67,13 +67,16 @@ fn judge(
         return Ok(is_reached.then_some(Situation::ChangedAfterPersonAdopted));
     }
     if object.maker.is_some() {
-        return Ok(recording.filter(|_| object.is_named).map(|r| {
-            if r.writer == object.maker {
-                Situation::AdoptedOnResume
-            } else {
-                Situation::AdoptedInTakeover
+        return Ok(match recording {
+            Some(recording) if object.is_named => {
+                if recording.writer == object.maker {
+                    Some(Situation::AdoptedOnResume)
+                } else {
+                    Some(Situation::AdoptedInTakeover)
+                }
             }
-        }));
+            _ => None,
+        });
     }
     let differences = ownership.differences(object, recording.and_then(|r| r.claimant), first_use);
     if differences.is_empty() {

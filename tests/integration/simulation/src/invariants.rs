@@ -120,6 +120,9 @@ impl Epoch {
     /// Whether it has the object that a plan only read, with the same values wherever the plan read
     /// it.
     fn is_as_read(&self, saved: &SavedPlan, address: &ResourceInstance) -> bool {
+        if self.absent {
+            return false;
+        }
         let Some(LookedAt::Paths(reads)) =
             saved.read_set.get(address).map(|member| &member.looked_at)
         else {
@@ -127,10 +130,8 @@ impl Epoch {
         };
         let read =
             saved.plan.refreshed.get(address).and_then(|refreshed| refreshed.current.as_ref());
-        let Some(read) = read.filter(|_| !self.absent).map(|object| object.value.unmark_deep())
-        else {
-            return false;
-        };
+        let Some(read) = read else { return false };
+        let read = read.value.unmark_deep();
         let json = values::json::to_json(&read, &read.ty()).unwrap_or_default();
         let read: serde_json::Value = serde_json::from_str(&json).unwrap_or_default();
         let paths = reads.iter().map(|read| read.path.to_string().replace('.', "/"));
@@ -221,12 +222,18 @@ fn decided(scene: &Scene) -> BTreeMap<PlanId, usize> {
 }
 
 fn transaction(written: &Written) -> Option<TransactionBody> {
-    let body = written.body.as_ref().filter(|_| written.key.as_str().contains("/t/"))?;
+    if !written.key.as_str().contains("/t/") {
+        return None;
+    }
+    let body = written.body.as_ref()?;
     decode(&written.key, body).ok()
 }
 
 fn instance(written: &Written) -> Option<InstanceBody> {
-    let body = written.body.as_ref().filter(|_| written.key.as_str().contains("/r/i/"))?;
+    if !written.key.as_str().contains("/r/i/") {
+        return None;
+    }
+    let body = written.body.as_ref()?;
     decode(&written.key, body).ok()
 }
 
@@ -266,8 +273,10 @@ fn histories(scene: &Scene) -> BTreeMap<Key, RecordHistory> {
             });
             // A takeover that finishes a create turns its claim into a doubt first. A person's
             // `adopt` has no transaction.
-            let finished = before.as_ref().and_then(|before| before.doubt.as_ref());
-            let finished = finished.filter(|_| body.written_by.transaction.is_some());
+            let finished = match &before {
+                Some(before) if body.written_by.transaction.is_some() => before.doubt.as_ref(),
+                _ => None,
+            };
             let writer = claim
                 .map(|claim| claim.transaction.clone())
                 .or_else(|| finished.map(|doubt| doubt.transaction.clone()))

@@ -217,7 +217,8 @@ impl Scene {
         let inner = self.scheduler.lock();
         let thing = inner.world.things.named(made.labels.get(address)?)?;
         let is_wanted = thing.made_by.is_none() && thing.ty == *address.resource.ty;
-        Some(thing.facts.id.clone()).filter(|id| is_wanted && !recorded_ids(reading).contains(id))
+        let id = &thing.facts.id;
+        (is_wanted && !recorded_ids(reading).contains(id)).then(|| id.clone())
     }
 
     /// Other users delete those of their objects that no record holds, which frees the names.

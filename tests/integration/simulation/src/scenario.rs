@@ -164,7 +164,7 @@ impl Scene {
         let world = &mut self.scheduler.lock().world;
         for change in &saved.plan.changes.resources {
             let is_new = change.before.is_null() && &*change.address.resource.ty == NAMED;
-            if let Some(planned) = facts(&change.after).filter(|_| is_new) {
+            if is_new && let Some(planned) = facts(&change.after) {
                 world.strangers.before_apply(&planned, world.now);
             }
         }
@@ -210,9 +210,11 @@ impl Scene {
         let mut labels = BTreeMap::new();
         let mut changes = BTreeSet::new();
         for change in &outcome.saved.plan.changes.resources {
-            let is_member = outcome.saved.write_set.contains_key(&change.address);
+            if !outcome.saved.write_set.contains_key(&change.address) {
+                continue;
+            }
             for value in [&change.before, &change.after] {
-                if let Some(label) = label(value).filter(|_| is_member) {
+                if let Some(label) = label(value) {
                     changes.insert(label.clone());
                     labels.insert(change.address.clone(), label);
                 }
@@ -231,9 +233,10 @@ impl Scene {
         may_fail: bool,
         dice: &mut Dice,
     ) -> Invoked {
-        let slice = dice.happens(400).then(|| seconds(8) + dice.time(seconds(40)));
-        let interrupted = may_fail.then(|| Interrupts::rolled(dice, self.focus)).flatten();
-        let slice = slice.filter(|_| may_fail);
+        // The slice is rolled even if it is not used, so that seeds keep their meaning.
+        let rolled_slice = dice.happens(400).then(|| seconds(8) + dice.time(seconds(40)));
+        let slice = if may_fail { rolled_slice } else { None };
+        let interrupted = if may_fail { Interrupts::rolled(dice, self.focus) } else { None };
         let run = RunId::from_stored(format!("run-{}-{:04x}", made.number, dice.below(65536)));
         let scene = self.clone();
         let plan = made.clone();

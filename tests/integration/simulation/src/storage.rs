@@ -48,12 +48,14 @@ impl Storage {
     }
 
     fn version_of(&self, body: &[u8]) -> Version {
-        let text = match (self.breakage, self.by_content) {
-            (Some(Breakage::ForgetWriteId), _) => changed(body, |json| {
+        let text = if self.breakage == Some(Breakage::ForgetWriteId) {
+            changed(body, |json| {
                 json.remove("write_id");
-            }),
-            (_, true) => body.to_vec(),
-            (_, false) => return Version::new(self.history.len().to_string()),
+            })
+        } else if self.by_content {
+            body.to_vec()
+        } else {
+            return Version::new(self.history.len().to_string());
         };
         Version::new(hex::encode(&Sha256::digest(text)[..8]))
     }

@@ -164,14 +164,16 @@ impl Things {
         if extent == Extent::Nowhere {
             return refused("refused");
         }
-        if let Some(holder) = self.named(&planned.label).filter(|_| change.ty == NAMED) {
+        if change.ty == NAMED
+            && let Some(holder) = self.named(&planned.label)
+        {
             if holder.made_by.is_none() {
                 self.reached.insert(Situation::NameTakenByStranger);
             }
             return refused("the name is taken");
         }
         self.check_link(planned);
-        let value = planned.value.clone().filter(|_| extent != Extent::WithoutId);
+        let value = if extent == Extent::WithoutId { None } else { planned.value.clone() };
         let facts = Facts { value, ..planned.clone() };
         let unfinished = match extent {
             Extent::Slowly(until) => Some((until, None)),
@@ -224,7 +226,8 @@ impl Things {
         self.check_state(change, prior, &old, "changes");
         self.check_link(planned);
         // A plan may update an object more than once only to finish an adopted create.
-        if let Some(plan) = change.plan.filter(|_| made_by != change.plan)
+        if made_by != change.plan
+            && let Some(plan) = change.plan
             && !self.updated.insert((plan, id.clone()))
         {
             self.violated(format!("Repeated: plan {plan} updates {id} twice"));

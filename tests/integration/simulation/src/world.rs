@@ -109,27 +109,20 @@ impl World {
 
     /// Performs a provider call, which may randomly be slow or fail.
     pub fn change(&mut self, change: &Change, sent: Duration) -> Outcome {
-        let extent = match () {
+        let extent = if change.has_key && self.dice.happens(self.call_fails_without_id) {
             // Only if the object can be looked up by name. Otherwise it would be lost, as it is in
             // Terraform.
-            () if change.has_key && self.dice.happens(self.call_fails_without_id) => {
-                Extent::WithoutId
-            }
-            () if self.dice.happens(self.call_fails) => {
-                if self.dice.happens(500) {
-                    Extent::Half
-                } else {
-                    Extent::Nowhere
-                }
-            }
-            () if self.dice.happens(self.call_slow) => {
-                // A slow change still finishes within the time limit of its call.
-                let left = (sent + self.longest_call).saturating_sub(self.now);
-                let until = self.now + self.dice.time(left);
-                self.slow_until = Some(until);
-                Extent::Slowly(until)
-            }
-            () => Extent::Whole,
+            Extent::WithoutId
+        } else if self.dice.happens(self.call_fails) {
+            if self.dice.happens(500) { Extent::Half } else { Extent::Nowhere }
+        } else if self.dice.happens(self.call_slow) {
+            // A slow change still finishes within the time limit of its call.
+            let left = (sent + self.longest_call).saturating_sub(self.now);
+            let until = self.now + self.dice.time(left);
+            self.slow_until = Some(until);
+            Extent::Slowly(until)
+        } else {
+            Extent::Whole
         };
         self.things.check_ready(change, self.now);
         self.things.change(change, extent, self.now)

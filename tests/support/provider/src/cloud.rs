@@ -41,7 +41,14 @@ pub(crate) fn provider_arguments() -> BTreeMap<Arc<str>, Attribute> {
 }
 
 pub(crate) fn data_sources() -> impl Iterator<Item = &'static str> {
-    DATA_SOURCES.into_iter().chain(account().map(|_| CALLER)).filter(|_| is_enabled())
+    let mut names = Vec::new();
+    if is_enabled() {
+        names.extend(DATA_SOURCES);
+        if account().is_some() {
+            names.push(CALLER);
+        }
+    }
+    names.into_iter()
 }
 
 /// An `archive_file` is a copy of `source_file` at `output_path`. If `command` is set, a shell runs

@@ -53,10 +53,8 @@ pub(crate) fn plan(prior: &Value, proposed: &Value) -> Value {
         return proposed.clone();
     }
     let planned = open(proposed);
-    match prior.attribute("id").filter(|_| !prior.is_null()) {
-        Some(id) => with_id(&planned, id),
-        None => with_id(&planned, Value::unknown(Type::String)),
-    }
+    let prior_id = if prior.is_null() { None } else { prior.attribute("id") };
+    with_id(&planned, prior_id.unwrap_or_else(|| Value::unknown(Type::String)))
 }
 
 fn with_id(object: &Value, id: Value) -> Value {

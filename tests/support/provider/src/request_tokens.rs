@@ -16,17 +16,24 @@ pub(crate) fn are_known() -> bool {
 
 /// The schema of the `plumbline_request_token` attribute, if request tokens are supported.
 pub(crate) fn attribute() -> Option<(Arc<str>, Attribute)> {
-    let token = attributes([(ATTRIBUTE, plain(Type::String).optional())]);
-    token.into_iter().next().filter(|_| are_known())
+    if !are_known() {
+        return None;
+    }
+    attributes([(ATTRIBUTE, plain(Type::String).optional())]).into_iter().next()
 }
 
 /// The token of a request.
 pub(crate) fn from_meta(meta: &Value) -> Option<String> {
-    let token = (!meta.is_null()).then(|| meta.attribute(ATTRIBUTE)).flatten()?;
-    token.as_str().map(str::to_owned)
+    if meta.is_null() {
+        return None;
+    }
+    meta.attribute(ATTRIBUTE)?.as_str().map(str::to_owned)
 }
 
 /// The request token in an import ID, if it has one.
 pub(crate) fn of_import(id: &str) -> Option<&str> {
-    id.strip_prefix(ATTRIBUTE)?.strip_prefix('=').filter(|_| are_known())
+    if !are_known() {
+        return None;
+    }
+    id.strip_prefix(ATTRIBUTE)?.strip_prefix('=')
 }

@@ -137,10 +137,10 @@ async fn lead(mut stream: impl AsyncRead + AsyncWrite + Unpin, state: &Mutex<Sta
         let mut state = state.lock().unwrap();
         let wanted = state.wants.is_some() && state.wants != authorization;
         state.visits.push(ProxyVisit { asked: asked.to_owned(), authorization });
-        match (wanted, state.leads.get(&host)) {
-            (true, _) => Err("407 Proxy Authentication Required"),
-            (false, None) => Err("502 Bad Gateway"),
-            (false, Some(really)) => Ok(really.clone()),
+        if wanted {
+            Err("407 Proxy Authentication Required")
+        } else {
+            state.leads.get(&host).cloned().ok_or("502 Bad Gateway")
         }
     };
     let really = match really {

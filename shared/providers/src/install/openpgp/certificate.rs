@@ -74,7 +74,7 @@ impl Certificate {
                 && by_primary(binding)
                 && binding.embedded_signature().is_some_and(by_subkey)
         });
-        bound.then_some(()).ok_or(SignatureError::Unbound)
+        if bound { Ok(()) } else { Err(SignatureError::Unbound) }
     }
 
     fn signatures(&self, kind: SignatureType) -> impl Iterator<Item = &Signature> {

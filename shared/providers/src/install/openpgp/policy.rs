@@ -61,7 +61,7 @@ pub(super) fn check_key(key: &impl KeyDetails) -> Result<(), SignatureError> {
 /// it.
 pub(super) fn check_signature(signature: &Signature) -> Result<(), SignatureError> {
     let version = signature.version();
-    let Some(config) = signature.config().filter(|_| version == SignatureVersion::V4) else {
+    let (SignatureVersion::V4, Some(config)) = (version, signature.config()) else {
         return unsupported(format!("a signature of version {}", u8::from(version)));
     };
     if config.hash_alg != Sha1 && !SHA2.contains(&config.hash_alg) {

@@ -57,9 +57,12 @@ impl Part {
     /// Checks a frame with one digest. Servers with arm64 have SHA instructions, but many with
     /// x86-64 lack them, and compute BLAKE3 several times faster.
     pub(super) fn matches(&self, frame: &[u8]) -> bool {
-        match self.frame_blake3.as_deref().filter(|_| cfg!(target_arch = "x86_64")) {
-            Some(expected) => blake3::hash(frame).to_hex().as_str() == expected,
-            None => sha256(frame) == self.frame_sha256,
+        if cfg!(target_arch = "x86_64")
+            && let Some(expected) = self.frame_blake3.as_deref()
+        {
+            blake3::hash(frame).to_hex().as_str() == expected
+        } else {
+            sha256(frame) == self.frame_sha256
         }
     }
 }

@@ -118,7 +118,9 @@ async fn get_json<T: DeserializeOwned>(
         }
         StatusCode::NOT_FOUND => Ok(None),
         status => {
-            if let Some(host) = owner.filter(|_| answer.is_unauthorized()) {
+            if answer.is_unauthorized()
+                && let Some(host) = owner
+            {
                 return Err(network.services.unauthorized(&host).await.into());
             }
             let status = status.as_u16();

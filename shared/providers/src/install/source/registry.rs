@@ -91,7 +91,9 @@ pub(super) async fn versions(
     let entries = list.versions.unwrap_or_default();
     // An author's malformed tag must not make the provider's other versions unusable.
     let versions: BTreeSet<Version> = entries.iter().filter_map(VersionEntry::version).collect();
-    if let Some(first) = entries.first().filter(|_| versions.is_empty()) {
+    if versions.is_empty()
+        && let Some(first) = entries.first()
+    {
         let detail =
             format!("registry response includes only invalid versions, such as {}", first.version);
         return Err(SourceError::query(&source_name(provider), detail));

@@ -27,11 +27,16 @@ async fn with(part: &'static str, answer: Answer) -> Vec<Finding> {
 
 /// The findings of a compliant bucket with a KMS key, given these responses from KMS.
 async fn with_key(described: Answer, rotated: Answer) -> Vec<Finding> {
-    findings(move |asked| match () {
-        () if asked.is_for("encryption") => encryption(),
-        () if asked.is_kms("DescribeKey") => described.clone(),
-        () if asked.is_kms("GetKeyRotationStatus") => rotated.clone(),
-        () => good(asked),
+    findings(move |asked| {
+        if asked.is_for("encryption") {
+            encryption()
+        } else if asked.is_kms("DescribeKey") {
+            described.clone()
+        } else if asked.is_kms("GetKeyRotationStatus") {
+            rotated.clone()
+        } else {
+            good(asked)
+        }
     })
     .await
 }
@@ -105,13 +110,17 @@ async fn every_finding_is_on_the_page_and_the_page_says_nothing_else() {
     all.push(of_prefixes(alone, good).await);
     let among = Prefixes::new([""], ["artifacts/"]);
     all.push(
-        of_prefixes(among, |asked| match () {
-            () if asked.is_for("policy") => statements(json!([])),
-            () if asked.is_for("lifecycle") => lifecycle(&format!(
-                "<Prefix></Prefix>{NONCURRENT}</Rule><Rule><ID>artifacts</ID><Status>Enabled</Status><Prefix>artifacts/\
-                 </Prefix><Expiration><Days>7</Days></Expiration>"
-            )),
-            () => good(asked),
+        of_prefixes(among, |asked| {
+            if asked.is_for("policy") {
+                statements(json!([]))
+            } else if asked.is_for("lifecycle") {
+                lifecycle(&format!(
+                    "<Prefix></Prefix>{NONCURRENT}</Rule><Rule><ID>artifacts</ID><Status>Enabled</Status><Prefix>artifacts/\
+                     </Prefix><Expiration><Days>7</Days></Expiration>"
+                ))
+            } else {
+                good(asked)
+            }
         })
         .await,
     );

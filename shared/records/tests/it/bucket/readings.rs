@@ -83,12 +83,17 @@ async fn a_good_bucket_passes_everything() {
 #[tokio::test]
 async fn a_bucket_without_any_configuration_fails_and_says_how_to_set_it() {
     let findings = findings(|asked| {
-        let code = match () {
-            () if asked.is_for("versioning") => return Answer::ok("<VersioningConfiguration/>"),
-            () if asked.is_for("lifecycle") => "NoSuchLifecycleConfiguration",
-            () if asked.is_for("publicAccessBlock") => "NoSuchPublicAccessBlockConfiguration",
-            () if asked.is_for("encryption") => "ServerSideEncryptionConfigurationNotFoundError",
-            () => "NoSuchBucketPolicy",
+        if asked.is_for("versioning") {
+            return Answer::ok("<VersioningConfiguration/>");
+        }
+        let code = if asked.is_for("lifecycle") {
+            "NoSuchLifecycleConfiguration"
+        } else if asked.is_for("publicAccessBlock") {
+            "NoSuchPublicAccessBlockConfiguration"
+        } else if asked.is_for("encryption") {
+            "ServerSideEncryptionConfigurationNotFoundError"
+        } else {
+            "NoSuchBucketPolicy"
         };
         Answer::s3(404, code, "It does not exist")
     })
@@ -224,12 +229,14 @@ async fn a_missing_bucket_fails_everything_and_nothing_waives_it() {
 
 #[tokio::test]
 async fn a_bucket_of_artifacts_alone_needs_no_versions_and_no_conditions() {
-    let url = serve(|asked| match () {
-        () if asked.is_for("versioning") => Answer::ok("<VersioningConfiguration/>"),
-        () if asked.is_for("lifecycle") => {
+    let url = serve(|asked| {
+        if asked.is_for("versioning") {
+            Answer::ok("<VersioningConfiguration/>")
+        } else if asked.is_for("lifecycle") {
             lifecycle("<Prefix></Prefix><Expiration><Days>7</Days></Expiration>")
+        } else {
+            good(asked)
         }
-        () => good(asked),
     })
     .await;
     let prefixes = Prefixes::new(Vec::<String>::new(), ["artifacts/"]);

@@ -32,7 +32,9 @@ fn mutate(input: &mut Vec<u8>, random: &mut Random) {
     match random.below(8) {
         0..=2 => input[at] ^= 1 << random.below(8),
         3 | 4 => input[at] = SPECIAL[random.below(SPECIAL.len())],
-        5 => drop(input.drain(at..end)),
+        5 => {
+            input.drain(at..end);
+        }
         6 => {
             let copy = input[at..end].to_vec();
             let to = random.below(input.len());

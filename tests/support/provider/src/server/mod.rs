@@ -58,7 +58,7 @@ async fn run(args: &[String]) -> io::Result<()> {
         return std::future::pending().await;
     }
     let identity = Identity::generate().map_err(io::Error::other)?;
-    let client = std::env::var("PLUGIN_CLIENT_CERT").ok().filter(|_| !asked("--plain"));
+    let client = if asked("--plain") { None } else { std::env::var("PLUGIN_CLIENT_CERT").ok() };
     let listener = Listener::bind(asked("--tcp"), &identity, client.as_deref()).await?;
     let shown = if asked("--other-certificate") {
         Identity::generate().map_err(io::Error::other)?
@@ -70,10 +70,12 @@ async fn run(args: &[String]) -> io::Result<()> {
         None => String::new(),
     };
     let spoken = std::env::var("TEST_PROVIDER_PROTOCOL");
-    let protocol = match () {
-        () if asked("--protocol-4") => 4,
-        () if asked("--protocol-5") || spoken.as_deref() == Ok("5") => 5,
-        () => 6,
+    let protocol = if asked("--protocol-4") {
+        4
+    } else if asked("--protocol-5") || spoken.as_deref() == Ok("5") {
+        5
+    } else {
+        6
     };
     let (network, address) = listener.address();
     let path = (network == "unix").then(|| address.clone());

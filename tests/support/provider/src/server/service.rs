@@ -357,10 +357,12 @@ impl Provider for Service {
         let ty = self.resource_type(&request.type_name)?;
         let prior = decode(request.prior_state.as_ref(), ty)?;
         let planned = decode(request.planned_state.as_ref(), ty)?;
-        let action = match (prior.is_null(), planned.is_null()) {
-            (true, _) => "create",
-            (false, true) => "delete",
-            (false, false) => "update",
+        let action = if prior.is_null() {
+            "create"
+        } else if planned.is_null() {
+            "delete"
+        } else {
+            "update"
         };
         let named = if planned.is_null() { &prior } else { &planned };
         let mut logged = self.begin(action, &request.type_name, Service::name_of(named))?;
@@ -674,10 +676,12 @@ impl Provider for Service {
                 std::process::exit(3);
             }
             let stopped = stop.sleep(act.slow).await.is_err();
-            let diagnostics = match (stopped, act.fails("invoke")) {
-                (true, _) => vec![error("The action was stopped")],
-                (_, true) => vec![error("The world refuses to invoke it")],
-                (false, false) => Vec::new(),
+            let diagnostics = if stopped {
+                vec![error("The action was stopped")]
+            } else if act.fails("invoke") {
+                vec![error("The world refuses to invoke it")]
+            } else {
+                Vec::new()
             };
             call.phase = if diagnostics.is_empty() { "finished" } else { "failed" }.into();
             let ended = Logged { world: &world, call, parent_killer: parent_killer.as_ref() };

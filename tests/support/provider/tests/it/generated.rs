@@ -111,7 +111,9 @@ fn both_protocols_are_the_same_on_the_wire() {
         for file in set.file.iter_mut().filter(|f| f.package() == package) {
             for m in &mut file.message_type {
                 let new = renamed.iter().find(|(old, _)| *old == m.name());
-                if let Some((_, new)) = new.filter(|_| package == "tfplugin5") {
+                if package == "tfplugin5"
+                    && let Some((_, new)) = new
+                {
                     m.name = Some((*new).into());
                 }
             }

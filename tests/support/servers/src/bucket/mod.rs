@@ -45,8 +45,10 @@ impl Received {
 
     /// The bucket setting that it reads, such as `versioning`.
     pub fn setting(&self) -> Option<&'static str> {
-        let asks = |part: &&&str| parameter(&self.query, part).is_some();
-        settings::PARTS.iter().filter(|_| self.key.is_empty()).find(asks).copied()
+        if !self.key.is_empty() {
+            return None;
+        }
+        settings::PARTS.iter().copied().find(|part| parameter(&self.query, part).is_some())
     }
 }
 

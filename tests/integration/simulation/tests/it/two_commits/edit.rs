@@ -223,7 +223,9 @@ impl Edit {
             Edit::Move(subject, number) => {
                 let header = subject.header(&mut next)?;
                 // Terraform does not chain the move of a block to that of its instance.
-                (header.moves.is_empty() && !subject.has_new_index(commit, base)).then_some(())?;
+                if !header.moves.is_empty() || subject.has_new_index(commit, base) {
+                    return None;
+                }
                 let from = std::mem::replace(&mut header.name, format!("n{number}"));
                 header.moves.push([from, header.name.clone()]);
             }
@@ -238,15 +240,23 @@ impl Edit {
                     }
                 }
             }
-            Edit::Remove(id) => drop(remove(&mut next, id)?),
+            Edit::Remove(id) => {
+                remove(&mut next, id)?;
+            }
             Edit::Forget(id) => {
-                let can_be_forgotten = |block: &Block| block.kind != Kind::Data && DEPTHS[id] == 0;
-                let block = remove(&mut next, id).filter(can_be_forgotten)?;
+                let block = remove(&mut next, id)?;
+                if block.kind == Kind::Data || DEPTHS[id] != 0 {
+                    return None;
+                }
                 next.forgotten.insert(id, block);
             }
             Edit::SetVariable(index, number) => next.variables[index] = number,
-            Edit::SetOutput(index, terms) => drop(next.outputs.insert(index, terms)),
-            Edit::RemoveOutput(index) => drop(next.outputs.remove(&index)?),
+            Edit::SetOutput(index, terms) => {
+                next.outputs.insert(index, terms);
+            }
+            Edit::RemoveOutput(index) => {
+                next.outputs.remove(&index)?;
+            }
         }
         is_valid(&next).then_some(next)
     }
@@ -274,8 +284,10 @@ impl Subject {
 }
 
 fn repeat(subject: Subject, commit: &mut Commit, from: &Repetition, to: Repetition) -> Option<()> {
-    let header =
-        subject.header(commit).filter(|header| header.repetition == *from && *from != to)?;
+    let header = subject.header(commit)?;
+    if header.repetition != *from || *from == to {
+        return None;
+    }
     let before = header.first();
     let keys = header.keys();
     header.repetition = to;
@@ -283,7 +295,9 @@ fn repeat(subject: Subject, commit: &mut Commit, from: &Repetition, to: Repetiti
         return Some(());
     }
     // Only the first instance is moved.
-    (header.moves.is_empty() && keys == [0] && header.keys() == [0]).then_some(())?;
+    if !header.moves.is_empty() || keys != [0] || header.keys() != [0] {
+        return None;
+    }
     let is_implied = matches!(subject, Subject::Block(id) if DEPTHS[id] == 0)
         && (from, &header.repetition) == (&Repetition::Single, &Repetition::Count(1));
     if !is_implied {

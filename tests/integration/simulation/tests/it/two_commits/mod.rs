@@ -143,7 +143,9 @@ impl Base {
         let are_independent = plans[0].is_independent_of(&plans[1]);
         let checked = async {
             outcome.check()?;
-            if let Some(merged) = merged.filter(|_| count == 2) {
+            if count == 2
+                && let Some(merged) = merged
+            {
                 self.check_merge(&estate, &outcome, &merged).await?;
             }
             let may_be_refused =

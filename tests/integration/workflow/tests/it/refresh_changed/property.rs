@@ -101,7 +101,9 @@ output "t{index}" {{ value = test_thing.t{index}_{name}[*].size }}
             9 => self.default_zone = random.below(2),
             10 => estate.write("number", &random.below(3).to_string()),
             // This fails if a rename is not applied yet, which changes nothing.
-            _ => drop(estate.run(&["taint", &address])),
+            _ => {
+                estate.run(&["taint", &address]);
+            }
         }
     }
 }
