@@ -173,8 +173,10 @@ impl BranchLog {
 
     /// The end of the move that has added a commit, unless the commit is a position itself.
     pub fn move_with(&self, commit: &str) -> Option<&str> {
-        let found = self.moves.iter().rfind(|step| step.adds(commit));
-        found.filter(|_| self.since(commit).is_none()).map(|step| &*step.after)
+        if self.since(commit).is_some() {
+            return None;
+        }
+        self.moves.iter().rfind(|step| step.adds(commit)).map(|step| &*step.after)
     }
 
     /// The place of a commit, if it is a position that no force push can have removed.

@@ -55,7 +55,10 @@ pub fn obstacle(state: &Run) -> Option<String> {
     if let Some(blocker) = &state.progress.blocked_by {
         return Some(blocker.explanation(stage));
     }
-    let upstream = state.progress.waiting_for.as_ref().filter(|_| !state.status().is_final())?;
+    if state.status().is_final() {
+        return None;
+    }
+    let upstream = state.progress.waiting_for.as_ref()?;
     let run = &upstream.run;
     let estate = &upstream.estate.0;
     Some(match stage {

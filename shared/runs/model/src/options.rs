@@ -192,10 +192,12 @@ impl RunOptions {
     }
 
     fn mode(&self) -> PlanMode {
-        match (self.destroy, self.refresh_only) {
-            (true, _) => PlanMode::Destroy,
-            (false, true) => PlanMode::RefreshOnly,
-            (false, false) => PlanMode::Normal,
+        if self.destroy {
+            PlanMode::Destroy
+        } else if self.refresh_only {
+            PlanMode::RefreshOnly
+        } else {
+            PlanMode::Normal
         }
     }
 

@@ -158,16 +158,12 @@ impl Runner {
 
     /// Says how to give a step more time than [`Runner::longest_invocation`].
     pub fn remedy(&self) -> &'static str {
-        match self.can_hand_over() || self.compute.is_long() {
-            true if matches!(self.build_timeout, BuildTimeout::Shortened { .. }) => {
-                "That is too long for the build timeout that CodeBuild imposes on this account. Service Quotas does not list that limit, so ask AWS Support to remove it"
-            }
-            true => {
-                "That is too long even for the long runner. Raise the stack parameter LongRunnerTimeoutMinutes (at most 2160)"
-            }
-            false => {
-                "The long runner is turned off. Set the stack parameter LongRunner to enabled (and VpcId, if the stack has SubnetIds)"
-            }
+        if !self.can_hand_over() && !self.compute.is_long() {
+            "The long runner is turned off. Set the stack parameter LongRunner to enabled (and VpcId, if the stack has SubnetIds)"
+        } else if matches!(self.build_timeout, BuildTimeout::Shortened { .. }) {
+            "That is too long for the build timeout that CodeBuild imposes on this account. Service Quotas does not list that limit, so ask AWS Support to remove it"
+        } else {
+            "That is too long even for the long runner. Raise the stack parameter LongRunnerTimeoutMinutes (at most 2160)"
         }
     }
 }

@@ -77,11 +77,13 @@ pub fn look(
     drifted: Vec<ChangeReport>,
     api: Option<&str>,
 ) -> (DriftLook, Vec<ChangeReport>) {
-    let (outcome, objects) = match (state.status().is_success(), state.progress.has_changes) {
-        (true, false) => (DriftOutcome::Clean, 0),
+    let (outcome, objects) = if !state.status().is_success() {
+        (DriftOutcome::NotChecked, 0)
+    } else if state.progress.has_changes {
         // The details of the drift may have expired.
-        (true, true) => (DriftOutcome::Drifted, drifted.len().max(1)),
-        (false, _) => (DriftOutcome::NotChecked, 0),
+        (DriftOutcome::Drifted, drifted.len().max(1))
+    } else {
+        (DriftOutcome::Clean, 0)
     };
     let failed = outcome == DriftOutcome::NotChecked;
     let code =

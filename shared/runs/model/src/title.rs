@@ -28,7 +28,8 @@ impl Title {
             return Some(title.to_owned().into());
         }
         let is_merge = MERGE_SUBJECTS.iter().any(|start| subject.starts_with(start));
-        Some(lines.next().filter(|_| is_merge).unwrap_or(subject).to_owned().into())
+        let title = if is_merge { lines.next().unwrap_or(subject) } else { subject };
+        Some(title.to_owned().into())
     }
 
     pub fn as_str(&self) -> &str {

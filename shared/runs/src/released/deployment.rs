@@ -67,7 +67,9 @@ impl Deployment {
     /// If the estate was removed.
     pub fn estate(&self, estate: &EstateName) -> Result<&DeployedEstate, DeploymentError> {
         static TRIAL: OnceLock<DeployedEstate> = OnceLock::new();
-        if let Some(entry) = self.estates.get(estate.as_str()).filter(|_| !is_trial(estate)) {
+        if !is_trial(estate)
+            && let Some(entry) = self.estates.get(estate.as_str())
+        {
             return Ok(entry);
         }
         // Empty settings have only the built-in estate of a trial.

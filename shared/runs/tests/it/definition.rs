@@ -365,39 +365,12 @@ fn functions_understand_what_they_are_invoked_with() {
             filled.insert(field.trim_end_matches(".$").to_owned(), value);
         }
         let filled = Value::Object(filled);
-        match reports {
-            true if filled.get("render").is_some() => {
-                serde_json::from_value::<RenderInvocation>(filled).unwrap();
-            }
-            true if name == "RenderEarlyPlan" => {
-                let request = serde_json::from_value(filled).unwrap();
-                assert!(matches!(request, Request::RenderEarly(_)), "{name}");
-            }
-            true if name == "AnnouncePreview" => {
-                let request = serde_json::from_value(filled).unwrap();
-                assert!(matches!(request, Request::Announce(_)), "{name}");
-            }
-            false if name == "PlanEarly" => {
-                assert!(serde_json::from_value::<PlanInvocation>(filled).unwrap().early);
-            }
-            true if filled.get("order").is_some() => {
-                serde_json::from_value::<run_control::order::OrderInvocation>(filled).unwrap();
-            }
-            true if name.ends_with("BuildRefused") => {
-                let request = serde_json::from_value(filled).unwrap();
-                assert!(matches!(request, Request::Refusal(_)), "{name}");
-            }
-            true if name == "CollectEvents" => {
-                serde_json::from_value::<run_control::window::WindowInvocation>(filled).unwrap();
-            }
-            true if name == "Reconcile" => {
-                serde_json::from_value::<run_control::order::ReconcileInvocation>(filled).unwrap();
-            }
-            true => match serde_json::from_value::<Request>(filled).unwrap() {
-                Request::Sweep(_) => assert!(payload.get("drift.$").is_some(), "{name}"),
-                request => assert!(request.machine().is_some(), "{name} cannot start a timer"),
-            },
-            false => drop(serde_json::from_value::<Invocation>(filled).unwrap()),
+        if reports {
+            assert_report_function_understands(name, payload, filled);
+        } else if name == "PlanEarly" {
+            assert!(serde_json::from_value::<PlanInvocation>(filled).unwrap().early);
+        } else {
+            serde_json::from_value::<Invocation>(filled).unwrap();
         }
         assert!(!name.is_empty());
     }
@@ -406,6 +379,33 @@ fn functions_understand_what_they_are_invoked_with() {
         if state["Type"] == "Pass" && state["Next"] != "Deliver" {
             let outcome = state["Parameters"]["outcome"].clone();
             serde_json::from_value::<Outcome>(outcome).unwrap();
+        }
+    }
+}
+
+/// `filled` is the `payload` of the state `name`, with sample values in place of its selectors.
+fn assert_report_function_understands(name: &str, payload: &Value, filled: Value) {
+    if filled.get("render").is_some() {
+        serde_json::from_value::<RenderInvocation>(filled).unwrap();
+    } else if name == "RenderEarlyPlan" {
+        let request = serde_json::from_value(filled).unwrap();
+        assert!(matches!(request, Request::RenderEarly(_)), "{name}");
+    } else if name == "AnnouncePreview" {
+        let request = serde_json::from_value(filled).unwrap();
+        assert!(matches!(request, Request::Announce(_)), "{name}");
+    } else if filled.get("order").is_some() {
+        serde_json::from_value::<run_control::order::OrderInvocation>(filled).unwrap();
+    } else if name.ends_with("BuildRefused") {
+        let request = serde_json::from_value(filled).unwrap();
+        assert!(matches!(request, Request::Refusal(_)), "{name}");
+    } else if name == "CollectEvents" {
+        serde_json::from_value::<run_control::window::WindowInvocation>(filled).unwrap();
+    } else if name == "Reconcile" {
+        serde_json::from_value::<run_control::order::ReconcileInvocation>(filled).unwrap();
+    } else {
+        match serde_json::from_value::<Request>(filled).unwrap() {
+            Request::Sweep(_) => assert!(payload.get("drift.$").is_some(), "{name}"),
+            request => assert!(request.machine().is_some(), "{name} cannot start a timer"),
         }
     }
 }

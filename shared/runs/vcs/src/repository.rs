@@ -272,10 +272,12 @@ pub enum CommitState {
 impl CommitState {
     /// The state for a run's status.
     pub fn of(status: Status) -> CommitState {
-        match status.is_final() {
-            false => CommitState::Pending,
-            true if status.is_success() => CommitState::Success,
-            true => CommitState::Failure,
+        if !status.is_final() {
+            CommitState::Pending
+        } else if status.is_success() {
+            CommitState::Success
+        } else {
+            CommitState::Failure
         }
     }
 }

@@ -177,12 +177,14 @@ pub fn principal_entry<'a>(
     principal: &Principal,
 ) -> Option<&'a PrincipalTable> {
     let name = principal.as_str();
-    let sessions = || {
-        let (role, session) = name.rsplit_once('/')?;
-        let whole = !session.is_empty() && role.contains(":assumed-role/");
-        principals.get(&format!("{role}/*")).filter(|_| whole)
-    };
-    principals.get(name).or_else(sessions)
+    if let Some(own) = principals.get(name) {
+        return Some(own);
+    }
+    let (role, session) = name.rsplit_once('/')?;
+    if session.is_empty() || !role.contains(":assumed-role/") {
+        return None;
+    }
+    principals.get(&format!("{role}/*"))
 }
 
 impl Deployment {

@@ -47,15 +47,14 @@ impl TryFrom<SourceTable> for ProviderSource {
 /// Parses provider patterns. Each must name its registry host, because the default host differs
 /// between Terraform and OpenTofu.
 fn patterns(texts: &[String]) -> Result<Vec<ProviderPattern>, String> {
-    let pattern = |text: &String| {
-        ProviderPattern::parse(text).filter(|_| text.split('/').count() == 3).ok_or_else(|| {
-            format!(
-                "{text:?} is not a provider pattern; use HOST/NAMESPACE/TYPE, as in \
-                 \"registry.terraform.io/hashicorp/*\""
-            )
-        })
+    let parse = |text: &String| match ProviderPattern::parse(text) {
+        Some(pattern) if text.split('/').count() == 3 => Ok(pattern),
+        _ => Err(format!(
+            "{text:?} is not a provider pattern; use HOST/NAMESPACE/TYPE, as in \
+             \"registry.terraform.io/hashicorp/*\""
+        )),
     };
-    texts.iter().map(pattern).collect()
+    texts.iter().map(parse).collect()
 }
 
 fn mirror(text: &str) -> Result<InstallationKind, String> {

@@ -72,11 +72,14 @@ impl Deployment {
                 let Some(settings) = self.estates.get(name) else {
                     return Err(wrong("is not defined; correct its name, or remove it"));
                 };
-                let Some(repository) = settings.repository.as_ref().filter(|_| !settings.read_only)
-                else {
-                    return Err(wrong(
-                        "applies no commits, because it is read_only or has no repository; remove it",
-                    ));
+                let repository = match &settings.repository {
+                    Some(repository) if !settings.read_only => repository,
+                    _ => {
+                        return Err(wrong(
+                            "applies no commits, because it is read_only or has no repository; \
+                             remove it",
+                        ));
+                    }
                 };
                 let branch = *branches.entry(repository).or_insert(&settings.branch);
                 if *branch != settings.branch {

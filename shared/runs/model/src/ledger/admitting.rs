@@ -132,13 +132,14 @@ impl Ledger {
 
     /// The commit that a run rolls back, even if the ledger has not seen it applied.
     fn undone_at(&self, open: &OpenRun, place: &CommitPosition) -> Option<String> {
-        match self.applied_commit() {
+        let undone = match self.applied_commit() {
             // A program may read files whose changes are not listed.
             Some(applied) => place.later.contains(applied).then(|| applied.to_owned()),
             // The later commits may have been applied from the CLI.
-            None => self.position.clone().filter(|_| open.is_behind),
-        }
-        .or_else(|| self.undone_by(open.reach).map(str::to_owned))
+            None if open.is_behind => self.position.clone(),
+            None => None,
+        };
+        undone.or_else(|| self.undone_by(open.reach).map(str::to_owned))
     }
 
     /// The commit whose changes would be undone by applying another one now.
@@ -160,8 +161,10 @@ impl Ledger {
             None if reach.has_lost(change) && is_forced_out(change) => true,
             _ => change.is_in_place() && !reach.touches(change),
         };
-        let applied = self.applied_commit().filter(|_| goes_back);
-        applied.or_else(|| Some(&lacked().rfind(may_be_applied)?.commit))
+        if goes_back && let Some(applied) = self.applied_commit() {
+            return Some(applied);
+        }
+        Some(&lacked().rfind(may_be_applied)?.commit)
     }
 
     fn supersede_older(&mut self, newer: &OpenRun) {
@@ -188,7 +191,9 @@ impl Ledger {
             self.owes_run = false;
             self.blocked_by = None;
         }
-        if let Some(commit) = run.commit.as_ref().filter(|_| run.scope.is_full()) {
+        if run.scope.is_full()
+            && let Some(commit) = &run.commit
+        {
             self.uses.has_had_run = true;
             let known = self.commits.extract_if(.., |known| known.commit == *commit).last();
             let state = known.map_or(State::Tried, |known| known.state);

@@ -57,7 +57,9 @@ impl Ledger {
             }
             (Scope::Destroy, Outcome::Failed | Outcome::Declined) => {}
             (Scope::Destroy, outcome) => {
-                self.applied.take_if(|_| outcome.is_success());
+                if outcome.is_success() {
+                    self.applied = None;
+                }
                 self.mark_tried(open.reach);
                 self.place_hold(HoldReason::Destroyed, Some(ending.now));
             }
@@ -84,7 +86,8 @@ impl Ledger {
             self.owes_run |= !run.trigger.is_move();
             self.add_input(run);
         } else if matches!(outcome, Outcome::Failed | Outcome::Declined)
-            && let Some(commit) = run.commit.as_ref().filter(|_| run.trigger != Trigger::Upstream)
+            && run.trigger != Trigger::Upstream
+            && let Some(commit) = &run.commit
         {
             self.interrupted = None;
             self.owes_run = false;
@@ -104,7 +107,9 @@ impl Ledger {
         let has_changes = ending.outcome == Outcome::Applied;
         if open.commit.is_none() {
             // Uploads succeed side by side, as applies from the CLI do.
-            self.applied.take_if(|_| has_changes);
+            if has_changes {
+                self.applied = None;
+            }
             return;
         }
         self.note_overtaken(&open.run);

@@ -82,7 +82,7 @@ impl Ledger {
                 push.iter().any(|step| self.impact_of(estate, step) != Impact::Unaffected);
             for step in push {
                 let is_expected = is_expected && (!step.is_earlier || !step.pushers.is_empty());
-                let change = is_related.then(|| self.change_of(estate, step)).flatten();
+                let change = if is_related { self.change_of(estate, step) } else { None };
                 self.take(step, change.map(|change| Change { is_expected, ..change }));
                 self.arrive_at(&step.after);
             }

@@ -77,8 +77,10 @@ impl Ledger {
 
     /// Whether a run applies this commit, or one that differs from it only by unrelated pushes.
     fn applies_same(&self, run: &OpenRun, commit: Option<&str>) -> bool {
-        let commits = run.commit.as_deref().zip(commit).filter(|_| run.scope.is_full());
-        let Some((own, other)) = commits else { return false };
+        if !run.scope.is_full() {
+            return false;
+        }
+        let Some((own, other)) = run.commit.as_deref().zip(commit) else { return false };
         if own == other {
             return true;
         }

@@ -96,7 +96,7 @@ impl Ledger {
     /// The last push that has changed the estate, if no run has been admitted for it.
     pub fn unplanned_push(&self) -> Option<&str> {
         let last = self.changes.iter().rfind(|change| change.impact == Impact::Affected)?;
-        last.push.as_deref().filter(|_| last.state == State::New)
+        if last.state == State::New { last.push.as_deref() } else { None }
     }
 
     /// Whether an outage has ended the last run. Only a scheduled check tries again.
@@ -189,9 +189,10 @@ impl Ledger {
     /// The newer commit whose changes a run would undo if it were applied now.
     pub fn rollback_of(&self, run: &RunFacts) -> Option<String> {
         let known = self.open_run(&run.id).and_then(|open| open.rollback.clone());
-        let is_checked = run.commit.is_some() && run.scope.is_full();
-        let undone = || self.undone_by(self.reach_of(run)).filter(|_| is_checked);
-        known.or_else(|| undone().map(str::to_owned))
+        if known.is_some() || run.commit.is_none() || !run.scope.is_full() {
+            return known;
+        }
+        self.undone_by(self.reach_of(run)).map(str::to_owned)
     }
 
     /// The newest unapplied commit that has changed the estate since a run's.

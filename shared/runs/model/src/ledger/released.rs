@@ -208,9 +208,14 @@ impl ReleasedLedger {
         for change in undone.into_iter().flatten().filter_map(|old| old.converted(State::Applied)) {
             ledger.append(change);
         }
-        let start = self.applied.as_ref().map(|applied| &applied.commit);
+
         let has_commits = self.unapplied.iter().any(|old| old.commit().is_some());
-        if let Some(commit) = start.or(self.head.as_ref().filter(|_| !has_commits)).cloned() {
+        let start = match &self.applied {
+            Some(applied) => Some(applied.commit.clone()),
+            None if has_commits => None,
+            None => self.head.clone(),
+        };
+        if let Some(commit) = start {
             ledger.append(Change { commit, state: State::Applied, ..Change::default() });
         }
         let is_judged = |old: &ReleasedChange| {
@@ -334,9 +339,11 @@ impl ReleasedLedger {
         if let Some(Applied { commit, run }) = &self.applied
             && self.head.as_ref() != Some(commit)
         {
-            let origin = related.origins.get(run).filter(|_| self.format == 1);
-            let is_rollback =
-                origin.is_some_and(|origin| origin.rollback.is_some() && origin.is_requested());
+            let is_rollback = self.format == 1
+                && related
+                    .origins
+                    .get(run)
+                    .is_some_and(|origin| origin.rollback.is_some() && origin.is_requested());
             if is_rollback || with(CommitOutcome::Undone).is_some() {
                 reasons.push(HoldReason::RolledBack { to: commit.clone() });
             }
@@ -349,8 +356,10 @@ impl ReleasedLedger {
 
 fn add_hold(ledger: &mut Ledger, reason: HoldReason, since: Option<i64>) {
     let is_forced = matches!(reason, HoldReason::ForcePushed { .. });
-    let last = ledger.changes.last_mut().filter(|change| change.state != State::Applied);
-    if let Some(last) = last.filter(|_| is_forced || reason == HoldReason::Unconfirmed) {
+    if (is_forced || reason == HoldReason::Unconfirmed)
+        && let Some(last) = ledger.changes.last_mut()
+        && last.state != State::Applied
+    {
         last.impact = Impact::Affected;
         last.may_rewind |= is_forced;
     }

@@ -106,14 +106,16 @@ impl Ledger {
         let brought = pushes(touched.filter(|change| change.state != State::Applied));
         let mut missed = std::mem::take(&mut self.missed);
         missed.drain(..missed.len().saturating_sub(MAX_MISSED));
-        for old in missed.iter_mut().filter(|_| !is_empty) {
-            let used_again = self.uses.used_by(&open.files, &old.unused);
-            old.unused = old.unused.without(&used_again);
-            old.unused.add(&unused(&old.files));
-            let is_changed = brought.iter().any(|(_, files)| files.overlaps(&old.files));
-            if old.unused.is_empty() && (is_changed || !used_again.is_empty()) {
-                old.retried_at.extend(open.commit.clone());
-                old.retried_at.drain(..old.retried_at.len().saturating_sub(MAX_RETRIES));
+        if !is_empty {
+            for old in &mut missed {
+                let used_again = self.uses.used_by(&open.files, &old.unused);
+                old.unused = old.unused.without(&used_again);
+                old.unused.add(&unused(&old.files));
+                let is_changed = brought.iter().any(|(_, files)| files.overlaps(&old.files));
+                if old.unused.is_empty() && (is_changed || !used_again.is_empty()) {
+                    old.retried_at.extend(open.commit.clone());
+                    old.retried_at.drain(..old.retried_at.len().saturating_sub(MAX_RETRIES));
+                }
             }
         }
         let mut note = |push: &str, files: &ChangedPaths, new: MissedPush| {
@@ -140,14 +142,16 @@ impl Ledger {
             let is_dropped = is_empty || !unused.is_empty();
             // The fixes may have changed a file and restored it.
             let may_be_restored = !is_dropped && !fixes.is_empty();
-            let retried_at = Vec::from_iter(open.commit.clone().filter(|_| may_be_restored));
+            let retried_at =
+                if may_be_restored { Vec::from_iter(open.commit.clone()) } else { Vec::new() };
             note(
                 push,
                 files,
                 MissedPush { is_dropped, fixes, unused, retried_at, ..MissedPush::default() },
             );
         }
-        if let Some((push, files)) = pushes(contained()).last().filter(|_| reach.part_of.is_none())
+        if reach.part_of.is_none()
+            && let Some((push, files)) = pushes(contained()).last()
         {
             note(push, files, MissedPush::default());
         }
@@ -165,8 +169,10 @@ impl Ledger {
         for (estate, ledger) in earlier {
             // Earlier releases noted no missed pushes, so only an apply shows that one has passed.
             for change in self.changes.iter_mut().filter(|change| change.is_pending()) {
-                let is_unjudged = change.converted == Some(Converted::Unjudged);
-                let Some(push) = change.push.as_ref().filter(|_| is_unjudged) else { continue };
+                if change.converted != Some(Converted::Unjudged) {
+                    continue;
+                }
+                let Some(push) = &change.push else { continue };
                 let mut applied =
                     ledger.commits.iter().filter(|known| known.state == State::Applied);
                 if !applied.any(|known| known.commit == *push) && !ledger.is_unapplied(push) {
@@ -248,8 +254,8 @@ impl Ledger {
             let verdict = StageVerdict::AppliedAfterAll {
                 rollbacks: missed.map_or(0, |missed| missed.rollbacks),
             };
-            if let Some(before) =
-                before.filter(|_| first.is_some_and(|change| change.converted.is_some()))
+            if first.is_some_and(|change| change.converted.is_some())
+                && let Some(before) = before
                 && let Some(applied) = ledger.applied_commit()
             {
                 let files = DoubtedFiles::ChangedSince(before.clone());

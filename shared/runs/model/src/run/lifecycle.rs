@@ -176,7 +176,10 @@ pub fn reported_status<R>(state: &Run<R>, outcome: Outcome, code: Option<&str>) 
 }
 
 fn wake<R>(state: &Run<R>) -> Option<Effect> {
-    let task_token = state.progress.task_token.clone().filter(|_| state.is_stopped())?;
+    if !state.is_stopped() {
+        return None;
+    }
+    let task_token = state.progress.task_token.clone()?;
     let stop = if state.cancelled_by.is_some() { Stop::Cancelled } else { Stop::Superseded };
     Some(Effect::Wake { task_token, stop })
 }

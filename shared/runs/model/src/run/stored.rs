@@ -152,13 +152,17 @@ impl<R: AnyRequest> From<&Run<R>> for RunState {
         } else {
             progress.downstream
         };
+        let resolved = match request.source {
+            RunSource::Revision(_) => request.commit,
+            _ => None,
+        };
         RunState {
             format: FORMAT,
             write_id: run.write_id.clone(),
             run: run.id.clone(),
             estate: run.estate.clone(),
             mode: request.mode,
-            resolved: request.commit.filter(|_| matches!(request.source, RunSource::Revision(_))),
+            resolved,
             source: request.source,
             before: request.before,
             author: request.author,

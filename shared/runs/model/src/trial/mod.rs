@@ -100,7 +100,10 @@ impl Stage {
 
     /// The stage of a run, if it belongs to a trial and its steps store a [`Probe`].
     pub fn probing(estate: &EstateName, options: &RunOptions) -> Option<Stage> {
-        let value = options.variables.get(STAGE_VARIABLE).filter(|_| is_trial(estate))?;
+        if !is_trial(estate) {
+            return None;
+        }
+        let value = options.variables.get(STAGE_VARIABLE)?;
         Stage::PROBING.iter().find(|(_, name)| name == value).map(|(stage, _)| *stage)
     }
 

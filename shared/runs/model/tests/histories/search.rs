@@ -37,7 +37,9 @@ impl Family {
                     }
                     let history = [&history[..], &[action]].concat();
                     match service.oracle.violation.or_else(|| service.violation_at_rest()) {
-                        Some(violation) => _ = found.entry(violation).or_insert(history),
+                        Some(violation) => {
+                            found.entry(violation).or_insert(history);
+                        }
                         None if depth < self.depth => level.push((service, history)),
                         None => {}
                     }

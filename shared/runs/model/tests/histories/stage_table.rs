@@ -83,8 +83,10 @@ impl StageTable {
         let rewritten = |stage: Stage, commit| {
             let is_same =
                 |other: &Commit| !git.diff(commit, *other).iter().any(|file| stage.may_use(*file));
-            let same = git.added(commit, planned).into_iter().find(is_same);
-            same.filter(|_| !git.contains(planned, commit)).unwrap_or(commit)
+            if git.contains(planned, commit) {
+                return commit;
+            }
+            git.added(commit, planned).into_iter().find(is_same).unwrap_or(commit)
         };
         let mut table = self.clone();
         table

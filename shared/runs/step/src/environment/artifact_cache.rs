@@ -34,7 +34,9 @@ impl CacheStore for ArtifactCache {
     }
 
     async fn put(&self, name: &str, content: Bytes) {
-        if let Some(key) = self.key(name).filter(|_| self.is_writable) {
+        if self.is_writable
+            && let Some(key) = self.key(name)
+        {
             // Errors are ignored: without the cache entry, the next step asks the provider again.
             let _ = self.store.put(&key, content, PutMode::Overwrite).await;
         }

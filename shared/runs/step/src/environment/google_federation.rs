@@ -168,10 +168,13 @@ impl Provider for FederatedProvider {
         let config = request.config.map_children(&mut |step, value| {
             let is_credentials =
                 matches!(step, PathStep::Attribute(name) if &*name == "credentials");
-            let given = value.as_str().filter(|_| is_credentials);
-            match given.and_then(|given| self.federation.redirected(given)) {
-                Some(text) => Value::string(text).with_marks(value.marks()),
-                None => value.clone(),
+            if is_credentials
+                && let Some(given) = value.as_str()
+                && let Some(text) = self.federation.redirected(given)
+            {
+                Value::string(text).with_marks(value.marks())
+            } else {
+                value.clone()
             }
         });
         self.provider.configure(ConfigureRequest { config, ..request }).await

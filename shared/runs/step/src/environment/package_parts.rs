@@ -36,9 +36,11 @@ impl<'a> StoredParts<'a> {
         for (suffix, object) in source.companions() {
             let Some(digest) = suffix.strip_prefix(INFIX) else { continue };
             let Some(record) = lists.get(&keys::part_list(digest)?).await? else { continue };
-            let list = serde_json::from_slice::<PartList>(&record.body).ok();
-            let list = list.filter(|_| digest_of(&record.body) == digest);
-            let list = list.ok_or_else(|| changed(&object))?;
+            if digest_of(&record.body) != digest {
+                return Err(changed(&object));
+            }
+            let list: PartList =
+                serde_json::from_slice(&record.body).map_err(|_| changed(&object))?;
             if list.matches(lock) && list.describes(archive) {
                 return Ok(Some(StoredParts { list, object }));
             }

@@ -64,7 +64,7 @@ impl SubstitutingProvider {
         if !planning.has_session(text(caller, "arn")?) {
             return None;
         }
-        let known_id = text(caller, "user_id").filter(|_| planning.is_same(applying));
+        let known_id = if planning.is_same(applying) { text(caller, "user_id") } else { None };
         let role_id = known_id.and_then(|id| id.split(':').next()).unwrap_or(UNKNOWN_ROLE_ID);
         let attributes = [
             ("id", &*applying.account),

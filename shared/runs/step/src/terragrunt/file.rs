@@ -70,8 +70,8 @@ impl<'a> Reader<'a> {
             let path = text("path").map(|path| normalize(&directory.join(path)));
             let found = path.and_then(|path| Some((self.included(&path, directory, block)?, path)));
             let (settings, path) = found.unzip();
-            if let Some(settings) = settings.clone().filter(|_| is_merged) {
-                merge(&mut merged, settings, 0);
+            if is_merged && let Some(settings) = &settings {
+                merge(&mut merged, settings.clone(), 0);
             }
             let label = block.labels.first().map_or_else(|| "".into(), |label| label.text.clone());
             own.parents.push((label.clone(), path.clone()));
@@ -95,8 +95,10 @@ impl<'a> Reader<'a> {
     }
 
     fn parse(&self, path: &Path) -> Option<Body> {
-        let is_json = path.extension().is_some_and(|extension| extension == "json");
-        let text = self.files.read(path).ok().filter(|_| !is_json)?;
+        let text = self.files.read(path).ok()?;
+        if path.extension().is_some_and(|extension| extension == "json") {
+            return None;
+        }
         let (body, found) = parse_body(&self.sources, self.sources.add(self.shown(path), text));
         let is_valid = !found.has_errors();
         self.errors.borrow_mut().extend(found.into_iter().filter(Diagnostic::is_error));
@@ -132,25 +134,26 @@ fn merge(merged: &mut Object, later: Object, depth: usize) {
             _ => false,
         };
         let both = merged.get(&name).and_then(Value::as_map).zip(value.as_map());
-        let both = both.filter(|_| is_combined).map(|(old, new)| (old.clone(), new.clone()));
         let value = match both {
-            Some((mut old, new)) => {
-                merge(&mut old, new, if &*name == "terraform" { 1 } else { 2 });
-                Value::object(old)
+            Some((old, new)) if is_combined => {
+                let mut combined = old.clone();
+                let inner_depth = if &*name == "terraform" { 1 } else { 2 };
+                merge(&mut combined, new.clone(), inner_depth);
+                Value::object(combined)
             }
             // Unknown inputs may set any variable that the later ones do not.
-            None if &*name == "inputs"
+            _ if &*name == "inputs"
                 && merged.get(&name).is_some_and(|inputs| !inputs.is_known()) =>
             {
                 continue;
             }
-            None if &*name == "dependencies" => {
+            _ if &*name == "dependencies" => {
                 let paths = |block: &Value| Some(block.attribute("paths")?.as_slice()?.to_vec());
                 let earlier = merged.get(&name).map_or(Some(Vec::new()), paths);
                 let all = earlier.zip(paths(&value)).map(|(a, b)| Value::tuple([a, b].concat()));
                 Value::object([("paths", all.unwrap_or(Value::dynamic()))])
             }
-            None => value,
+            _ => value,
         };
         merged.insert(name, value);
     }
@@ -242,7 +245,7 @@ impl<'a> File<'a> {
         let certain = evaluation.diagnostics.into_iter().filter_map(|error| {
             let function = &error.expression.as_ref()?.function_call.as_ref()?.called_as;
             // A variable is set in one place, however many files read it.
-            let subject = error.subject.filter(|_| function != "get_env");
+            let subject = if function == "get_env" { None } else { error.subject };
             let plain = Diagnostic { subject, ..Diagnostic::error(INVALID, &error.detail) };
             functions::can_fail(function).then_some(plain)
         });

@@ -132,12 +132,15 @@ impl Caller<'_> {
         if path.extension().is_some_and(|extension| extension == "json") {
             return String::from_utf8(text).ok();
         }
-        let (body, found) = parse_body(&sources, sources.add("variables", text));
+        let (body, diagnostics) = parse_body(&sources, sources.add("variables", text));
+        if diagnostics.has_errors() {
+            return None;
+        }
         let variables = body
             .attributes
             .iter()
             .map(|attribute| (attribute.name.clone(), constant(&attribute.expression).0));
-        values::json::encode(&Value::object(variables)).ok().filter(|_| !found.has_errors())
+        values::json::encode(&Value::object(variables)).ok()
     }
 
     fn absent(&self, path: &Path) -> String {

@@ -65,7 +65,7 @@ async fn download_of(
     let server = BucketServer::start();
     let provider = ProviderAddress::implied("aws");
     server.put(&package_key(&provider, "1.0.0", &Platform::current()), archive);
-    server.intercept(move |request| respond(request).filter(|_| request.is_read()));
+    server.intercept(move |request| if request.is_read() { respond(request) } else { None });
     let mut settings = S3Settings::new(BucketServer::BUCKET);
     settings.endpoint = Some(server.endpoint());
     settings.path_style = true;

@@ -61,10 +61,12 @@ impl Resolver<'_> {
     fn reference(&self, name: &str) -> Value {
         if let Some(parameter) = self.template["Parameters"].get(name) {
             let is_given = self.given.contains(&name);
-            let value = match is_given {
-                true if parameter["Default"] == "disabled" => json!("enabled"),
-                true => json!(arn(name)),
-                false => parameter["Default"].clone(),
+            let value = if !is_given {
+                parameter["Default"].clone()
+            } else if parameter["Default"] == "disabled" {
+                json!("enabled")
+            } else {
+                json!(arn(name))
             };
             assert!(!value.is_null(), "{name} has no default");
             let is_list = parameter["Type"] == "CommaDelimitedList";
@@ -134,15 +136,13 @@ impl Resolver<'_> {
                 items.iter().map(|item| self.resolve(item)).filter(|item| !item.is_null()).collect()
             }
             Value::Object(fields) => {
-                let call = fields.iter().next().filter(|_| fields.len() == 1);
-                call.and_then(|(name, argument)| self.function(name, argument)).unwrap_or_else(
-                    || {
-                        fields
-                            .iter()
-                            .map(|(name, field)| (name.clone(), self.resolve(field)))
-                            .collect()
-                    },
-                )
+                if fields.len() == 1
+                    && let Some((name, argument)) = fields.iter().next()
+                    && let Some(result) = self.function(name, argument)
+                {
+                    return result;
+                }
+                fields.iter().map(|(name, field)| (name.clone(), self.resolve(field))).collect()
             }
             other => other.clone(),
         }
@@ -258,12 +258,15 @@ pub(super) struct Permissions<'a> {
 
 impl Permissions<'_> {
     pub(super) fn allow(&self, action: &str, resource: &str) -> bool {
-        let is_in_bucket = resource.starts_with(&arn("Bucket"));
-        let statements = self.own.iter().chain(self.of_bucket.iter().filter(|_| is_in_bucket));
-        let matching = statements.filter(|statement| {
+        let mut statements: Vec<_> = self.own.iter().collect();
+        if resource.starts_with(&arn("Bucket")) {
+            statements.extend(&self.of_bucket);
+        }
+        statements.retain(|statement| {
             covers(statement, "Action", action) && covers(statement, "Resource", resource)
         });
-        let effects: Vec<_> = matching.map(|statement| &statement["Effect"]).collect();
+        let effects: Vec<_> =
+            statements.into_iter().map(|statement| &statement["Effect"]).collect();
         (self.is_administrator || !effects.is_empty())
             && effects.iter().all(|effect| *effect == "Allow")
     }

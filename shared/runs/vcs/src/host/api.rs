@@ -216,8 +216,10 @@ impl Api {
 /// must get neither the token nor the content.
 fn moved_to(url: &str, response: &Response<Bytes>) -> Option<Url> {
     let status = response.status();
-    let is_repeatable = status.is_redirection() && status != StatusCode::SEE_OTHER;
-    let location = response.headers().get(LOCATION).filter(|_| is_repeatable)?.to_str().ok()?;
+    if !status.is_redirection() || status == StatusCode::SEE_OTHER {
+        return None;
+    }
+    let location = response.headers().get(LOCATION)?.to_str().ok()?;
     let url = Url::parse(url).ok()?;
     url.join(location).ok().filter(|next| next.origin() == url.origin())
 }

@@ -212,7 +212,10 @@ impl RepositoryHosts {
     /// The GitHub App of a repository that has no token.
     fn app(&self, https: &Arc<dyn Https>, repository: &str) -> Option<App> {
         let settings = self.deployment.repositories.get(repository)?;
-        let table = settings.app.clone().filter(|_| settings.token.is_none())?;
+        if settings.token.is_some() {
+            return None;
+        }
+        let table = settings.app.clone()?;
         Some(App {
             cached: self.app_tokens.for_installation((
                 repository.to_owned(),

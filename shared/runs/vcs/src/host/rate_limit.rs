@@ -59,7 +59,7 @@ fn requested_pause(response: &Response<Bytes>, now: i64) -> Option<i64> {
     let retry_after = header(response, RETRY_AFTER.as_str());
     let retry_after = retry_after.and_then(|value| retries::retry_after(value, now));
     let retry_after = retry_after.and_then(|pause| i64::try_from(pause.as_secs()).ok());
-    let reset = header(response, "x-ratelimit-reset").filter(|_| is_used_up(response));
+    let reset = if is_used_up(response) { header(response, "x-ratelimit-reset") } else { None };
     let reset = reset.and_then(|time| Some(time.parse::<i64>().ok()?.saturating_sub(now)));
     let pause = retry_after.or(reset).or(limited.then_some(DEFAULT_PAUSE))?;
     Some(pause.clamp(1, LONGEST_PAUSE))
@@ -136,8 +136,10 @@ impl Https for RateLimitedHttps {
             let is_repeatable = request.method() == Method::GET && now - started < BACKOFF_WINDOW;
             let pause = if is_outage && is_repeatable {
                 backoff.next().map(|pause| requested.unwrap_or(pause))
+            } else if is_limited {
+                requested
             } else {
-                requested.filter(|_| is_limited)
+                None
             };
             let Some(pause) = pause.filter(|pause| self.spend(*pause)) else {
                 self.resumes.fetch_max(requested.map_or(0, |pause| now + pause), Ordering::Relaxed);

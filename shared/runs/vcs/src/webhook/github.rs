@@ -270,8 +270,9 @@ impl<'a> GitHubWebhook<'a> {
         let event: MergeGroupEvent =
             serde_json::from_slice(self.delivery.body).map_err(|e| WebhookError::malformed(&e))?;
         let MergeGroup { head_sha, base_ref, head_commit } = event.merge_group;
-        let Some(branch) = branch(&base_ref).filter(|_| event.action == "checks_requested") else {
-            return Ok(Event::Nothing("the merge group requests no checks"));
+        let branch = match branch(&base_ref) {
+            Some(branch) if event.action == "checks_requested" => branch,
+            _ => return Ok(Event::Nothing("the merge group requests no checks")),
         };
         let trigger = Trigger {
             commit: self.commit(head_sha, branch, None),

@@ -237,9 +237,10 @@ impl<'a> GitLabWebhook<'a> {
         let event: NoteEvent =
             serde_json::from_slice(self.delivery.body).map_err(|e| WebhookError::malformed(&e))?;
         let note = event.object_attributes;
-        let new = note.action == CREATE && !note.system && note.noteable_type == "MergeRequest";
-        let Some(request) = event.merge_request.filter(|_| new) else {
-            return Ok(Event::Nothing("not a new comment on a merge request"));
+        let is_new = note.action == CREATE && !note.system && note.noteable_type == "MergeRequest";
+        let request = match event.merge_request {
+            Some(request) if is_new => request,
+            _ => return Ok(Event::Nothing("not a new comment on a merge request")),
         };
         let Some(command) = Command::find(&note.note) else {
             return Ok(Event::Nothing("the comment has no plumb command"));

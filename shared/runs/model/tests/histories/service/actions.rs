@@ -52,14 +52,18 @@ impl Service {
                 self.undelivered.push(push);
             }
             Action::Deliver => {
-                let push = (!self.undelivered.is_empty()).then(|| self.undelivered.remove(0))?;
+                if self.undelivered.is_empty() {
+                    return None;
+                }
+                let push = self.undelivered.remove(0);
                 self.deliver(push);
             }
             Action::Check => self.check(),
             Action::With(action, stage, mishap) => {
                 self.estate(stage).next_mishap = Some(mishap);
                 self.act(*action)?;
-                return self.estate(stage).next_mishap.is_none().then_some(());
+                let has_happened = self.estate(stage).next_mishap.is_none();
+                return has_happened.then_some(());
             }
             Action::Resume(stage) => {
                 let mut runs = self.runs.iter_mut();
@@ -82,10 +86,14 @@ impl Service {
             }
             Action::Retry(stage) => {
                 let failed = self.estate(stage).failures.last()?.clone();
-                self.ledger(stage).later_commit(&failed.facts).is_none().then_some(())?;
+                if self.ledger(stage).later_commit(&failed.facts).is_some() {
+                    return None;
+                }
                 self.start(stage, failed.shown.commit, Trigger::Request);
             }
-            Action::Submit(stage) => _ = self.start(stage, head, Trigger::Request),
+            Action::Submit(stage) => {
+                self.start(stage, head, Trigger::Request);
+            }
             Action::SubmitOlder(stage) => self.submit_older(stage)?,
             Action::RollBack(stage) => {
                 self.submit_older(stage)?;

@@ -121,7 +121,9 @@ impl Service {
                 };
                 self.record(stage, Event::Fetched { run: &facts.id, configuration });
             }
-            Some(Effect::Skip(Skip::Untouched | Skip::Duplicate)) => _ = self.runs.remove(index),
+            Some(Effect::Skip(Skip::Untouched | Skip::Duplicate)) => {
+                self.runs.remove(index);
+            }
             Some(Effect::Skip(Skip::Outdated)) | None => self.end(index, Outcome::Skipped),
         }
     }
@@ -167,7 +169,9 @@ impl Service {
 
     pub(super) fn approve(&mut self, index: usize) -> Option<()> {
         let stage = self.runs[index].stage;
-        self.find(stage, Phase::Apply).is_none().then_some(())?;
+        if self.find(stage, Phase::Apply).is_some() {
+            return None;
+        }
         self.check_stages_again(index);
         if self.oracle.can_apply(stage, &self.runs[index].shown) {
             let run = &mut self.runs[index];
@@ -186,7 +190,7 @@ impl Service {
     pub(super) fn end(&mut self, index: usize, outcome: Outcome) {
         let run = self.runs.remove(index);
         let Run { stage, was_stopped, approved, .. } = run;
-        let approved = approved.filter(|_| outcome == Outcome::Applied);
+        let approved = if outcome == Outcome::Applied { approved } else { None };
         let ending = Ending { outcome, was_stopped, approved, now: self.oracle.now };
         self.record(stage, Event::Ended { run: &run.facts, ending });
         if outcome.is_success() {

@@ -57,7 +57,7 @@ impl Service {
             }
             let failed =
                 self.estate(Staging).failures.iter().rfind(|failure| is_sibling(failure)).cloned();
-            if let Some(failed) = failed.filter(|_| is_automatic) {
+            if is_automatic && let Some(failed) = failed {
                 self.block(&run, &failed);
                 return Verdict::Block;
             }

@@ -212,7 +212,7 @@ async fn assert_first_push_after_upgrade_is_held(mut service: Service) {
     let estate = EstateReference::try_from("app".to_owned()).unwrap();
     let before = service.ledger("app").await;
     let head = before.position().unwrap();
-    let failed = Some(head).filter(|_| before.behind() > 0);
+    let failed = (before.behind() > 0).then_some(head);
     let unapplied =
         failed.map(|commit| json!({"run": "r", "source": {"commit": commit}, "authors": ["ada"]}));
     let ledger = json!({

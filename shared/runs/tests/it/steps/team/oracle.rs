@@ -283,11 +283,13 @@ impl Oracle {
         if run.requester == Some(who) {
             return Some(format!("{who} has requested it"));
         }
+        // Only full runs have authors. The others apply no commit's change.
+        if !run.is_full {
+            return None;
+        }
         let hosted = self.host.lock();
         let is_own = |commit: &usize| self.authors_of(&hosted, *commit).contains(who);
-        // Only full runs have authors. The others apply no commit's change.
-        let own =
-            self.planned_commits(&hosted, run).into_iter().filter(|_| run.is_full).find(is_own);
+        let own = self.planned_commits(&hosted, run).into_iter().find(is_own);
         own.map(|commit| format!("{who} is an author of commit {commit}"))
     }
 
@@ -598,11 +600,13 @@ impl Oracle {
             self.used_reviews.insert(merge);
             self.count("applies by review");
         }
-        self.count(match (run.is_full, is_rollback) {
-            (false, _) => "applies with options",
-            (true, true) => "rollbacks",
-            (true, false) => "full applies",
-        });
+        if is_rollback {
+            self.count("rollbacks");
+        } else if run.is_full {
+            self.count("full applies");
+        } else {
+            self.count("applies with options");
+        }
         if is_labelled || run.is_destroy {
             self.left_branch(run.estate);
         }

@@ -52,7 +52,7 @@ impl PullRequest {
     /// The commit that the merge has moved this branch to.
     fn result_on(&self, branch: &str) -> Option<&str> {
         let is_merged = self.merged_at.is_some() && self.base.branch == branch;
-        self.merge_commit_sha.as_deref().filter(|_| is_merged)
+        if is_merged { self.merge_commit_sha.as_deref() } else { None }
     }
 }
 

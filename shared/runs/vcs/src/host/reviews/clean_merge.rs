@@ -70,11 +70,17 @@ async fn changes(api: &Api, path: &str) -> Result<Option<Changes>, HostError> {
         Err(error) if error.is_retryable() => return Err(error),
         Err(_) => None,
     };
-    let paths = |ChangedFile { filename, previous_filename, patch }| {
-        let patch = patch.filter(|_| previous_filename.is_none());
-        previous_filename.map(|old| (old, None)).into_iter().chain([(filename, patch)])
-    };
-    Ok(files.map(|files| files.into_iter().flat_map(paths).collect()))
+    let Some(files) = files else { return Ok(None) };
+    let mut changes = Changes::new();
+    for ChangedFile { filename, previous_filename, patch } in files {
+        if let Some(old) = previous_filename {
+            changes.insert(old, None);
+            changes.insert(filename, None);
+        } else {
+            changes.insert(filename, patch);
+        }
+    }
+    Ok(Some(changes))
 }
 
 /// Whether the merge adds exactly the first parent's edits of a file to the second parent's

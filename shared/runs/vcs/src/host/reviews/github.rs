@@ -78,7 +78,10 @@ fn latest_verdicts(
         let time = review.id.and_then(|id| times.get(&id)).or(review.submitted_at.as_ref());
         let submitted = required_time(api, time.map(String::as_str))?;
         // The commit is null if it no longer exists, and then it is not the head.
-        let commit = Some(review.commit_id.filter(|_| !review.stale).unwrap_or_default());
+        let commit = match review.commit_id {
+            Some(commit) if !review.stale => Some(commit),
+            _ => Some(String::new()),
+        };
         latest.insert(
             login.clone(),
             Review { login, verdict, commit, submitted, url: review.html_url },

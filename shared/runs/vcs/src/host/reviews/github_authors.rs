@@ -66,7 +66,10 @@ impl Work {
         authors.extend(login(request.user.as_ref()).map(str::to_owned));
         let mut budget = MAX_MERGES;
         for merge in &merges {
-            if let Some(parents) = merge.merged().filter(|_| budget > 0 && !merge.is_by(&authors)) {
+            if let Some(parents) = merge.merged()
+                && budget > 0
+                && !merge.is_by(&authors)
+            {
                 budget -= 1;
                 if clean_merge::is_clean(api, repository, &merge.sha, parents).await? {
                     continue;
@@ -108,8 +111,10 @@ async fn commits(
     if listed.len() >= request.commits {
         return Ok(listed);
     }
+    if request.commits > MAX_ITEMS {
+        return Err(too_long(api, path));
+    }
     let base = request.base.as_ref().and_then(|base| base.sha.as_deref());
-    let base = base.filter(|_| request.commits <= MAX_ITEMS);
     let base = base.ok_or_else(|| too_long(api, path))?;
     let comparison = github_compare::path(repository, base, &request.head.sha);
     let mut all = Vec::new();

@@ -25,10 +25,13 @@ pub(super) async fn written(
         response => response?,
     };
     let note = &response["data"]["note"];
+    if note["body"] != body {
+        return Ok(None);
+    }
     let edited = &note["lastEditedAt"];
     // For a note that was never edited, GitLab repeats `updatedAt` as the time of the last edit.
     let is_original =
         note["lastEditedBy"].is_null() && (edited.is_null() || *edited == note["updatedAt"]);
     let time = if is_original { &note["createdAt"] } else { edited };
-    Ok(time.as_str().filter(|_| note["body"] == body).and_then(|time| time.parse().ok()))
+    Ok(time.as_str().and_then(|time| time.parse().ok()))
 }

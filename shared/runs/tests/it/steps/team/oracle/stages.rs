@@ -50,9 +50,11 @@ impl Oracle {
 
     /// Asserts that a change that an earlier stage has skipped is applied only with an override.
     pub(super) fn check_stages(&mut self, run: &Run, is_overridden: bool) {
+        let Some((commit, earlier)) = self.skipped_change(run) else { return };
         // A rollback may come too late for a run that needs no further approval.
-        let skipped = self.skipped_change(run).filter(|_| self.runs[&run.id].has_skipped_change);
-        let Some((commit, earlier)) = skipped else { return };
+        if !self.runs[&run.id].has_skipped_change {
+            return;
+        }
         assert!(
             is_overridden,
             "a change that an earlier stage has skipped or rolled back is applied without an \
