@@ -64,15 +64,18 @@ impl Proxies {
     /// hosts to reach directly, or their lower-case forms. This machine is always reached directly.
     /// An invalid proxy is an error only once it would be used.
     pub fn of_environment(variable: impl Fn(&str) -> Option<String>) -> Proxies {
-        let set = |name: &str| {
-            let value = variable(name).filter(|value| !value.is_empty());
-            let small = || variable(&name.to_lowercase()).filter(|value| !value.is_empty());
-            value.or_else(small)
+        let setting = |name: &str| {
+            let spellings = [name.to_owned(), name.to_lowercase()];
+            spellings.iter().filter_map(|name| variable(name)).find(|value| !value.is_empty())
         };
-        let named = |name: &str| set(name).map(|text| proxy(name, text.trim()));
-        let not = set("NO_PROXY").unwrap_or_default();
-        let not = not.split(',').filter_map(|entry| exception(&entry.trim().to_lowercase()));
-        Proxies { https: named("HTTPS_PROXY"), http: named("HTTP_PROXY"), not: not.collect() }
+        let no_proxy = setting("NO_PROXY").unwrap_or_default();
+        let exceptions =
+            no_proxy.split(',').filter_map(|entry| exception(&entry.trim().to_lowercase()));
+        Proxies {
+            https: setting("HTTPS_PROXY").map(|text| proxy("HTTPS_PROXY", text.trim())),
+            http: setting("HTTP_PROXY").map(|text| proxy("HTTP_PROXY", text.trim())),
+            not: exceptions.collect(),
+        }
     }
 
     /// The proxy to use for a URL, if any.

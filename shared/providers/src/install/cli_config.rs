@@ -343,13 +343,24 @@ fn installation_method(
             return Err(block.error_here(format!("{other} is not a provider installation method")));
         }
     };
-    let patterns = |name: &str| {
-        let Some(list) = block.member(name)? else { return Ok(Vec::new()) };
-        let parse = |text| {
-            ProviderPattern::parse_for(registry, text)
-                .ok_or_else(|| list.error_here(format!("{text:?} is not a valid provider pattern")))
+    let include = provider_patterns(block, "include", registry)?;
+    let exclude = provider_patterns(block, "exclude", registry)?;
+    Ok(InstallationMethod { kind, include, exclude })
+}
+
+/// Parses a list of provider patterns. A missing list is empty.
+fn provider_patterns(
+    block: &Item,
+    name: &str,
+    registry: &str,
+) -> Result<Vec<ProviderPattern>, ParseError> {
+    let Some(list) = block.member(name)? else { return Ok(Vec::new()) };
+    let mut patterns = Vec::new();
+    for text in list.strings()? {
+        let Some(pattern) = ProviderPattern::parse_for(registry, text) else {
+            return Err(list.error_here(format!("{text:?} is not a valid provider pattern")));
         };
-        list.strings()?.into_iter().map(parse).collect()
-    };
-    Ok(InstallationMethod { kind, include: patterns("include")?, exclude: patterns("exclude")? })
+        patterns.push(pattern);
+    }
+    Ok(patterns)
 }

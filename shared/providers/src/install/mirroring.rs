@@ -79,12 +79,9 @@ impl Installer {
                 return Err(files(&package, error));
             }
         };
-        let hash = |of: fn(&Path) -> io::Result<PackageHash>| {
-            let file = archive.clone();
-            blocking(move || of(&file))
-        };
         let unreadable = |error| files(&archive, error);
-        let packed = hash(PackageHash::of_archive_bytes).await.map_err(unreadable)?;
+        let packed =
+            hash_file(&archive, PackageHash::of_archive_bytes).await.map_err(unreadable)?;
         let wrong = |got: PackageHash, expected| InstallError::WrongPackage {
             provider: provider.clone(),
             version: Box::new(version.clone()),
@@ -93,19 +90,18 @@ impl Installer {
         };
         let authentication = match expected {
             Expected::Listed { archive, signer, .. } => {
-                if archive == packed {
-                    signer.map_or(Authentication::VerifiedChecksum, Authentication::Signed)
-                } else {
+                if archive != packed {
                     return Err(wrong(packed, vec![archive]));
                 }
+                signer.map_or(Authentication::VerifiedChecksum, Authentication::Signed)
             }
             Expected::AnyOf(hashes) => {
-                let unpacked = hash(PackageHash::of_archive).await.map_err(unreadable)?;
-                if hashes.contains(&packed) || hashes.contains(&unpacked) {
-                    Authentication::VerifiedChecksum
-                } else {
+                let unpacked =
+                    hash_file(&archive, PackageHash::of_archive).await.map_err(unreadable)?;
+                if !hashes.contains(&packed) && !hashes.contains(&unpacked) {
                     return Err(wrong(packed, hashes));
                 }
+                Authentication::VerifiedChecksum
             }
             Expected::Anything => Authentication::Unauthenticated,
         };
@@ -193,4 +189,13 @@ fn index(mirror: &Path, directory: &Path) -> Result<(), IndexError> {
         write(&format!("{version}.json"), &json!({ "archives": entries }))?;
     }
     Ok(())
+}
+
+/// Computes a checksum on a blocking thread.
+async fn hash_file(
+    file: &Path,
+    hash: fn(&Path) -> io::Result<PackageHash>,
+) -> io::Result<PackageHash> {
+    let file = file.to_owned();
+    blocking(move || hash(&file)).await
 }

@@ -103,17 +103,6 @@ fn end(status: ExitStatus) -> CommandEnd {
 
 /// Passes output on line by line, until all writers have closed the pipe.
 async fn follow(mut reader: impl AsyncRead + Unpin, output: ShowLine<'_>) {
-    let emit = |line: &[u8]| output(String::from_utf8_lossy(line).trim_end_matches('\r'));
-    // Hold back an incomplete UTF-8 character until the next read. Otherwise a secret that contains
-    // it would not be recognised and masked.
-    let emit_partial = |line: &mut Vec<u8>| {
-        let invalid = line.utf8_chunks().last().map_or(0, |chunk| chunk.invalid().len());
-        let rest = line.split_off(line.len() - invalid);
-        if !line.is_empty() {
-            emit(line);
-        }
-        *line = rest;
-    };
     let mut line = Vec::new();
     let mut buffer = vec![0; 8 * 1024];
     loop {
@@ -123,7 +112,7 @@ async fn follow(mut reader: impl AsyncRead + Unpin, output: ShowLine<'_>) {
             match tokio::time::timeout(PARTIAL_LINE, reader.read(&mut buffer)).await {
                 Ok(read) => read,
                 Err(_) => {
-                    emit_partial(&mut line);
+                    emit_partial(&mut line, output);
                     continue;
                 }
             }
@@ -132,19 +121,34 @@ async fn follow(mut reader: impl AsyncRead + Unpin, output: ShowLine<'_>) {
         for byte in &buffer[..read] {
             match byte {
                 b'\n' => {
-                    emit(&line);
+                    emit(&line, output);
                     line.clear();
                 }
                 byte => line.push(*byte),
             }
             if line.len() >= MAX_LINE {
-                emit_partial(&mut line);
+                emit_partial(&mut line, output);
             }
         }
     }
     if !line.is_empty() {
-        emit(&line);
+        emit(&line, output);
     }
+}
+
+fn emit(line: &[u8], output: ShowLine<'_>) {
+    output(String::from_utf8_lossy(line).trim_end_matches('\r'));
+}
+
+/// Passes on the start of a line, but holds back an incomplete UTF-8 character until the next read.
+/// Otherwise a secret that contains it would not be recognised and masked.
+fn emit_partial(line: &mut Vec<u8>, output: ShowLine<'_>) {
+    let invalid = line.utf8_chunks().last().map_or(0, |chunk| chunk.invalid().len());
+    let rest = line.split_off(line.len() - invalid);
+    if !line.is_empty() {
+        emit(line, output);
+    }
+    *line = rest;
 }
 
 /// Locates the program. As in a shell, a name with a slash is relative to the working directory.

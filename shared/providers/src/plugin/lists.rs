@@ -41,7 +41,7 @@ impl PluginProvider {
             include_resource_object: request.include_resource,
             limit: request.limit,
         };
-        let listed = |event: wire::list_resource::Event| -> Result<ListedObject, ProviderError> {
+        let decode = |event: wire::list_resource::Event| -> Result<ListedObject, ProviderError> {
             let value = event.resource_object.as_ref();
             Ok(ListedObject {
                 identity: self.decode_identity(call, event.identity.as_ref(), identity.as_ref())?,
@@ -50,14 +50,11 @@ impl PluginProvider {
                 diagnostics: diagnostics(event.diagnostic),
             })
         };
-        let each = |event| match listed(event) {
+        let on_event = |event| match decode(event) {
+            Ok(object) => take(object).map_break(Ok),
             Err(error) => ControlFlow::Break(Err(error)),
-            Ok(object) => match take(object) {
-                ControlFlow::Continue(()) => ControlFlow::Continue(()),
-                ControlFlow::Break(()) => ControlFlow::Break(Ok(())),
-            },
         };
-        self.client.listen(call, request, each).await?.unwrap_or(Ok(()))
+        self.client.listen(call, request, on_event).await?.unwrap_or(Ok(()))
     }
 
     pub(super) async fn configurable(

@@ -77,12 +77,13 @@ pub(crate) fn decode(content: Bytes) -> Option<ProviderSchema> {
 }
 
 fn on_demand(types: Vec<StoredType>) -> BTreeMap<Arc<str>, TypedSchema> {
-    let lazy = |StoredType { name, schema: encoded }| {
+    let mut schemas = BTreeMap::new();
+    for StoredType { name, schema: encoded } in types {
         let decode = move || {
             let decoded = wire::Schema::decode(encoded).ok().and_then(|wire| schema(wire).ok());
             decoded.expect("a cached schema was decoded before it was stored, and is intact")
         };
-        (Arc::from(name), TypedSchema::lazy(decode))
-    };
-    types.into_iter().map(lazy).collect()
+        schemas.insert(Arc::from(name), TypedSchema::lazy(decode));
+    }
+    schemas
 }

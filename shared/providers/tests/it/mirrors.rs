@@ -188,18 +188,18 @@ async fn mirrors_are_reached_over_https_alone() {
     }
 }
 
+fn method(kind: InstallationKind, include: &[&str], exclude: &[&str]) -> InstallationMethod {
+    let patterns =
+        |texts: &[&str]| texts.iter().map(|text| ProviderPattern::parse(text).unwrap()).collect();
+    InstallationMethod { kind, include: patterns(include), exclude: patterns(exclude) }
+}
+
 #[tokio::test]
 async fn the_first_way_that_has_a_version_provides_it() {
     let mut scene = Scene::new();
     let mirror = mirrored(&scene, &["1.0.0"]).await;
     scene.registry.publish(&release("x", "2.0.0"));
     scene.registry.publish(&release("y", "1.0.0"));
-    let method = |kind, include: &[&str], exclude: &[&str]| {
-        let patterns = |texts: &[&str]| {
-            texts.iter().map(|text| ProviderPattern::parse(text).unwrap()).collect::<Vec<_>>()
-        };
-        InstallationMethod { kind, include: patterns(include), exclude: patterns(exclude) }
-    };
     let host = scene.registry.site.host();
     let all = format!("{host}/*/*");
     let x = format!("{host}/acme/x");

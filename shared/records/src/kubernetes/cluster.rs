@@ -190,10 +190,14 @@ impl Cluster {
                 (config, used)
             }
             ClusterAccess::InCluster { server } => {
-                let address = |server: &String| {
-                    server.parse().map_err(|_| ClusterError::Address { server: server.clone() })
+                let address = match server {
+                    Some(server) => Some(
+                        server
+                            .parse()
+                            .map_err(|_| ClusterError::Address { server: server.clone() })?,
+                    ),
+                    None => None,
                 };
-                let address = server.as_ref().map(address).transpose()?;
                 let failed = |cause| ClusterError::InCluster { cause: Box::new(cause) };
                 let mut config = Config::incluster_dns().map_err(failed)?;
                 if let Some(address) = address {

@@ -28,41 +28,41 @@ pub(super) fn bucket_remedy(denial: &Denial, commands: &Commands) -> Remedy {
 pub(super) fn key_remedy(denial: &Denial, commands: &Commands) -> Remedy {
     let of_bucket = key_of_bucket(commands);
     let key = denial.resource.as_deref().map_or(of_bucket, quote);
-    let kms = |operation: &str, arguments: &str| commands.kms_quoted(operation, &key, arguments);
-    let policy = || kms("get-key-policy", "--policy-name default --query Policy --output text");
+    let policy = commands.kms_quoted(
+        "get-key-policy",
+        &key,
+        "--policy-name default --query Policy --output text",
+    );
     let Some(blame) = &denial.blame else {
         return Remedy::command(
             "Check that the key policy and the identity's policies allow use of the key.",
-            policy(),
+            policy,
         )
         .and("aws sts get-caller-identity");
     };
     match (blame.policy, blame.how) {
         (PolicyKind::Resource, BlameKind::ExplicitDeny) => Remedy::command(
             "Change the key policy statement that denies it; no other policy can override it.",
-            policy(),
+            policy,
         ),
         (PolicyKind::Resource, how) => {
             let undisclosed = how == BlameKind::Undisclosed;
             let advice = if undisclosed {
                 "For cross-account access, check that the key exists in that region, and ask its owner to allow \
-                     it in the key policy. The identity's own policy must also allow it."
+                 it in the key policy. The identity's own policy must also allow it."
             } else {
                 "Ask the key's administrator to allow the identity to use the key, with a grant or in the key \
-                     policy."
+                 policy."
             };
             match denial.principal.as_deref().and_then(commands::grantee) {
-                Some(grantee) if !undisclosed => Remedy::command(
-                    advice,
-                    kms(
-                        "create-grant",
-                        &format!(
-                            "--grantee-principal {} --operations GenerateDataKey Decrypt DescribeKey",
-                            quote(&grantee)
-                        ),
-                    ),
-                ),
-                _ => Remedy::command(advice, policy()),
+                Some(grantee) if !undisclosed => {
+                    let arguments = format!(
+                        "--grantee-principal {} --operations GenerateDataKey Decrypt DescribeKey",
+                        quote(&grantee)
+                    );
+                    Remedy::command(advice, commands.kms_quoted("create-grant", &key, &arguments))
+                }
+                _ => Remedy::command(advice, policy),
             }
         }
         _ => other_remedy(denial, "kms"),

@@ -184,12 +184,14 @@ fn state(words: &str) -> KeyProblem {
 
 /// Finds a KMS key's ARN in a message.
 fn key_arn(words: &str) -> Option<String> {
-    let word = |c: char| c.is_ascii_whitespace() || matches!(c, '\'' | '"' | ',');
-    let is_key = |word: &&str| {
-        let mut parts = word.split(':');
-        parts.next() == Some("arn") && parts.nth(1) == Some("kms")
-    };
-    words.split(word).find(is_key).map(|arn| arn.trim_end_matches('.').to_owned())
+    let is_separator = |c: char| c.is_ascii_whitespace() || matches!(c, '\'' | '"' | ',');
+    let arn = words.split(is_separator).find(|word| is_kms_arn(word))?;
+    Some(arn.trim_end_matches('.').to_owned())
+}
+
+fn is_kms_arn(word: &str) -> bool {
+    let mut parts = word.split(':');
+    parts.next() == Some("arn") && parts.nth(1) == Some("kms")
 }
 
 /// Classifies a denial. S3 gives the same bare response for a wrong expected owner as for an

@@ -47,14 +47,41 @@ async fn run_to_end(mode: &str, script: &Arc<Script>, person: Person) -> (Vec<St
     (process.visited.all(), script.last("ReportFunction"))
 }
 
+fn fine() -> Behaviour {
+    answers("success")
+}
+
+fn needs_approval() -> Behaviour {
+    answers("approval_required")
+}
+
+fn with_code(answer: &str, code: &str) -> Behaviour {
+    Behaviour::Answers(json!({"answer": answer, "code": code}))
+}
+
+fn busy() -> Behaviour {
+    Behaviour::Answers(json!({"answer": "busy", "until": LATER}))
+}
+
+fn no_longer_busy() -> Behaviour {
+    Behaviour::Answers(json!({"answer": "busy", "until": "2025-12-31T00:00:00Z"}))
+}
+
+fn undelivered() -> Behaviour {
+    Behaviour::Answers(json!({"answer": "success", "delivery": {"at": LATER}}))
+}
+
+fn refused() -> Behaviour {
+    Behaviour::Fails("CodeBuild.AccountLimitExceededException")
+}
+
+/// CodeBuild refuses three builds, and then runs one.
+fn busy_account() -> Vec<Behaviour> {
+    vec![refused(), refused(), refused(), fine()]
+}
+
 #[tokio::test]
 async fn every_state_is_visited_and_every_end_is_reported() {
-    let fine = || answers("success");
-    let busy = || Behaviour::Answers(json!({"answer": "busy", "until": LATER}));
-    let code =
-        |answer: &str, code: &str| Behaviour::Answers(json!({"answer": answer, "code": code}));
-    let waits = || answers("approval_required");
-    let past = || Behaviour::Answers(json!({"answer": "busy", "until": "2025-12-31T00:00:00Z"}));
     type Case = (
         &'static str,
         Vec<(&'static str, Vec<Behaviour>)>,
@@ -64,10 +91,6 @@ async fn every_state_is_visited_and_every_end_is_reported() {
     );
     let other = input("apply")["run"].clone();
     let redirects = |answer: &str| Behaviour::Answers(json!({"answer": answer, "run": other}));
-    let undelivered =
-        || Behaviour::Answers(json!({"answer": "success", "delivery": {"at": LATER}}));
-    let refused = || Behaviour::Fails("CodeBuild.AccountLimitExceededException");
-    let busy_account = || vec![refused(), refused(), refused(), fine()];
     let cases: Vec<Case> = vec![
         (
             "deploy",
@@ -92,8 +115,8 @@ async fn every_state_is_visited_and_every_end_is_reported() {
                 ("FetchFunction", vec![fine()]),
                 ("PreviewFunction", vec![answers("long_runner")]),
                 ("PreviewLongRunner", vec![refused()]),
-                ("refusal", vec![answers("long_runner"), code("failed", "build_quota")]),
-                ("ReportFunction", vec![code("failed", "build_quota")]),
+                ("refusal", vec![answers("long_runner"), with_code("failed", "build_quota")]),
+                ("ReportFunction", vec![with_code("failed", "build_quota")]),
             ],
             Person::IsNotAsked,
             "failed",
@@ -103,7 +126,7 @@ async fn every_state_is_visited_and_every_end_is_reported() {
             "apply",
             vec![
                 ("ValidateFunction", vec![fine()]),
-                ("ApplyFunction", vec![answers("long_runner"), code("failed", "stopped")]),
+                ("ApplyFunction", vec![answers("long_runner"), with_code("failed", "stopped")]),
                 ("ApplyLongRunner", vec![refused()]),
                 ("refusal", vec![answers("continue")]),
                 ("ReportFunction", vec![fine()]),
@@ -154,8 +177,8 @@ async fn every_state_is_visited_and_every_end_is_reported() {
             vec![
                 ("FetchFunction", vec![fine()]),
                 ("PreviewFunction", vec![redirects("long_runner")]),
-                ("PreviewLongRunner", vec![code("rejected", "policy")]),
-                ("ReportFunction", vec![code("failed", "policy")]),
+                ("PreviewLongRunner", vec![with_code("rejected", "policy")]),
+                ("ReportFunction", vec![with_code("failed", "policy")]),
             ],
             Person::IsNotAsked,
             "rejected",
@@ -177,8 +200,8 @@ async fn every_state_is_visited_and_every_end_is_reported() {
         (
             "deploy",
             vec![
-                ("FetchFunction", vec![code("failed", "source")]),
-                ("ReportFunction", vec![code("failed", "source")]),
+                ("FetchFunction", vec![with_code("failed", "source")]),
+                ("ReportFunction", vec![with_code("failed", "source")]),
             ],
             Person::IsNotAsked,
             "failed",
@@ -209,7 +232,7 @@ async fn every_state_is_visited_and_every_end_is_reported() {
                 ("ValidateFunction", vec![fine()]),
                 ("ApplyFunction", vec![answers("long_runner")]),
                 ("ApplyLongRunner", vec![Behaviour::Fails("States.TaskFailed")]),
-                ("ReportFunction", vec![code("failed", "States.TaskFailed")]),
+                ("ReportFunction", vec![with_code("failed", "States.TaskFailed")]),
             ],
             Person::IsNotAsked,
             "failed",
@@ -232,9 +255,9 @@ async fn every_state_is_visited_and_every_end_is_reported() {
             "deploy",
             vec![
                 ("FetchFunction", vec![fine()]),
-                ("PlanFunction", vec![waits()]),
-                ("ValidateFunction", vec![past(), code("rejected", "stale")]),
-                ("ReportFunction", vec![fine(), code("failed", "stale")]),
+                ("PlanFunction", vec![needs_approval()]),
+                ("ValidateFunction", vec![no_longer_busy(), with_code("rejected", "stale")]),
+                ("ReportFunction", vec![fine(), with_code("failed", "stale")]),
             ],
             Person::Approves,
             "rejected",
@@ -255,8 +278,8 @@ async fn every_state_is_visited_and_every_end_is_reported() {
             "apply",
             vec![
                 ("ValidateFunction", vec![fine()]),
-                ("ApplyFunction", vec![code("failed", "apply")]),
-                ("ReportFunction", vec![code("failed", "apply")]),
+                ("ApplyFunction", vec![with_code("failed", "apply")]),
+                ("ReportFunction", vec![with_code("failed", "apply")]),
             ],
             Person::IsNotAsked,
             "failed",
@@ -266,7 +289,7 @@ async fn every_state_is_visited_and_every_end_is_reported() {
             "drift",
             vec![
                 ("FetchFunction", vec![answers("continue")]),
-                ("ReportFunction", vec![code("failed", "unexpected_answer")]),
+                ("ReportFunction", vec![with_code("failed", "unexpected_answer")]),
             ],
             Person::IsNotAsked,
             "failed",
@@ -286,10 +309,10 @@ async fn every_state_is_visited_and_every_end_is_reported() {
             "deploy",
             vec![
                 ("FetchFunction", vec![fine()]),
-                ("PlanFunction", vec![waits()]),
+                ("PlanFunction", vec![needs_approval()]),
                 (
                     "ReportFunction",
-                    vec![Behaviour::Fails("Cancelled"), code("failed", "cancelled")],
+                    vec![Behaviour::Fails("Cancelled"), with_code("failed", "cancelled")],
                 ),
             ],
             Person::IsNotAsked,
@@ -300,8 +323,8 @@ async fn every_state_is_visited_and_every_end_is_reported() {
             "deploy",
             vec![
                 ("FetchFunction", vec![fine()]),
-                ("PlanFunction", vec![waits()]),
-                ("ReportFunction", vec![fine(), code("failed", "timed_out")]),
+                ("PlanFunction", vec![needs_approval()]),
+                ("ReportFunction", vec![fine(), with_code("failed", "timed_out")]),
             ],
             Person::IsAway,
             "timed_out",
@@ -313,8 +336,8 @@ async fn every_state_is_visited_and_every_end_is_reported() {
     let decided = decided.into_iter().map(|(error, outcome)| {
         let does = vec![
             ("FetchFunction", vec![fine()]),
-            ("PlanFunction", vec![waits()]),
-            ("ReportFunction", vec![fine(), code("failed", "decided")]),
+            ("PlanFunction", vec![needs_approval()]),
+            ("ReportFunction", vec![fine(), with_code("failed", "decided")]),
         ];
         ("deploy", does, Person::Ends(error), outcome, None)
     });
@@ -333,7 +356,7 @@ async fn every_state_is_visited_and_every_end_is_reported() {
     let script = Script::new(&[
         ("ValidateFunction", &[fine()]),
         ("ApplyFunction", &[fine()]),
-        ("ReportFunction", &[code("failed", "overtaken")]),
+        ("ReportFunction", &[with_code("failed", "overtaken")]),
     ]);
     visited.extend(run_to_end("apply", &script, Person::IsNotAsked).await.0);
     let event = script.announced.lock().unwrap()[0][0]["Detail"].clone();

@@ -327,27 +327,33 @@ impl System for TurnModel {
     }
 
     fn transitions(&self, state: &State) -> Transitions<(usize, Event), State> {
-        let events =
-            (0..self.invocations.len()).flat_map(|index| EVENTS.map(|event| (index, event)));
-        events.filter_map(|event| Some((event, Ok(self.after(state, event.0, event.1)?)))).collect()
+        let mut transitions = Vec::new();
+        for index in 0..self.invocations.len() {
+            for event in EVENTS {
+                if let Some(next) = self.after(state, index, event) {
+                    transitions.push(((index, event), Ok(next)));
+                }
+            }
+        }
+        transitions
     }
 
     fn judge(&self, state: &State, is_last: bool, outcome: &mut Outcome) -> Result<(), Invariant> {
-        let all = || 0..self.invocations.len();
-        if (0..PARENTS)
-            .any(|parent| all().filter(|index| self.edits(state, *index, parent)).count() > 1)
-        {
-            return Err(Invariant::Exclusive);
+        let indexes = 0..self.invocations.len();
+        for parent in 0..PARENTS {
+            let editors = indexes.clone().filter(|index| self.edits(state, *index, parent));
+            if editors.count() > 1 {
+                return Err(Invariant::Exclusive);
+            }
         }
-        let is_stuck = |invocation: &Invocation| {
-            invocation.writes > MAX_WRITES || is_last && invocation.position != Position::Gone
-        };
-        if state.invocations.iter().any(is_stuck) {
-            return Err(Invariant::Ends);
+        for invocation in &state.invocations {
+            if invocation.writes > MAX_WRITES || is_last && invocation.position != Position::Gone {
+                return Err(Invariant::Ends);
+            }
         }
         if is_last {
             outcome.finals += 1;
-            let finished = all().filter(|index| {
+            let finished = indexes.filter(|index| {
                 state.invocations[*index].calls_made == self.invocations[*index].len()
             });
             outcome.winners.insert(finished.map(|index| 1_u8 << index).sum());

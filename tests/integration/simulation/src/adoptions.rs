@@ -108,7 +108,6 @@ fn doubts_about(ownership: &Ownership, object: &Provenance, history: &History) -
 impl History {
     fn read(writes: &[Written], plans: &[MadePlan]) -> Self {
         let plan = |id: &Json| plans.iter().find(|made| *id == made.saved.id.to_string());
-        let number = |id: &Json| plan(id).map(|made| made.number);
         let mut history = Self::default();
         let mut previous = BTreeMap::<&Key, Json>::new();
         for written in writes.iter().filter(|written| holds_objects(&written.key)) {
@@ -122,8 +121,8 @@ impl History {
                 }
                 history.recordings.entry(id.to_owned()).or_insert_with(|| Recording {
                     at: written.at,
-                    claimant: number(&before["claim"]["transaction"]),
-                    writer: number(&body["written_by"]["transaction"]),
+                    claimant: plan(&before["claim"]["transaction"]).map(|made| made.number),
+                    writer: plan(&body["written_by"]["transaction"]).map(|made| made.number),
                 });
             }
             if before["doubt"].is_null()

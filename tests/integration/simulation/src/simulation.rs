@@ -88,10 +88,10 @@ impl Simulation {
         let is_slow = world.things.ownership.named_type.is_slow
             && self.breakage != Some(Breakage::AdoptSlowTypes);
         let settings = [(THING, setting), (NAMED, if is_slow { Some(600) } else { setting })];
-        let set = |(ty, seconds): (&str, Option<u64>)| {
-            Some((ty.to_owned(), Duration::from_secs(seconds?)))
-        };
-        let durations = settings.into_iter().filter_map(set).collect();
+        let durations = settings
+            .into_iter()
+            .filter_map(|(ty, seconds)| Some((ty.to_owned(), Duration::from_secs(seconds?))))
+            .collect();
         let process_config =
             ProcessConfig { terms, bulk_read, parallelism: 1 + dice.below(4), durations };
         let trace = Trace::new(self.traced);

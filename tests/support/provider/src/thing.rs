@@ -132,33 +132,36 @@ pub(crate) fn plan(
     config: &Value,
     default_zone: Option<&str>,
 ) -> (Value, Vec<Path>) {
-    let unknown_id = || Value::unknown_refined(Type::String, Refinement::not_null());
-    let unknown_revision = || Value::unknown_refined(Type::Number, Refinement::not_null());
-    let zone_is_open = config.attribute("zone").is_none_or(|z| z.is_null());
     // Write-only: never part of a plan or a state.
     let proposed = with(proposed, [("password", Value::null(Type::String))]);
-    let as_new = |object: &Value| {
-        let planned = with(object, [("id", unknown_id()), ("revision", unknown_revision())]);
-        if zone_is_open {
-            with(
-                &planned,
-                [("zone", default_zone.map_or(Value::unknown(Type::String), Value::string))],
-            )
-        } else {
-            planned
-        }
-    };
     if prior.is_null() {
-        return (as_new(&proposed), Vec::new());
+        return (plan_new(&proposed, config, default_zone), Vec::new());
     }
     if proposed.attribute("kind") != prior.attribute("kind") {
-        return (as_new(&proposed), vec![Path::attribute("kind")]);
+        return (plan_new(&proposed, config, default_zone), vec![Path::attribute("kind")]);
     }
     if proposed == *prior {
         (proposed, Vec::new())
     } else {
-        (with(&proposed, [("revision", unknown_revision())]), Vec::new())
+        (with(&proposed, [("revision", unknown_not_null(Type::Number))]), Vec::new())
     }
+}
+
+/// Plans an object that is created or replaced.
+fn plan_new(proposed: &Value, config: &Value, default_zone: Option<&str>) -> Value {
+    let planned = with(
+        proposed,
+        [("id", unknown_not_null(Type::String)), ("revision", unknown_not_null(Type::Number))],
+    );
+    if config.attribute("zone").is_some_and(|zone| !zone.is_null()) {
+        return planned;
+    }
+    let zone = default_zone.map_or(Value::unknown(Type::String), Value::string);
+    with(&planned, [("zone", zone)])
+}
+
+fn unknown_not_null(ty: Type) -> Value {
+    Value::unknown_refined(ty, Refinement::not_null())
 }
 
 pub(crate) async fn create(

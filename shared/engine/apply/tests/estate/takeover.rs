@@ -221,17 +221,16 @@ impl Settler for Changed {
 }
 
 /// The new dependencies of an update in flight must not be deleted as if they were unused.
+/// Whether the record of `UPDATED` lists `A` as a dependency.
+async fn refers_to_a(estate: &Estate) -> bool {
+    let reading = estate.read().await.unwrap();
+    let object = reading.state.instances[&address(UPDATED.0)].current.clone().unwrap();
+    object.dependencies.iter().any(|resource| resource.to_string() == A)
+}
+
 #[tokio::test]
 async fn what_a_call_was_to_refer_to_counts_whoever_finds_it_in_flight() {
     let updated = address(UPDATED.0);
-    let refers = |estate: Estate| {
-        let updated = updated.clone();
-        async move {
-            let reading = estate.read().await.unwrap();
-            let object = reading.state.instances[&updated].current.clone().unwrap();
-            object.dependencies.iter().any(|resource| resource.to_string() == A)
-        }
-    };
     let in_flight = async |store: Arc<MemoryStore>, clock: Arc<TestClock>| {
         let theirs = estate_with(store, clock, 1);
         let run = executing(&theirs, "p0").await;
@@ -246,14 +245,14 @@ async fn what_a_call_was_to_refer_to_counts_whoever_finds_it_in_flight() {
         assert_eq!(begun.claim(members, None).await.unwrap(), []);
         let run = begun.execute(theirs.read().await.unwrap(), None).await.unwrap();
         run.recorder().begin(&updated, &call(UPDATED.1)).await.unwrap();
-        assert!(!refers(theirs).await);
+        assert!(!refers_to_a(&theirs).await);
         run
     };
     // First case: the transaction ends by itself after its provider has died.
     let store = Arc::new(MemoryStore::new());
     let run = in_flight(store.clone(), clock()).await;
     run.commit().await.unwrap();
-    assert!(refers(estate_with(store, clock(), 2)).await);
+    assert!(refers_to_a(&estate_with(store, clock(), 2)).await);
     // Second case: another transaction takes over, with and without a settler.
     for settler in [Some(&Changed as &dyn Settler), None] {
         let store = Arc::new(MemoryStore::new());
@@ -265,7 +264,7 @@ async fn what_a_call_was_to_refer_to_counts_whoever_finds_it_in_flight() {
         let members = members_now(&ours, &[UPDATED]).await;
         let verdicts = next.claim(members, settler).await.unwrap();
         assert_eq!(verdicts[0].code, Some(RejectCode::Stale), "it has moved since");
-        assert!(refers(ours).await, "{}", settler.is_some());
+        assert!(refers_to_a(&ours).await, "{}", settler.is_some());
         drop(dead);
     }
 }

@@ -38,8 +38,9 @@ pub(super) fn entries(
     tail_start: u64,
 ) -> Result<Vec<Entry>, UnpackError> {
     let bytes_at = |offset: u64| &tail[(offset - tail_start) as usize..];
-    let has_directory = |offset: &u64| end.count == 0 || bytes_at(*offset).starts_with(ENTRY);
-    let offset = end.directory_offsets().find(has_directory);
+    let offset = end
+        .directory_offsets()
+        .find(|offset| end.count == 0 || bytes_at(*offset).starts_with(ENTRY));
     let offset = offset
         .ok_or_else(|| invalid("its central directory is not where the end record places it"))?;
     let mut directory = Fields(bytes_at(offset));

@@ -37,32 +37,17 @@ const VALIDATIONS: [&str; 2] = [
 
 pub(super) async fn finding(store: &KubernetesStore, access: Access) -> Finding {
     let setting = Setting::EstateBoundary;
-    let kubectl = store.requests.place.kubectl_of_cluster();
-    let readable = async || {
-        let permission = Permission {
-            purpose: "Allow the identity to read admission policies (examples/kubernetes/applier.yaml).",
-            role: CONTRACT,
-            verbs: "get,list",
-            resources: "validatingadmissionpolicies,validatingadmissionpolicybindings",
-        };
-        permission.in_cluster(store).await
-    };
-    let install = || {
-        Remedy::command(
-            "Install the policy and its binding.",
-            format!("{kubectl} apply -f examples/kubernetes/estate-boundary.yaml"),
-        )
-    };
     let client = store.requests.cluster.client.clone();
     let policies: Api<ValidatingAdmissionPolicy> = Api::all(client.clone());
     let policy = match answer(store.requests.time_out, policies.get(POLICY_NAME)).await {
         Ok(policy) => policy,
         Err(Failure::Status(status)) if status.code == 404 => {
             let found = format!("There is no admission policy {POLICY_NAME}.");
-            return Finding::warned(setting, found, install());
+            return Finding::warned(setting, found, install_policy(store));
         }
         Err(failure) => {
-            return unanswered(setting, "the admission policy", failure, readable().await);
+            let remedy = allow_reading_policies(store).await;
+            return unanswered(setting, "the admission policy", failure, remedy);
         }
     };
     let bindings: Api<ValidatingAdmissionPolicyBinding> = Api::all(client);
@@ -70,13 +55,13 @@ pub(super) async fn finding(store: &KubernetesStore, access: Access) -> Finding 
     let bindings = match bindings {
         Ok(bindings) => bindings.items,
         Err(failure) => {
-            let remedy = readable().await;
+            let remedy = allow_reading_policies(store).await;
             return unanswered(setting, "the admission policy's bindings", failure, remedy);
         }
     };
-    let pretence = |found: String| Finding::failed(setting, found, install());
+    let failed = |found: String| Finding::failed(setting, found, install_policy(store));
     if let Some(fault) = difference_from_shipped(&policy) {
-        return pretence(format!(
+        return failed(format!(
             "The admission policy {POLICY_NAME} differs from the one that Plumbline ships: {fault}."
         ));
     }
@@ -91,21 +76,19 @@ pub(super) async fn finding(store: &KubernetesStore, access: Access) -> Finding 
         })
         .collect();
     if bound.is_empty() {
-        return pretence(format!(
+        return failed(format!(
             "The admission policy {POLICY_NAME} has no binding, so it is not enforced."
         ));
     }
     if !bound.iter().any(|binding| denies(binding, labels.as_ref())) {
-        return pretence(format!(
+        return failed(format!(
             "No binding enforces the admission policy {POLICY_NAME} in {}: each one only warns or audits, needs a \
              parameter, or matches other resources.",
             store.requests.place
         ));
     }
     if let Some(warning) = type_warning(&policy) {
-        return pretence(format!(
-            "The API server reports a problem with {POLICY_NAME}: {warning}."
-        ));
+        return failed(format!("The API server reports a problem with {POLICY_NAME}: {warning}."));
     }
     if access >= Access::Write
         && let Some(finding) = check_own_writes(store).await
@@ -125,6 +108,24 @@ pub(super) async fn finding(store: &KubernetesStore, access: Access) -> Finding 
         store.requests.place
     );
     Finding::passed(setting, found)
+}
+
+async fn allow_reading_policies(store: &KubernetesStore) -> Remedy {
+    let permission = Permission {
+        purpose: "Allow the identity to read admission policies (examples/kubernetes/applier.yaml).",
+        role: CONTRACT,
+        verbs: "get,list",
+        resources: "validatingadmissionpolicies,validatingadmissionpolicybindings",
+    };
+    permission.in_cluster(store).await
+}
+
+fn install_policy(store: &KubernetesStore) -> Remedy {
+    let kubectl = store.requests.place.kubectl_of_cluster();
+    Remedy::command(
+        "Install the policy and its binding.",
+        format!("{kubectl} apply -f examples/kubernetes/estate-boundary.yaml"),
+    )
 }
 
 /// Describes how a policy differs from the shipped one. Messages are not compared, so a team may

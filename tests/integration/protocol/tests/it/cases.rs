@@ -19,14 +19,17 @@ fn explore(case: Case) -> Outcome {
 #[test]
 fn every_case_keeps_every_invariant() {
     let cases = Mutex::new(cases().into_iter());
-    let next = || cases.lock().unwrap().next();
-    let work = || {
-        while let Some(case) = next() {
-            keeps_every_invariant(case);
-        }
-    };
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
-    std::thread::scope(|scope| (0..threads).for_each(|_| drop(scope.spawn(work))));
+    std::thread::scope(|scope| {
+        for _ in 0..threads {
+            scope.spawn(|| {
+                loop {
+                    let Some(case) = cases.lock().unwrap().next() else { break };
+                    keeps_every_invariant(case);
+                }
+            });
+        }
+    });
 }
 
 fn keeps_every_invariant(case: Case) {

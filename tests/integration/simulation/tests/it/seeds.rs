@@ -53,19 +53,20 @@ fn check(
     let seeds = Mutex::new(seeds);
     let failures = Mutex::new(Vec::new());
     let reached = Mutex::new(reached);
-    let next = || {
-        let is_over = failures.lock().unwrap().len() >= 5 || is_enough(&reached.lock().unwrap());
-        if is_over { None } else { seeds.lock().unwrap().next() }
-    };
     let work = || {
-        while let Some(seed) = next() {
+        while failures.lock().unwrap().len() < 5 && !is_enough(&reached.lock().unwrap()) {
+            let Some(seed) = seeds.lock().unwrap().next() else { break };
             let report = Simulation::new(seed).run().unwrap();
             failures.lock().unwrap().extend(describe(seed, None, &report));
             reached.lock().unwrap().extend(report.reached);
         }
     };
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
-    std::thread::scope(|scope| (0..threads).for_each(|_| drop(scope.spawn(work))));
+    std::thread::scope(|scope| {
+        for _ in 0..threads {
+            scope.spawn(work);
+        }
+    });
     let failures = failures.into_inner().unwrap();
     assert!(failures.is_empty(), "{}", failures.join("\n"));
     reached.into_inner().unwrap()

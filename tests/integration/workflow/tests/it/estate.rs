@@ -386,11 +386,12 @@ impl Ran {
 
     /// Addresses and actions of a plan in a JSON stream.
     pub(crate) fn planned(&self) -> BTreeSet<(String, String)> {
-        let text = |value: &Value| value.as_str().unwrap().to_owned();
-        let planned = self.messages("planned_change");
-        let change = |message: &Value| {
-            (text(&message["change"]["resource"]["addr"]), text(&message["change"]["action"]))
-        };
-        planned.iter().map(change).collect()
+        let mut planned = BTreeSet::new();
+        for message in self.messages("planned_change") {
+            let address = message["change"]["resource"]["addr"].as_str().unwrap();
+            let action = message["change"]["action"].as_str().unwrap();
+            planned.insert((address.to_owned(), action.to_owned()));
+        }
+        planned
     }
 }

@@ -220,14 +220,15 @@ resource "test_thing" "create_first" {{
     estate
 }
 
+/// The names of the recorded objects, without what marks one as deposed.
+fn recorded_names(estate: &Estate) -> BTreeSet<String> {
+    let recorded = estate.recorded();
+    recorded.iter().map(|entry| entry.split(" (").next().unwrap_or_default().to_owned()).collect()
+}
+
 /// Checks that every object was replaced and none was lost. Only the one in flight may exist twice.
 fn check_replacements(death: Death, estate: &Estate) {
-    let recorded = |estate: &Estate| {
-        let recorded = estate.recorded();
-        let bare = |address: &String| address.split(" (").next().unwrap_or_default().to_owned();
-        recorded.iter().map(bare).collect::<BTreeSet<String>>()
-    };
-    let before = recorded(estate);
+    let before = recorded_names(estate);
     for name in estate.names() {
         // The create in flight may be the replacement of a deleted object.
         let in_flight = estate.calls().into_iter().rfind(|call| call.call == "create");
@@ -235,11 +236,11 @@ fn check_replacements(death: Death, estate: &Estate) {
         assert!(before.contains(&name) || in_flight.as_ref() == Some(&name), "{death:?}: {name}");
     }
     go_on(death, estate);
-    assert_eq!(recorded(estate).len(), 6, "{death:?}");
+    assert_eq!(recorded_names(estate).len(), 6, "{death:?}");
     let things = estate.things();
     assert!(things.iter().all(|thing| thing["kind"] == "new"), "{death:?}: {things:?}");
     let names: BTreeSet<String> = estate.names().into_iter().collect();
-    assert_eq!(names, recorded(estate), "{death:?}");
+    assert_eq!(names, recorded_names(estate), "{death:?}");
     assert!(things.len() <= 7, "{death:?}: {:?}", estate.names());
 }
 

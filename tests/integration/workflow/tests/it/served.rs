@@ -285,6 +285,22 @@ impl Clone {
         std::os::unix::fs::symlink("unreachable", self.path().join("link")).unwrap();
         std::fs::rename(self.path().join("link"), self.path().join("world")).unwrap();
     }
+
+    /// Submits a run of `main`, and waits until it has this status.
+    fn submit_main_until(&self, serving: &Serving, flags: &[&str], status: &str) -> Value {
+        let begun = self.ask(serving, "ada", &[&["submit", "-json"], flags, &["main"]].concat());
+        self.reaches(serving, begun["run"].as_str().unwrap(), status)
+    }
+
+    fn stored_schemas(&self) -> usize {
+        std::fs::read_dir(self.path().join(MIRROR).join("~schemas")).map_or(0, Iterator::count)
+    }
+
+    /// How many reads the provider has started.
+    fn reads(&self) -> usize {
+        let calls = self.world().calls().unwrap();
+        calls.iter().filter(|call| call.call == "read" && call.phase == "started").count()
+    }
 }
 
 #[test]
@@ -423,47 +439,29 @@ fn only_applies_store_schemas_and_previews_never_write_the_index_of_clean_instan
     clone.write("plumb.toml", &(project + "refresh = \"changed\"\n"));
     let author = ["-c", "user.name=ada", "-c", "user.email=ada@example.com"];
     clone.succeed(clone.git(&[&author[..], &["commit", "-qam", "changed"]].concat()));
-    let schemas =
-        || std::fs::read_dir(clone.path().join(MIRROR).join("~schemas")).map_or(0, Iterator::count);
-    let reads = || {
-        clone
-            .world()
-            .calls()
-            .unwrap()
-            .iter()
-            .filter(|c| c.call == "read" && c.phase == "started")
-            .count()
-    };
-    let submit = |serving: &Serving, flags: &[&str], status: &str| {
-        let begun = clone.ask(serving, "ada", &[&["submit", "-json"], flags, &["main"]].concat());
-        clone.reaches(serving, begun["run"].as_str().unwrap(), status)
-    };
-
     let serving = clone.serve();
-    submit(&serving, &[], "told");
+    clone.submit_main_until(&serving, &[], "told");
     let held = clone.world().hold("link 0").unwrap();
     let run = clone.submit_and_approve(&serving, "main");
     eventually("a create", || !clone.world().ids(THING).unwrap().is_empty());
-    assert_eq!(schemas(), 0);
+    assert_eq!(clone.stored_schemas(), 0);
     // The apply found the schema in memory. After a restart it has to request it from the provider,
     // as a separate Lambda function would.
     drop(serving);
     drop(held);
     let serving = clone.serve();
     clone.reaches(&serving, &run, "applied");
-    assert_eq!(schemas(), 1);
+    assert_eq!(clone.stored_schemas(), 1);
 
     let reads_of = |flags: &[&str]| {
-        let before = reads();
-        let planned = submit(&serving, flags, "nothing_to_do");
-        (
-            reads() - before,
-            planned["text"].as_str().unwrap().contains("unchanged instances were skipped"),
-        )
+        let before = clone.reads();
+        let planned = clone.submit_main_until(&serving, flags, "nothing_to_do");
+        let text = planned["text"].as_str().unwrap();
+        (clone.reads() - before, text.contains("unchanged instances were skipped"))
     };
     assert_eq!([reads_of(&[]), reads_of(&[]), reads_of(&["-apply"])], [(LINKS, false); 3]);
     assert_eq!([reads_of(&[]), reads_of(&["-apply"])], [(0, true); 2]);
-    let before = reads();
+    let before = clone.reads();
     clone.ask(&serving, "ada", &["submit", "-json", "-drift"]);
-    eventually("a drift check reads everything", || reads() - before == LINKS);
+    eventually("a drift check reads everything", || clone.reads() - before == LINKS);
 }

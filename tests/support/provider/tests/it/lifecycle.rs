@@ -3,7 +3,7 @@ use providers::protocol::Version;
 use providers::{
     CallFunctionRequest, Deferred, EphemeralHandle, ImportResourceRequest, InvokeActionRequest,
     OpenEphemeralRequest, PlanActionRequest, PlanResourceRequest, Provider, ProviderError,
-    ReadDataSourceRequest, UpgradeResourceStateRequest,
+    ReadDataSourceRequest, Response, UpgradeResourceStateRequest,
 };
 use std::sync::Arc;
 use values::{Path, Type, Value};
@@ -283,6 +283,18 @@ async fn every_nesting_survives_the_way_there_and_back() {
     assert_eq!(set.as_slice(), Some(&[filled][..]));
 }
 
+/// Invokes `test_act`. Returns its result and its progress messages.
+async fn invoke(
+    scene: &Scene,
+    config: Value,
+) -> (Result<Response<()>, ProviderError>, Vec<String>) {
+    let messages = std::sync::Mutex::new(Vec::new());
+    let request = InvokeActionRequest { ty: "test_act".into(), config };
+    let progress = |message: &str| messages.lock().unwrap().push(message.to_owned());
+    let end = scene.provider.invoke_action(request, &progress).await;
+    (end, messages.into_inner().unwrap())
+}
+
 #[tokio::test]
 async fn an_action_tells_of_its_progress_in_both_protocols() {
     for arguments in [&[][..], &["--protocol-5"]] {
@@ -293,13 +305,6 @@ async fn an_action_tells_of_its_progress_in_both_protocols() {
                 schema.actions["test_act"].block.empty_value().as_map().unwrap().clone();
             config.extend(set.iter().map(|(name, value)| (Arc::from(*name), value.clone())));
             Value::object(config)
-        };
-        let invoke = async |config: Value| {
-            let told = std::sync::Mutex::new(Vec::new());
-            let request = InvokeActionRequest { ty: "test_act".into(), config };
-            let progress = |message: &str| told.lock().unwrap().push(message.to_owned());
-            let end = scene.provider.invoke_action(request, &progress).await;
-            (end, told.into_inner().unwrap())
         };
         let messages = Value::list(Type::String, vec![s("one"), s("two")]);
         let act = [("name", s("x")), ("messages", messages)];
@@ -313,16 +318,16 @@ async fn an_action_tells_of_its_progress_in_both_protocols() {
         };
         let planned = scene.provider.plan_action(request).await.unwrap().into_result().unwrap().0;
         assert_eq!(planned.deferred, Some(Deferred::AbsentPrerequisite));
-        let (end, told) = invoke(config(&act)).await;
+        let (end, progress) = invoke(&scene, config(&act)).await;
         assert!(!end.unwrap().has_errors());
-        assert_eq!(told, ["one", "two"]);
+        assert_eq!(progress, ["one", "two"]);
         let failing = [&act[..], &[("fail_on", s("invoke"))]].concat();
-        let (end, told) = invoke(config(&failing)).await;
+        let (end, progress) = invoke(&scene, config(&failing)).await;
         assert!(end.unwrap().has_errors());
-        assert_eq!(told.len(), 2);
+        assert_eq!(progress.len(), 2);
         assert_eq!(scene.count("invoke", "failed"), 1);
         let dying = [&act[..], &[("die", Value::bool(true))]].concat();
-        let (end, _) = invoke(config(&dying)).await;
+        let (end, _) = invoke(&scene, config(&dying)).await;
         assert!(end.unwrap_err().leaves_doubt());
     }
 }

@@ -196,45 +196,53 @@ impl Outcome<'_> {
         let found = &self.after.outputs[output];
         let mut authors = self.applied.clone();
         authors.retain(|plan| plan.shows(output));
-        let is_redefined = self.applied.iter().any(|plan| plan.redefines(output));
         if authors.iter().any(|plan| plan.redefines(output)) {
             authors.retain(|plan| plan.redefines(output));
         }
-        let has_value_in = |plan: &Planned<'_>, commit: &Commit| {
-            let (Some(terms), Some(found)) = (plan.commit.outputs.get(&output), found) else {
-                return found.is_none() && !plan.commit.outputs.contains_key(&output);
-            };
-            let sources = |extra: &[Tag]| {
-                Vec::from_iter(terms.iter().flat_map(|term| commit.sources(*term, &[], extra)))
-            };
-            let mut allowed: Items = sources(&self.after.tags())
-                .iter()
-                .flat_map(|source| self.after.value(source))
-                .collect();
-            let mut required = Items::new();
-            for source in sources(&[]) {
-                let [before, after] =
-                    [self.before, self.after].map(|snapshot| snapshot.value(&source));
-                let is_own = matches!(&source, Source::Object(tag, _) if plan.changes.iter().any(|change| change.0 == *tag));
+        let holds = if authors.is_empty() {
+            *found == self.before.outputs[output]
+        } else {
+            // An output may also have the result of a data source that the other plan has edited.
+            authors.iter().all(|plan| {
+                self.applied
+                    .iter()
+                    .any(|other| self.output_fits(output, plan, &plan.with_data_sources_of(other)))
+            })
+        };
+        require(holds, Fault::LostOutput, format!("o{output} = {found:?}"))
+    }
+
+    /// Whether an output has the value that `plan` defines, if its terms are evaluated in `commit`.
+    fn output_fits(&self, output: usize, plan: &Planned<'_>, commit: &Commit) -> bool {
+        let found = &self.after.outputs[output];
+        let (Some(terms), Some(found)) = (plan.commit.outputs.get(&output), found) else {
+            return found.is_none() && !plan.commit.outputs.contains_key(&output);
+        };
+        let is_redefined = self.applied.iter().any(|plan| plan.redefines(output));
+        let tags = self.after.tags();
+        let mut allowed = Items::new();
+        let mut required = Items::new();
+        for term in terms {
+            for source in commit.sources(*term, &[], &tags) {
+                allowed.extend(self.after.value(&source));
+            }
+            for source in commit.sources(*term, &[], &[]) {
+                let before = self.before.value(&source);
+                let is_own = match &source {
+                    Source::Object(tag, _) => {
+                        plan.changes.iter().any(|(changed, _)| changed == tag)
+                    }
+                    Source::Literal(_) => false,
+                };
                 // A plan cannot add its changes to an output whose definition it lacks.
                 if is_redefined && !is_own && before.is_subset(found) {
                     allowed.extend(before);
                 } else {
-                    required.extend(after);
+                    required.extend(self.after.value(&source));
                 }
             }
-            required.is_subset(found) && found.is_subset(&allowed)
-        };
-        // An output may also have the result of a data source that the other plan has edited.
-        let has_value_of = |plan: &&Planned<'_>| {
-            self.applied.iter().any(|other| has_value_in(plan, &plan.with_data_sources_of(other)))
-        };
-        let holds = if authors.is_empty() {
-            *found == self.before.outputs[output]
-        } else {
-            authors.iter().all(has_value_of)
-        };
-        require(holds, Fault::LostOutput, format!("o{output} = {found:?}"))
+        }
+        required.is_subset(found) && found.is_subset(&allowed)
     }
 
     /// The objects that a plan of the merged commit destroys, although that commit declares them.

@@ -120,29 +120,30 @@ impl<'a> Planned<'a> {
     /// Whether `other` changes something that this plan relies on. Like Terraform's dependencies,
     /// this does not tell the instances of a block apart.
     fn relies_on(&self, other: &Planned<'_>) -> bool {
-        let is_disturbed = |block: BlockId| {
-            let own = self.commit.blocks.get(&block);
-            let reads = own.map(|own| self.commit.reads(own.a)).unwrap_or_default();
-            let loses_input = [self.base, self.commit].into_iter().any(|commit| {
-                let a = commit.blocks.get(&block).map(|block| block.a);
-                let used = a.map(|a| used(commit, a)).unwrap_or_default();
-                used.into_iter().any(|id| other.deletes(id) || other.vacates(id))
-            });
-            let is_data = own.is_some_and(|own| own.kind == Kind::Data);
-            other.vacates(block)
-                || loses_input
-                || reads.into_iter().any(|read| other.alters(read))
-                || (is_data || !self.base.blocks.contains_key(&block))
-                    && other.touched().contains(&block)
-        };
-        let is_contested = |output: usize| {
-            let terms = self.commit.outputs.get(&output).into_iter().flatten();
-            let mut used = terms.flat_map(|term| used(self.commit, *term));
-            self.redefines(output) && (other.redefines(output) || used.any(|id| other.deletes(id)))
-        };
         self.changes.iter().any(|(tag, _)| other.changes.iter().any(|(its, _)| its == tag))
-            || self.touched().into_iter().any(is_disturbed)
-            || (0..OUTPUTS).any(is_contested)
+            || self.touched().into_iter().any(|block| self.is_block_disturbed(block, other))
+            || (0..OUTPUTS).any(|output| self.is_output_contested(output, other))
+    }
+
+    fn is_block_disturbed(&self, id: BlockId, other: &Planned<'_>) -> bool {
+        let own = self.commit.blocks.get(&id);
+        let reads = own.map(|block| self.commit.reads(block.a)).unwrap_or_default();
+        let loses_input = [self.base, self.commit].into_iter().any(|commit| {
+            let inputs =
+                commit.blocks.get(&id).map(|block| used(commit, block.a)).unwrap_or_default();
+            inputs.into_iter().any(|input| other.deletes(input) || other.vacates(input))
+        });
+        let is_data = own.is_some_and(|block| block.kind == Kind::Data);
+        other.vacates(id)
+            || loses_input
+            || reads.into_iter().any(|read| other.alters(read))
+            || (is_data || !self.base.blocks.contains_key(&id)) && other.touched().contains(&id)
+    }
+
+    fn is_output_contested(&self, output: usize, other: &Planned<'_>) -> bool {
+        let terms = self.commit.outputs.get(&output).into_iter().flatten();
+        let mut used = terms.flat_map(|term| used(self.commit, *term));
+        self.redefines(output) && (other.redefines(output) || used.any(|id| other.deletes(id)))
     }
 
     pub(super) fn is_independent_of(&self, other: &Planned<'_>) -> bool {

@@ -138,29 +138,33 @@ fn check(seed: u64) -> Vec<bool> {
     let random = &mut Random(seed);
     let configuration = configuration(random);
     let planned = Estate::new(&configuration);
-    SOURCES.iter().for_each(|name| add_unmanaged(&planned, name, json!({"a": "1"})));
-    FILES.iter().for_each(|name| planned.write(name, "1"));
+    for name in SOURCES {
+        add_unmanaged(&planned, name, json!({"a": "1"}));
+    }
+    for name in FILES {
+        planned.write(name, "1");
+    }
     let targets = STABLE.map(|name| format!("-target=test_thing.{name}"));
     planned.succeed(&["apply", "-auto-approve", &targets[0], &targets[1]]);
     planned.succeed(&["apply", "-auto-approve"]);
     let actions =
         planned.succeed(&["plan", "-json", "-var=generation=2", "-out=plan.bin"]).planned();
-    let is_updated = |name: &String| {
-        let address = format!("test_thing.{}]", name.replace('-', "["));
-        actions.contains(&(address, "update".to_owned()))
-    };
-    let changes = |estate: &Estate| (change_digest(estate, "plan.bin"), reviewed_changes(estate));
-    let saved = changes(&planned);
-    let trial = |_| {
+    let saved = (change_digest(&planned, "plan.bin"), reviewed_changes(&planned));
+    let mut accepted = Vec::new();
+    for _ in 0..DRIFTS_PER_SEED {
         let estate = planned.copy();
         let drifts: Vec<_> = (0..=random.below(3)).map(|_| drift(random, &estate)).collect();
         let validated = validate(&estate, &[]);
         let reference = estate.copy();
-        for name in estate.names().into_iter().filter(is_updated) {
-            reference.drift(&name, "zone", planned.thing(&name)["zone"].clone());
+        for name in estate.names() {
+            let address = format!("test_thing.{}]", name.replace('-', "["));
+            if actions.contains(&(address, "update".to_owned())) {
+                reference.drift(&name, "zone", planned.thing(&name)["zone"].clone());
+            }
         }
         save_plan(&reference, &["-var=generation=2"]);
-        let same = changes(&reference) == saved;
+        let fresh = (change_digest(&reference, "plan.bin"), reviewed_changes(&reference));
+        let same = fresh == saved;
         let case = format!("seed {seed}, {drifts:?}\n{configuration}");
         assert_eq!(
             validated.status.code(),
@@ -172,9 +176,9 @@ fn check(seed: u64) -> Vec<bool> {
             let applied = estate.run(&["apply", "plan.bin"]);
             assert!(applied.status.success(), "{case}{}", applied.said());
         }
-        same
-    };
-    (0..DRIFTS_PER_SEED).map(trial).collect()
+        accepted.push(same);
+    }
+    accepted
 }
 
 #[test]

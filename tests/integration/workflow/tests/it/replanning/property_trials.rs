@@ -62,10 +62,12 @@ impl Received {
 
     /// A copy of these lines in which the credentials among `flows` have their new values.
     pub(super) fn with_fresh_credentials(&self, flows: &[&Flow]) -> Received {
-        let credentials = || flows.iter().filter(|flow| flow.reach == Reach::Credential);
-        let renew = |line: String, flow: &&Flow| line.replace(&old(flow), &new(flow));
-        let mut lines: Vec<_> =
-            self.0.iter().map(|line| credentials().fold(line.clone(), renew)).collect();
+        let mut lines = self.0.clone();
+        for flow in flows.iter().filter(|flow| flow.reach == Reach::Credential) {
+            for line in &mut lines {
+                *line = line.replace(&old(flow), &new(flow));
+            }
+        }
         lines.sort();
         Received(lines)
     }
