@@ -147,7 +147,9 @@ impl PlanAdvice {
 /// The flags to repeat for ephemeral variables, which a saved plan does not contain. Their values
 /// are secret, so `-var` gets a placeholder.
 fn repeated_flags(plan: &SavedPlan, flags: &Flags) -> Vec<String> {
-    let given = flags.all(&["var", "var-file"]).filter(|_| !plan.ephemeral_variables.is_empty());
+    if plan.ephemeral_variables.is_empty() {
+        return Vec::new();
+    }
     let repeat = |(flag, value): (&str, &str)| match flag {
         "var" => {
             let (name, _) = value.split_once('=')?;
@@ -155,5 +157,5 @@ fn repeated_flags(plan: &SavedPlan, flags: &Flags) -> Vec<String> {
         }
         _ => Some(format!("-var-file={}", shell_word(value))),
     };
-    given.filter_map(repeat).collect()
+    flags.all(&["var", "var-file"]).filter_map(repeat).collect()
 }

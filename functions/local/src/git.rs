@@ -84,8 +84,10 @@ pub(crate) fn repository_name(remote: &str) -> Option<String> {
     let (host, path) = match url::Url::parse(remote).ok().filter(url::Url::has_host) {
         Some(url) => {
             // Drop an SSH port, which is not part of the host's web address.
-            let port = url.port().filter(|_| url.scheme().starts_with("http"));
-            let port = port.map(|port| format!(":{port}")).unwrap_or_default();
+            let port = match url.port() {
+                Some(port) if url.scheme().starts_with("http") => format!(":{port}"),
+                _ => String::new(),
+            };
             (format!("{}{port}", url.host_str()?), url.path().to_owned())
         }
         None if remote.contains("://") => return None,

@@ -16,7 +16,8 @@ pub(crate) fn write(
     wanted: bool,
     write: impl FnOnce(&mut dyn Write) -> io::Result<()>,
 ) {
-    match pager(environment).filter(|_| wanted).and_then(|pager| start(&pager, environment)) {
+    let pager = if wanted { pager(environment) } else { None };
+    match pager.and_then(|pager| start(&pager, environment)) {
         Some(child) => through(child, write),
         None => {
             let mut out = BufWriter::new(io::stdout().lock());

@@ -47,22 +47,18 @@ pub(crate) fn check(
         let changes_registry = |locked: &values::address::ProviderAddress| {
             configuration.current_provider(locked) != *locked
         };
-        let how = match packages.locks.0.is_empty() {
-            true => {
-                format!(
-                    "To make the initial dependency selections that will initialize the dependency lock file, run:\n  {PLUMB} init"
-                )
-            }
-            false if packages.locks.0.keys().any(changes_registry) => {
-                format!(
-                    "The lock file names the other dialect's registry. To select the same versions from this one, run:\n  {PLUMB} init"
-                )
-            }
-            false => {
-                format!(
-                    "To update the locked dependency selections to match a changed configuration, run:\n  {PLUMB} init -upgrade"
-                )
-            }
+        let how = if packages.locks.0.is_empty() {
+            format!(
+                "To make the initial dependency selections that will initialize the dependency lock file, run:\n  {PLUMB} init"
+            )
+        } else if packages.locks.0.keys().any(changes_registry) {
+            format!(
+                "The lock file names the other dialect's registry. To select the same versions from this one, run:\n  {PLUMB} init"
+            )
+        } else {
+            format!(
+                "To update the locked dependency selections to match a changed configuration, run:\n  {PLUMB} init -upgrade"
+            )
         };
         return Err(Failure::error(
             "Inconsistent dependency lock file",

@@ -74,7 +74,8 @@ impl StoredToken {
                 }
             }
         }
-        let helper = session.cli_config()?.credentials_helper.filter(|_| !in_file);
+        let config = session.cli_config()?;
+        let helper = if in_file { None } else { config.credentials_helper };
         let helper = helper.map(|helper| cli_config::credentials_helper(helper, environment));
         if let Some(Err(missing)) = helper.as_ref().map(CredentialsHelper::program) {
             return Err(Failure::from_error("Credentials helper not available", &missing));

@@ -29,6 +29,7 @@ use handlers::{OperationContext, source};
 use jiff::Timestamp;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::variables::ValueSource;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use values::remedy::PLUMB;
@@ -358,7 +359,7 @@ fn conclude(session: &Session, outcome: &ApplyOutcome, kind: Kind, flags: &Flags
         diagnostics.push(operation::interrupted(&format!("Completed changes are recorded, and the remaining changes were not started. Run \"{PLUMB} plan\" to see them."),
         ));
     }
-    let applied = outcome.applied.as_ref().filter(|_| !diagnostics.has_errors());
+    let applied = if diagnostics.has_errors() { None } else { outcome.applied.as_ref() };
     let Some(applied) = applied else {
         reporter.diagnostics(&diagnostics, sources);
         let doubt = (!outcome.in_doubt.is_empty()).then_some(RejectCode::InDoubt);
@@ -368,7 +369,10 @@ fn conclude(session: &Session, outcome: &ApplyOutcome, kind: Kind, flags: &Flags
     // A saved destroy plan is reported like any other apply.
     let destroying = kind == Kind::Destroy;
     // Outputs that remain after a destroy are meaningless, so they are not shown.
-    let outputs = applied.outputs.clone().filter(|_| !destroying).unwrap_or_default();
+    let outputs = match &applied.outputs {
+        Some(outputs) if !destroying => outputs.clone(),
+        _ => BTreeMap::new(),
+    };
     match &reporter.output_format {
         OutputFormat::Json(stream) => {
             let operation =

@@ -130,10 +130,12 @@ pub(super) fn install(environment: &ProcessEnvironment) -> u8 {
     let mut done = Vec::new();
     for (path, shell) in startup_files(environment) {
         let line = startup_line(shell);
-        done.push(change(&path, |text| match text.lines().any(|present| present == line) {
-            true => None,
-            false if text.is_empty() || text.ends_with('\n') => Some(format!("{text}{line}\n")),
-            false => Some(format!("{text}\n{line}\n")),
+        done.push(change(&path, |text| {
+            if text.lines().any(|present| present == line) {
+                return None;
+            }
+            let separator = if text.is_empty() || text.ends_with('\n') { "" } else { "\n" };
+            Some(format!("{text}{separator}{line}\n"))
         }));
     }
     if let Some(path) = fish_file(environment) {
@@ -312,12 +314,11 @@ impl Completion {
         let mut count = 0;
         let mut words = before.iter();
         while let Some(word) = words.next() {
-            match word.starts_with('-') && *word != "-" {
-                true if takes_value(word).is_some() => {
-                    words.next();
-                }
-                true => {}
-                false => count += 1,
+            let is_flag = word.starts_with('-') && *word != "-";
+            if !is_flag {
+                count += 1;
+            } else if takes_value(word).is_some() {
+                words.next();
             }
         }
         let kinds = command.arguments;

@@ -47,10 +47,12 @@ pub(super) fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u
         session.reporter.write(|out| out.write_all(&work.output));
     }
     session.reporter.diagnostics(&work.diagnostics, &work.sources);
-    match (work.diagnostics.has_errors(), work.check && !work.output.is_empty()) {
-        (true, _) => FAILED,
-        (false, true) => UNFORMATTED,
-        (false, false) => 0,
+    if work.diagnostics.has_errors() {
+        FAILED
+    } else if work.check && !work.output.is_empty() {
+        UNFORMATTED
+    } else {
+        0
     }
 }
 
@@ -172,7 +174,8 @@ impl Work {
             if self.list {
                 self.print(format!("{name}\n").as_bytes());
             }
-            if let Some(path) = path.filter(|_| self.write)
+            if self.write
+                && let Some(path) = path
                 && let Err(error) = whole_file::write(path, &formatted, Readers::Unchanged)
             {
                 return self.refuse(format!("Failed to write {name}"), format!("{error}."));

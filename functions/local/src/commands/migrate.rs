@@ -33,13 +33,20 @@ pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment
         flags.at_most(0, "To migrate a specific state file, use -state=FILE.")?;
         let is_back = flags.switch("back", false);
         let has_file = flags.value("state").is_some();
-        let detail = match (is_back, has_file, flags.switch("transfer", false)) {
-            (true, false, false) => return Box::pin(super::migrate_back::run(session)).await,
-            (false, _, false) | (false, false, _) => return Box::pin(migrate(session, flags, Mode::Alone)).await.map(|_| 0),
-            (true, true, false) => format!("-back writes to the configured backend. For a file, run `{PLUMB} state pull > FILE`."),
-            (_, _, true) => "-transfer changes only the owner of existing records. Run it without other options.".to_owned(),
-        };
-        Err(UsageError::other("Incompatible options", detail).into())
+        if flags.switch("transfer", false) && (is_back || has_file) {
+            let detail = "-transfer changes only the owner of existing records. Run it without other options.";
+            return Err(UsageError::other("Incompatible options", detail).into());
+        }
+        if is_back && has_file {
+            let detail = format!(
+                "-back writes to the configured backend. For a file, run `{PLUMB} state pull > FILE`."
+            );
+            return Err(UsageError::other("Incompatible options", detail).into());
+        }
+        if is_back {
+            return Box::pin(super::migrate_back::run(session)).await;
+        }
+        Box::pin(migrate(session, flags, Mode::Alone)).await.map(|_| 0)
     };
     super::run_in_session(invocation, environment, work).await
 }
@@ -235,8 +242,9 @@ async fn hand_over(
     }
     let header = existing.as_ref().map(|(_, header)| header);
     require_own_pointer(header, &name, &file).map_err(RunError::from)?;
-    if let Some((estate, _)) =
-        existing.as_ref().filter(|_| is_file && settings.kind != BackendSettings::LOCAL)
+    if is_file
+        && settings.kind != BackendSettings::LOCAL
+        && let Some((estate, _)) = &existing
     {
         Box::pin(session.terraform_state()?.refuse_other_records(estate)).await?;
     }
@@ -253,7 +261,7 @@ async fn hand_over(
             if existing.is_none() {
                 require_chosen_store(session, settings).await?;
             }
-            if let (Some(Ok(backend)), false) = (locked, is_file) {
+            if !is_file && let Some(Ok(backend)) = locked {
                 let verified = backend.verify(&file).await;
                 verified.map_err(|error| handover::failure(FAILED, error.into()))?;
             }

@@ -106,9 +106,10 @@ async fn stored_name(
     from: &str,
     name: Option<&str>,
 ) -> Result<Option<String>, Failure> {
-    let Some(estate) = name.filter(|_| !module.workspace.is_default()) else {
-        return Ok(name.map(str::to_owned));
-    };
+    let Some(estate) = name else { return Ok(None) };
+    if module.workspace.is_default() {
+        return Ok(Some(estate.to_owned()));
+    }
     let default = format!("{SEPARATOR}{DEFAULT_WORKSPACE}");
     if let Some(estate) = estate.strip_suffix(&default) {
         return Ok(Some(estate.to_owned()));

@@ -59,10 +59,10 @@ async fn plan(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     }
     if matches!(session.reporter.output_format, OutputFormat::Human(_)) && applyable && !read_only {
         let options = session.reporter.text;
-        let generated = generate.filter(|_| generated);
+        let generated_file = if generated { generate } else { None };
         let mut text = Vec::new();
         // Writing to memory does not fail.
-        let _ = write_next_step(out, generated, options, &mut text);
+        let _ = write_next_step(out, generated_file, options, &mut text);
         session.reporter.say(&String::from_utf8_lossy(&text));
     }
     let left_to_do = applyable || !view.plan.changes.deferred.is_empty();

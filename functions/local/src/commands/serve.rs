@@ -54,7 +54,8 @@ async fn serve(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let (root, project) = project::locate(&session.directory.path, &session.environment)?;
     if session.default_project().is_ok()
         && let location = session.locate(&session.workspace).await?.location
-        && let Some(path) = location.directory().filter(|_| location.is_next_to_state())
+        && location.is_next_to_state()
+        && let Some(path) = location.directory()
     {
         let detail = format!(
             "This estate's records are next to its Terraform state, in {}. Set [store.dir] or [store.s3] in {FILE}, and move any existing records with \"{PLUMB} migrate-store\".",

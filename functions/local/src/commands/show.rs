@@ -69,18 +69,14 @@ fn plan(
     paged: bool,
 ) -> Result<u8, Failure> {
     let saved = plan.contents_for_showing();
-    match json {
-        true => session.reporter.write(|out| shown_plan::write_json(saved, reads, out)),
-        false if reads => {
-            pager::write(&session.environment, paged, |out| sets::write_sets(saved, out));
-        }
-        false => {
-            let view = shown_plan::view(&saved.plan, &saved.bundle);
-            let options = session.reporter.text;
-            pager::write(&session.environment, paged, |out| {
-                plan_text::write_plan(&view, options, out)
-            });
-        }
+    if json {
+        session.reporter.write(|out| shown_plan::write_json(saved, reads, out));
+    } else if reads {
+        pager::write(&session.environment, paged, |out| sets::write_sets(saved, out));
+    } else {
+        let view = shown_plan::view(&saved.plan, &saved.bundle);
+        let options = session.reporter.text;
+        pager::write(&session.environment, paged, |out| plan_text::write_plan(&view, options, out));
     }
     Ok(0)
 }

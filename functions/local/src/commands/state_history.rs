@@ -25,10 +25,14 @@ async fn show(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         to_stderr(&format!("Warning: the history entry {key} is damaged, and is left out.\n"));
     }
     let points = log.points(&selection);
-    session.reporter.write(|out| match flags.switch("json", false) {
-        true => writeln!(out, "{}", state_history::points_json(&points)),
-        false if points.is_empty() => writeln!(out, "The history has no such changes."),
-        false => state_history::write_points(&points, &selection, out),
+    session.reporter.write(|out| {
+        if flags.switch("json", false) {
+            writeln!(out, "{}", state_history::points_json(&points))
+        } else if points.is_empty() {
+            writeln!(out, "The history has no such changes.")
+        } else {
+            state_history::write_points(&points, &selection, out)
+        }
     });
     Ok(0)
 }

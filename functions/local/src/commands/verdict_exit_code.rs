@@ -9,7 +9,10 @@ const NAME: &str = "verdict-exitcode";
 
 /// The exit code for a rejected plan: the reason's own code if the flag was given, and 1 otherwise.
 pub(super) fn for_rejection(flags: &Flags, code: Option<RejectCode>) -> u8 {
-    match code.filter(|_| flags.switch(NAME, false)) {
+    if !flags.switch(NAME, false) {
+        return 1;
+    }
+    match code {
         None => 1,
         Some(RejectCode::Stale) => 3,
         Some(RejectCode::Drifted) => 4,

@@ -82,10 +82,9 @@ impl Caller for CommandFacts<'_> {
             return Ok(WorkspaceChoice::Confirmed);
         }
         let default = self.location_of(WorkspaceName::default()).await?;
-        let Some((default, _)) =
-            resolver.open(&default, Opening::Existing).await?.filter(|_| !is_local)
-        else {
-            return Ok(WorkspaceChoice::Unconfirmed { with_records: None });
+        let default = match resolver.open(&default, Opening::Existing).await? {
+            Some((default, _)) if !is_local => default,
+            _ => return Ok(WorkspaceChoice::Unconfirmed { with_records: None }),
         };
         let listed = default.workspaces().await?;
         if listed.contains(module.workspace.as_str()) {

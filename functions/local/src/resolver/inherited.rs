@@ -20,13 +20,17 @@ impl Session {
         &self,
         Resolution { module, location }: &Resolution,
     ) -> Result<Option<Diagnostic>, Failure> {
-        let table = module.project.estates.get(module.estate.as_str());
-        let Some(table) = table.filter(|_| module.table().is_none()) else { return Ok(None) };
+        if module.table().is_some() {
+            return Ok(None);
+        }
+        let Some(table) = module.project.estates.get(module.estate.as_str()) else {
+            return Ok(None);
+        };
         let files = Disk::new(&module.root);
         let Ok(settings) = estate_backend(table, Some(&module.backend.kind), &files) else {
             return Ok(None);
         };
-        let workspace = table.workspace.clone().filter(|_| module.workspace.is_default());
+        let workspace = if module.workspace.is_default() { table.workspace.clone() } else { None };
         let former = RootModule {
             backend: module.backend.clone().overridden_by(settings),
             ..module.in_workspace(workspace.clone().unwrap_or_else(|| module.workspace.clone()))

@@ -194,7 +194,8 @@ impl Session {
     ) -> Result<Option<OpenedEstate>, Failure> {
         let opened = self.resolver().open(location, opening).await?;
         if matches!(opening, Opening::Create) {
-            let next_to_file = location.directory().filter(|_| location.is_next_to_state());
+            let next_to_file =
+                if location.is_next_to_state() { location.directory() } else { None };
             working_directory::ignore(&next_to_file.unwrap_or_else(|| self.directory.store()));
         }
         Ok(opened)

@@ -62,10 +62,11 @@ impl Entry {
             return Ok(Some(location));
         }
         let path = module.checkout.join(store);
-        let name = EstateName::new(stored_as).ok();
         // Earlier versions did not save whether it is a directory.
-        let is_directory = self.directory || path.is_dir();
-        Ok(name.filter(|_| is_directory).map(|name| Location::in_directory(path, name)))
+        if !self.directory && !path.is_dir() {
+            return Ok(None);
+        }
+        Ok(EstateName::new(stored_as).ok().map(|name| Location::in_directory(path, name)))
     }
 
     fn is_at(&self, Resolution { module, location }: &Resolution) -> bool {
@@ -100,13 +101,14 @@ pub(super) async fn check(session: &Session, resolution: &Resolution) -> Result<
 }
 
 async fn compare(session: &Session, resolution: &Resolution, saved: &Entry) -> Result<(), Failure> {
-    let is_same = match (saved.is_at(resolution), saved.has_records()) {
-        (true, _) => return check_backend(session, resolution, saved).await,
-        (false, true) => have_records_moved(session, resolution, saved).await?,
-        (false, false) => {
-            check_backend(session, resolution, saved).await?;
-            is_still_empty(session, resolution, saved).await?
-        }
+    if saved.is_at(resolution) {
+        return check_backend(session, resolution, saved).await;
+    }
+    let is_same = if saved.has_records() {
+        have_records_moved(session, resolution, saved).await?
+    } else {
+        check_backend(session, resolution, saved).await?;
+        is_still_empty(session, resolution, saved).await?
     };
     if is_same { Ok(()) } else { Err(store_changed(session, saved, resolution)) }
 }

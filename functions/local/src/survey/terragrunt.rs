@@ -70,11 +70,13 @@ impl Unit {
             unit.note_unread_file("an included file");
         }
         for (name, block) in parsed.blocks(&["dependency"]) {
-            let is_disabled =
-                block.attribute("enabled").and_then(|enabled| enabled.as_bool()) == Some(false);
+            if block.attribute("enabled").and_then(|enabled| enabled.as_bool()) == Some(false) {
+                continue;
+            }
             match block.attribute("config_path").and_then(|path| parsed.unit_at(&path)) {
-                _ if is_disabled => {}
-                Some(path) => drop(unit.dependencies.insert(path)),
+                Some(path) => {
+                    unit.dependencies.insert(path);
+                }
                 None => unit.unread.push(format!("the dependency {name:?}")),
             }
         }

@@ -110,7 +110,9 @@ check "even" {
         let addresses: Vec<&str> = listed.iter().flat_map(|text| text.lines()).collect();
         let address = addresses.get(below(addresses.len().max(1)));
         match (address, below(7)) {
-            (Some(address), 0) => drop(scene.succeed(&["state", "rm", address])),
+            (Some(address), 0) => {
+                scene.succeed(&["state", "rm", address]);
+            }
             (Some(address), 1) => {
                 scene.succeed(&["state", "mv", address, &format!("terraform_data.moved{step}")]);
             }

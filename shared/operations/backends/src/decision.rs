@@ -213,10 +213,12 @@ fn with_records(facts: RecordFacts) -> Decision {
         .name
         .as_deref()
         .is_some_and(|name| rivals.iter().any(|rival| rival == estate_of(name)));
-    if let Some(owner) = facts.existing_owner.filter(|_| !is_kept || owner_leads_here) {
+    if let Some(owner) = facts.existing_owner
+        && (!is_kept || owner_leads_here)
+    {
         return Decision::Refused(StateSourceError::OtherOwner { place, owner });
     }
-    if let Some(other) = rivals.into_iter().next().filter(|_| !is_kept) {
+    if !is_kept && let Some(other) = rivals.into_iter().next() {
         return Decision::Refused(StateSourceError::UnknownOwner { place, other });
     }
     let is_recorded = recorded.name == own.name

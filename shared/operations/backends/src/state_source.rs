@@ -230,7 +230,7 @@ impl TerraformState {
                 }
             }
             (_, state) => {
-                let error = state.err().filter(|_| !intent.is_declared());
+                let error = if intent.is_declared() { None } else { state.err() };
                 StateSource::Records {
                     warning: error.map(|error| Caveat::Unchecked(error).for_owner()),
                 }
@@ -362,8 +362,10 @@ impl TerraformState {
     /// A setting that was recorded for this type of backend, and is left out now.
     pub(crate) fn missing_setting<'r>(&self, recorded: &'r BackendLocation) -> Option<&'r String> {
         let configured = self.reader.full_location(&self.backend);
-        let missing = recorded.0.keys().find(|name| !configured.0.contains_key(*name));
-        missing.filter(|_| recorded.0.get("type") == configured.0.get("type"))
+        if recorded.0.get("type") != configured.0.get("type") {
+            return None;
+        }
+        recorded.0.keys().find(|name| !configured.0.contains_key(*name))
     }
 
     /// Opens a shared state for writing.

@@ -86,12 +86,14 @@ pub(crate) fn found(
             }
         }
     }
-    match (environments.is_empty(), patterns.first()) {
-        (false, _) => Ok((environments, paths)),
-        (true, Some(pattern)) => Err(format!(
+    if !environments.is_empty() {
+        return Ok((environments, paths));
+    }
+    match patterns.first() {
+        Some(pattern) => Err(format!(
             "nothing matches {pattern:?}, so the table defines no estate; correct the path, or remove the table"
         )),
-        (true, None) => Err(format!(
+        None => Err(format!(
             "no path contains {PLACEHOLDER}, so the environments are not known; list them in `environments`"
         )),
     }

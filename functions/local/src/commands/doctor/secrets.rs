@@ -104,7 +104,9 @@ fn references(target: &Target) -> References<'_> {
             Input::Secret { secret, key } => {
                 references.secrets.entry(secret).or_default().extend(key.as_deref());
             }
-            Input::Parameter { parameter } => drop(references.parameters.insert(parameter)),
+            Input::Parameter { parameter } => {
+                references.parameters.insert(parameter);
+            }
         }
     }
     references

@@ -25,8 +25,8 @@ pub(super) fn check(target: &Target, findings: &mut Findings) {
     check_shared_workers(target, findings);
     let mut without_logins = BTreeSet::new();
     for (name, estate) in &deployment.estates {
-        if let Some(role) =
-            estate.plan.role.as_ref().filter(|_| estate.plan.role == estate.apply.role)
+        if let Some(role) = &estate.plan.role
+            && estate.plan.role == estate.apply.role
         {
             let cause = Area::Settings.cause(
                 Outcome::Warned,
@@ -36,7 +36,9 @@ pub(super) fn check(target: &Target, findings: &mut Findings) {
             findings.add_estate(name, cause, role);
         }
         // A stack's policies are files of its functions.
-        if let Some(policy) = estate.policy.as_ref().filter(|_| target.bucket.is_none()) {
+        if target.bucket.is_none()
+            && let Some(policy) = &estate.policy
+        {
             check_policy(name, policy, findings);
         }
         let Ok(estate_name) = EstateName::new(name) else { continue };

@@ -32,10 +32,10 @@ pub(super) async fn check_states(
         return;
     }
     for (name, table) in &target.project.estates {
-        let is_here = target.root.join(&table.directory).is_dir();
-        let Some(deployed) = target.deployment.estates.get(name).filter(|_| is_here) else {
+        let Some(deployed) = target.deployment.estates.get(name) else { continue };
+        if !target.root.join(&table.directory).is_dir() {
             continue;
-        };
+        }
         let dialect = target.project.language.dialect;
         let sources = target.sources.clone();
         let estate = &EstateSurvey::read_into(sources, &target.root, table, dialect);

@@ -83,7 +83,7 @@ impl Target {
             project.artifacts = None;
         }
         let is_stack = flags.value("bucket").is_some() || !local_server::is_chosen(&root, &project);
-        let bucket = bucket_of(&project).filter(|_| is_stack).map(str::to_owned);
+        let bucket = if is_stack { bucket_of(&project).map(str::to_owned) } else { None };
         let platform = match flags.value("platform").or(bucket.as_ref().map(|_| STACK_PLATFORM)) {
             Some(text) => text.parse().map_err(|error| {
                 UsageError::other("Invalid value for -platform", format!("{error}."))

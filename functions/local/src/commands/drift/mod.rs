@@ -38,23 +38,21 @@ async fn report(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         return check::run(session).await;
     }
     let detailed = flags.switch("detailed-exitcode", false);
-    match (flags.switch("local", false), flags.value("remote")) {
-        (true, Some(_)) => {
-            let detail = "The -local and -remote options are mutually exclusive.";
-            return Err(UsageError::other("Incompatible options", detail).into());
+    let is_local = flags.switch("local", false);
+    if is_local && flags.value("remote").is_some() {
+        let detail = "The -local and -remote options are mutually exclusive.";
+        return Err(UsageError::other("Incompatible options", detail).into());
+    }
+    if !is_local && remote::is_configured(session, flags) {
+        if detailed {
+            return judge_deployment(session, flags).await;
         }
-        (false, _) if remote::is_configured(session, flags) => {
-            if detailed {
-                return judge_deployment(session, flags).await;
-            }
-            if flags.switch("html", false) || flags.switch("json", false) {
-                return remote::encoded_drift(session, flags).await;
-            }
-            let report = remote::drift_report(session, flags).await?;
-            write(session, flags, &report, &|estate| submit_command(session, flags, estate))?;
-            return Ok(0);
+        if flags.switch("html", false) || flags.switch("json", false) {
+            return remote::encoded_drift(session, flags).await;
         }
-        _ => {}
+        let report = remote::drift_report(session, flags).await?;
+        write(session, flags, &report, &|estate| submit_command(session, flags, estate))?;
+        return Ok(0);
     }
     let checked = estates::check(session).await?;
     let commands: BTreeMap<String, String> =
@@ -109,12 +107,12 @@ fn write(
         if flags.switch("all", false) { QuietFindings::Listed } else { QuietFindings::Counted };
     let mut content = Vec::new();
     // Writing to memory does not fail.
-    let _ = match (flags.switch("html", false), flags.switch("json", false)) {
-        (true, _) => write_drift_page(report, PageOptions::default(), &mut content),
-        (false, true) => report.write_json(&mut content),
-        (false, false) => {
-            report.write_text_with(session.reporter.text.colour, revert, quiet, &mut content)
-        }
+    let _ = if flags.switch("html", false) {
+        write_drift_page(report, PageOptions::default(), &mut content)
+    } else if flags.switch("json", false) {
+        report.write_json(&mut content)
+    } else {
+        report.write_text_with(session.reporter.text.colour, revert, quiet, &mut content)
     };
     remote::write_out(session, flags, &content)
 }

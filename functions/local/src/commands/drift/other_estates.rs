@@ -46,9 +46,11 @@ fn add_state_file(explanations: &mut Explanations, state: &Value) {
     };
     for resource in list(state, "resources") {
         let mode = resource.attribute("mode");
+        if mode.is_none_or(|mode| mode.as_str() != Some("managed")) {
+            continue;
+        }
         let ty = resource.attribute("type");
-        let is_managed = mode.is_some_and(|mode| mode.as_str() == Some("managed"));
-        let Some(ty) = ty.as_ref().and_then(Value::as_str).filter(|_| is_managed) else { continue };
+        let Some(ty) = ty.as_ref().and_then(Value::as_str) else { continue };
         for record in list(&resource, "instances")
             .iter()
             .filter_map(|instance| instance.attribute("attributes"))

@@ -58,7 +58,7 @@ pub(super) async fn run(all: &mut Estates<'_>, entries: &[Entry<'_>]) -> Result<
 /// The digest of the estate's state, unless the estate has records.
 fn claimed_state<'e>(entry: &'e Entry<'_>) -> Option<&'e str> {
     let lacks_records = entry.own.records != Records::Present && entry.local_records.is_none();
-    entry.own.digest.as_deref().filter(|_| lacks_records)
+    if lacks_records { entry.own.digest.as_deref() } else { None }
 }
 
 async fn migrate(

@@ -121,7 +121,7 @@ async fn locked_for(
     let config = session.cli_config()?;
     let cache = config.plugin_cache_dir.clone();
     let mut config = provider_installation::only(config, kind.clone());
-    config.plugin_cache_dir = cache.filter(|_| flags.switch("enable-plugin-cache", false));
+    config.plugin_cache_dir = if flags.switch("enable-plugin-cache", false) { cache } else { None };
     let installer = session.directory.installer(
         config,
         packages.path().to_owned(),

@@ -115,10 +115,12 @@ async fn mirror_one(
 ) -> Result<(), Diagnostic> {
     let Some((_, any)) = installers.first() else { return Ok(()) };
     let version = version(any, locks, provider, constraints).await?;
-    let why = match (locks.0.contains_key(provider), constraints.is_empty()) {
-        (true, _) => "to match dependency lock file".to_owned(),
-        (false, true) => "with no constraints".to_owned(),
-        (false, false) => format!("to meet constraints {constraints}"),
+    let why = if locks.0.contains_key(provider) {
+        "to match dependency lock file".to_owned()
+    } else if constraints.is_empty() {
+        "with no constraints".to_owned()
+    } else {
+        format!("to meet constraints {constraints}")
     };
     session.reporter.print(&format!("  - Selected v{version} {why}\n"));
     for (platform, installer) in installers {

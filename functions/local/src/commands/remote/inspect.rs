@@ -64,10 +64,12 @@ fn outputs(found: &EstateOutputs) -> String {
         return unpublished();
     }
     let lines = found.outputs.iter().map(|output| {
-        let value = match (output.sensitive, output.omitted) {
-            (true, _) => "<sensitive>".to_owned(),
-            (false, true) => "<too large to show>".to_owned(),
-            (false, false) => output.value.to_string(),
+        let value = if output.sensitive {
+            "<sensitive>".to_owned()
+        } else if output.omitted {
+            "<too large to show>".to_owned()
+        } else {
+            output.value.to_string()
         };
         line(&format!("{} = {value}", output.name))
     });

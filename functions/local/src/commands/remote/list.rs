@@ -48,6 +48,7 @@ fn listed(run: &RunView) -> ListedRun {
     // Scripts search this table for a status as one word.
     let space = if stdout().is_terminal() { " " } else { "_" };
     let (label, reason) = status.split_at(status.find(" (").unwrap_or(status.len()));
+    let counts = if run.mode == Mode::Drift { None } else { counts };
     ListedRun {
         run: run.run.clone(),
         started: Some(run.requested),
@@ -56,7 +57,7 @@ fn listed(run: &RunView) -> ListedRun {
         outcome: label.replace(' ', space) + reason,
         commit: run.commit.as_ref().map(|commit| commit.sha.clone()),
         pull_request: run.commit.as_ref().and_then(|commit| commit.pull_request),
-        changes: counts.filter(|_| run.mode != Mode::Drift).unwrap_or_default().line(),
+        changes: counts.unwrap_or_default().line(),
     }
 }
 

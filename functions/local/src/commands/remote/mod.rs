@@ -154,14 +154,14 @@ async fn confirm_plan(
         let detail = format!("Run {run} has already been applied, so there is nothing to {verb}.");
         return Err(Failure::error("No plan is waiting for approval", detail));
     }
-    if let Some(refusal) =
-        found.approval_refusal.as_ref().filter(|_| verb != RunDecision::Reject.word())
-    {
+    let approves = verb != RunDecision::Reject.word();
+    if approves && let Some(refusal) = &found.approval_refusal {
         return Err(Failure::error("You cannot approve this plan", format!("{refusal}.")));
     }
     let gaps = found.run.promotion.as_ref().and_then(|promotion| promotion.warning());
-    if let Some(gaps) =
-        gaps.filter(|_| verb != RunDecision::Reject.word() && !flags.switch("override", false))
+    if approves
+        && !flags.switch("override", false)
+        && let Some(gaps) = gaps
     {
         let detail = format!("{gaps}\n\nFix the earlier stage, or add -override.");
         return Err(Failure::error("An earlier stage lacks this commit", detail));

@@ -91,10 +91,12 @@ fn table(rollout: &RolloutView) -> String {
     };
     let widths: Vec<usize> = (0..6).map(width).collect();
     let mut text = line(&title) + "\n";
-    for row in rows.iter().filter(|_| !rollout.estates.is_empty()) {
-        let cells = row.iter().zip(&widths).filter(|(_, width)| **width > 0);
-        let cells: Vec<String> = cells.map(|(cell, width)| format!("{cell:<width$}")).collect();
-        text.push_str(&line(cells.join("  ").trim_end()));
+    if !rollout.estates.is_empty() {
+        for row in &rows {
+            let cells = row.iter().zip(&widths).filter(|(_, width)| **width > 0);
+            let cells: Vec<String> = cells.map(|(cell, width)| format!("{cell:<width$}")).collect();
+            text.push_str(&line(cells.join("  ").trim_end()));
+        }
     }
     if !rollout.unaffected.is_empty() {
         text.push_str(&line(&format!("Not affected: {}", rollout.unaffected.join(", "))));

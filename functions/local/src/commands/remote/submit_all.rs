@@ -105,7 +105,10 @@ pub(super) async fn submit(session: &Session, flags: &Flags) -> Result<u8, Failu
         session.reporter.print(&format!("{}\n", json!({"runs": runs, "not_started": not_started})));
     }
     let mut code = u8::from(!not_started.is_empty());
-    for run in runs.iter().filter(|_| flags.switch("follow", false)) {
+    if !flags.switch("follow", false) {
+        return Ok(code);
+    }
+    for run in &runs {
         if !is_json {
             session.reporter.print(&format!("\nEstate {}:\n", run.estate));
         }

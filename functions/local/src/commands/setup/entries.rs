@@ -79,7 +79,9 @@ impl Directory {
         for (name, settings) in self.estates().filter(|(_, settings)| settings.doubt.is_none()) {
             match Project::parse(&self.table(&name, settings, &BTreeSet::new()), [], None) {
                 Ok(project) => tables.extend(project.estates.into_values()),
-                Err(error) => drop(problems.insert(name, error.to_string())),
+                Err(error) => {
+                    problems.insert(name, error.to_string());
+                }
             }
         }
         self.doubt(Doubt::Invalid, |name| problems.contains_key(name));
@@ -124,7 +126,8 @@ impl Directory {
         let named: Named<'_> = named.map(|(name, settings)| (name.as_str(), settings)).collect();
         let environments = || named.keys().copied();
         let mut text: String = plain.map(|settings| single(None, settings)).collect();
-        let Some(pattern) = pattern(&named).filter(|_| self.own_names.is_empty()) else {
+        let pattern = if self.own_names.is_empty() { pattern(&named) } else { None };
+        let Some(pattern) = pattern else {
             text.extend(named.iter().map(|(&name, &settings)| single(Some(name), settings)));
             return text;
         };
@@ -139,7 +142,7 @@ impl Directory {
             own(environment).into_iter().map(with_placeholder).collect()
         };
         let lists: BTreeSet<_> = environments().map(general).collect();
-        let common = lists.first().filter(|_| lists.len() == 1);
+        let common = if lists.len() == 1 { lists.first() } else { None };
         let name = self.estate(Some(PLACEHOLDER));
         text += &self.table(&name, &pattern, common.unwrap_or(&BTreeSet::new()));
         if !self.matched_environments(repository, &name, &pattern).iter().eq(environments()) {
@@ -202,7 +205,10 @@ impl Directory {
 
 /// The settings with `{env}`, if they yield those of each of several environments.
 fn pattern(named: &Named<'_>) -> Option<EstateSettings> {
-    let patterns = named.iter().flat_map(|(&name, settings)| {
+    if named.len() < 2 {
+        return None;
+    }
+    let mut patterns = named.iter().flat_map(|(&name, settings)| {
         // The name may also occur in a folder or a file that all environments share.
         let everywhere = settings.map(|text| text.replace(name, PLACEHOLDER));
         let last = settings.map(|text| match text.rsplit_once(name) {
@@ -216,7 +222,7 @@ fn pattern(named: &Named<'_>) -> Option<EstateSettings> {
             pattern.map(|text| text.replace(PLACEHOLDER, name)) == *settings
         })
     };
-    patterns.filter(|_| named.len() > 1).find(fits)
+    patterns.find(fits)
 }
 
 impl EstateSettings {

@@ -125,7 +125,10 @@ pub(super) async fn new(
         unlisted: unlisted.map(|directory| shown(&directory.path)).collect(),
     };
     let mut notes = summary_notes(&directories, &found, &listed);
-    notes.extend(remarks.into_iter().chain(store.note().filter(|_| bucket.is_none())));
+    notes.extend(remarks);
+    if bucket.is_none() {
+        notes.extend(store.note());
+    }
     Ok(Layout { project, new_text: Some(text), estates, notes, open })
 }
 

@@ -198,7 +198,7 @@ fn repository_root(session: &Session) -> Result<PathBuf, Failure> {
 /// stack.
 fn branch(root: &Path, is_local: bool) -> String {
     let target = |name| git::run(root, &["symbolic-ref", "--short", name]).ok();
-    let default = (!is_local).then(|| target("refs/remotes/origin/HEAD")).flatten();
+    let default = if is_local { None } else { target("refs/remotes/origin/HEAD") };
     let default = default.and_then(|name| Some(name.strip_prefix("origin/")?.to_owned()));
     default.or_else(|| target("HEAD")).unwrap_or_else(|| "main".to_owned())
 }
@@ -234,13 +234,15 @@ fn principals(session: &Session, flags: &Flags, is_local: bool) -> Result<Vec<St
         flags.all(&["principal"]).map(|(_, name)| name.to_owned()).collect();
     named.sort();
     named.dedup();
-    match (named.is_empty(), is_local) {
-        (false, _) => Ok(named),
-        (true, true) => Ok(vec![local_server::principal(session)]),
-        (true, false) => Err(UsageError::other(
+    if !named.is_empty() {
+        Ok(named)
+    } else if is_local {
+        Ok(vec![local_server::principal(session)])
+    } else {
+        Err(UsageError::other(
             "The -principal option is required",
             "Name each person who may use the stack with -principal=ARN. To see your own ARN, run \"aws sts get-caller-identity --query Arn\". To set up plumb serve instead of a stack, add -serve.",
-        )),
+        ))
     }
 }
 

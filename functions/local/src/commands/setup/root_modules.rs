@@ -86,7 +86,9 @@ pub(super) fn find(root: &Path, files: &[&str]) -> ConfigDirectories {
         let folder = Folder { path, directory, names, module: &module };
         match folder.reason_to_skip(&link_targets, uses_terragrunt) {
             Some(reason) => found.skipped.push((path.to_owned(), reason)),
-            None => drop(found.roots.insert(path.to_owned(), module)),
+            None => {
+                found.roots.insert(path.to_owned(), module);
+            }
         }
     }
     let templates = units.extract_if(.., |path, _| is_never_deployed(path));

@@ -64,11 +64,13 @@ impl GetToken {
                 _ => return Err(unsupported(&format!(", without this use of {name}"))),
             }
         }
-        match (words == ["eks", "get-token"], request.cluster.is_empty()) {
-            (false, _) => Err(unsupported("")),
-            (true, true) => Err("aws eks get-token needs --cluster-name.".to_owned()),
-            (true, false) => Ok(request),
+        if words != ["eks", "get-token"] {
+            return Err(unsupported(""));
         }
+        if request.cluster.is_empty() {
+            return Err("aws eks get-token needs --cluster-name.".to_owned());
+        }
+        Ok(request)
     }
 
     /// The `ExecCredential` as JSON, in the version that `KUBERNETES_EXEC_INFO` asks for. `now` is

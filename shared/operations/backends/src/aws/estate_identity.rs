@@ -62,7 +62,8 @@ impl EstateIdentity {
     /// its name, so that settings with keys of their own still work.
     pub async fn aws(&self, process: &dyn StoreEnvironment, profile: Option<&str>) -> SdkConfig {
         let sdk = process.aws(profile.or(self.profile.as_deref())).await;
-        let refused = self.of_profiles.or(self.other_source.filter(|_| profile.is_none()));
+        let other_source = if profile.is_none() { self.other_source } else { None };
+        let refused = self.of_profiles.or(other_source);
         let Some(name) = refused else { return sdk };
         let refusal = provide_credentials_fn(move || async move {
             Err(CredentialsError::invalid_configuration(format!(

@@ -32,13 +32,23 @@ fn list(verdicts: &[Verdict]) -> String {
     let rejects = verdicts.iter().filter(|verdict| verdict.is_reject());
     let lines = rejects.map(|verdict| {
         let address = verdict.address.as_deref().map(|address| format!("{address}: "));
-        let remedy = verdict.remedy.as_deref().filter(|_| !is_only_busy(verdicts));
-        let remedy = remedy.map(|remedy| format!(" ({remedy})"));
-        format!("{}{}{}", address.unwrap_or_default(), verdict.message, remedy.unwrap_or_default())
+        let remedy = match &verdict.remedy {
+            Some(remedy) if !is_only_busy(verdicts) => format!(" ({remedy})"),
+            _ => String::new(),
+        };
+        format!("{}{}{remedy}", address.unwrap_or_default(), verdict.message)
     });
     match lines.collect::<Vec<_>>() {
         none if none.is_empty() => "the set of affected records changed".to_owned(),
         lines => lines.join("; "),
+    }
+}
+
+fn active_runs(ids: &[String]) -> String {
+    if ids.is_empty() {
+        "No run is active, so there is nothing to release".to_owned()
+    } else {
+        format!("Active: {}", ids.join(", "))
     }
 }
 
@@ -48,10 +58,7 @@ pub enum NoSuchTransaction {
     /// No active plan or run has an ID with this prefix.
     #[error(
         "no active plan or run has an ID that starts with {name:?}. Nothing was changed. {}",
-        match others.is_empty() {
-            true => "No run is active, so there is nothing to release".to_owned(),
-            false => format!("Active: {}", others.join(", ")),
-        }
+        active_runs(others)
     )]
     None {
         name: String,

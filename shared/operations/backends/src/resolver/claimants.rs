@@ -53,7 +53,10 @@ impl Lookup<'_> {
         let project = "../".repeat(depth) + project_settings::FILE;
         let mut claimants = Vec::new();
         for RecordedEstate { entry, estate, origin } in found.map_err(unreadable)? {
-            let Some(tie) = entry.tie(&sought).filter(|_| !origin.moved) else { continue };
+            if origin.moved {
+                continue;
+            }
+            let Some(tie) = entry.tie(&sought) else { continue };
             // Records that cannot be read may have such objects.
             if tie == Tie::Objects && matches!(self.declares_objects_of(&estate).await, Ok(false)) {
                 continue;

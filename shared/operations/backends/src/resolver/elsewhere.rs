@@ -72,9 +72,10 @@ impl Resolver {
     /// may read them.
     async fn next_to_state(&self, resolution: &Resolution) -> Result<Option<Elsewhere>, RunError> {
         let module = &resolution.module;
-        let Some(location) = module.next_to_state()?.filter(|_| module.names_store) else {
+        let Some(location) = module.next_to_state()? else { return Ok(None) };
+        if !module.names_store {
             return Ok(None);
-        };
+        }
         let place = location.describe(&module.checkout);
         match self.records(&location).await {
             Err(error) if is_denial(&error) => Ok(None),
@@ -109,12 +110,10 @@ impl Resolver {
 
     /// False for an estate in `.plumb/` that is another workspace, and is empty or has moved away.
     async fn may_matter(&self, module: &RootModule, folder: &str) -> bool {
-        let workspace = workspace_of(folder);
-        let Some(name) =
-            name_of_folder(folder).filter(|_| workspace != encode(module.workspace.as_str()))
-        else {
+        if workspace_of(folder) == encode(module.workspace.as_str()) {
             return true;
-        };
+        }
+        let Some(name) = name_of_folder(folder) else { return true };
         let location = Location::in_directory(module.default_store(), name);
         !matches!(self.records(&location).await, Ok(None))
     }

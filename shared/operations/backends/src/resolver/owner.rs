@@ -146,16 +146,20 @@ impl RootModule {
         {
             return Some(format!("the estate {name}"));
         }
-        let relative =
-            recorded.directory.as_ref().filter(|_| recorded.directory != own.directory)?;
+        if recorded.directory == own.directory {
+            return None;
+        }
+        let relative = recorded.directory.as_ref()?;
         let top = self.repository.as_ref()?;
         let directory = normalize(&top.join(relative));
         let mut folders = directory.ancestors().take_while(|folder| folder.starts_with(top));
         let project = folders.find(|folder| folder.join(project_settings::FILE).is_file());
-        let exists = match project.filter(|_| recorded.name.is_some()) {
+        let exists = match project {
             // This `plumb.toml` would list its own estate.
-            Some(project) => project != self.root && has_root_module(&directory),
-            None => self.may_have_records(&directory),
+            Some(project) if recorded.name.is_some() => {
+                project != self.root && has_root_module(&directory)
+            }
+            _ => self.may_have_records(&directory),
         };
         exists.then(|| format!("the estate in {relative:?}"))
     }

@@ -195,9 +195,11 @@ impl Owners {
 
     fn read_entries(&self, unregistered: Unregistered) -> BoxFuture<'_, Result<Entries, Failure>> {
         let KnownEstates { project, root, working_directory, .. } = &self.known;
-        let tables = project.estates.values().filter(|_| !self.is_shared());
-        let listed = tables.map(|table| normalize(&root.join(&table.directory)));
-        let directories: BTreeSet<_> = listed.chain([normalize(working_directory)]).collect();
+        let mut directories = BTreeSet::from([normalize(working_directory)]);
+        if !self.is_shared() {
+            let tables = project.estates.values();
+            directories.extend(tables.map(|table| normalize(&root.join(&table.directory))));
+        }
         Box::pin(async move {
             let mut entries = Vec::new();
             for directory in directories {

@@ -97,9 +97,9 @@ impl RootModule {
     /// # Errors
     /// As [`RootModule::name`].
     pub fn configured(&self) -> Result<Location, OpenError> {
-        match self.next_to_state()?.filter(|_| !self.names_store) {
-            Some(location) => Ok(location),
-            None => self.in_project(),
+        match self.next_to_state()? {
+            Some(location) if !self.names_store => Ok(location),
+            _ => self.in_project(),
         }
     }
 
@@ -120,8 +120,8 @@ impl RootModule {
     /// # Errors
     /// As [`RootModule::name`].
     pub fn next_to_state(&self) -> Result<Option<Location>, OpenError> {
-        let path =
-            self.backend.string("path").filter(|_| self.backend.kind == BackendSettings::LOCAL);
+        let is_local = self.backend.kind == BackendSettings::LOCAL;
+        let path = if is_local { self.backend.string("path") } else { None };
         let waived = &self.project.backend_store.allow_insecure;
         let location = match path {
             Some(path) => Some(Location::next_to_file(self.next_to_file(path), &self.workspace)?),

@@ -164,8 +164,8 @@ impl<'a> Lookup<'a> {
         // A migration does not start from nothing, so records that only may be its own do not stop
         // it.
         let guesses = intent != Intent::Migrate && !facts.is_initialized;
-        let mut elsewhere =
-            self.resolver.in_default_store(self.resolution).await.filter(|_| guesses);
+        let in_default_store = self.resolver.in_default_store(self.resolution).await;
+        let mut elsewhere = if guesses { in_default_store } else { None };
         if elsewhere.is_none() {
             match Box::pin(self.resolver.known_elsewhere(self.resolution)).await {
                 Ok(found) => elsewhere = found,
@@ -205,11 +205,14 @@ impl<'a> Lookup<'a> {
     /// estate's own store, or from the directory that a local pointer names.
     pub async fn is_dangling(&self, file: &[u8]) -> bool {
         let Resolution { module, location } = self.resolution;
-        let Some(pointer) = Pointer::find(file).filter(|_| is_empty(file)) else { return false };
+        let Some(pointer) = Pointer::find(file) else { return false };
+        if !is_empty(file) {
+            return false;
+        }
         // A commit must not make a run look into a directory of its choice.
         let is_users_file =
             module.backend.kind == BackendSettings::LOCAL && self.caller.local_state().is_some();
-        let named = Location::of_pointer(&pointer).filter(|_| is_users_file);
+        let named = if is_users_file { Location::of_pointer(&pointer) } else { None };
         if named.is_none() && !self.resolution.is_named_by(&pointer) {
             return false;
         }
@@ -236,10 +239,10 @@ impl<'a> Lookup<'a> {
     ) -> Result<(), RunError> {
         let module = &self.resolution.module;
         let configured = module.backend.location();
-        let is_comparable = origin.has_history && !configured.0.is_empty();
-        let Some(recorded) = origin.backend.clone().filter(|_| is_comparable) else {
+        if !origin.has_history || configured.0.is_empty() {
             return Ok(());
-        };
+        }
+        let Some(recorded) = origin.backend.clone() else { return Ok(()) };
         let differs = |(name, value)| recorded.0.get(name).is_some_and(|old| old != value);
         // If the migration did not mark the state, the recorded settings may be incomplete: the
         // state may have been migrated from a file.

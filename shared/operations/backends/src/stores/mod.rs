@@ -279,8 +279,10 @@ async fn cluster(
     root: &Path,
     environment: &dyn StoreEnvironment,
 ) -> Result<Cluster, StoresError> {
-    let named = table.managed_cluster.as_deref().filter(|_| environment.signs_in_to_eks());
-    if let Some(ManagedCluster::Eks { region, cluster }) = named.map(str::parse).transpose()? {
+    if let Some(name) = &table.managed_cluster
+        && environment.signs_in_to_eks()
+        && let ManagedCluster::Eks { region, cluster } = name.parse()?
+    {
         let proxies = Proxies::of_environment(|name| environment.variable(name));
         return eks::connect(&environment.aws(None).await, &region, &cluster, proxies).await;
     }

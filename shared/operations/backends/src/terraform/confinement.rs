@@ -63,8 +63,11 @@ impl BackendReader {
     /// The reader for a `terraform_remote_state`. In a run, an `http` address gets the estate's
     /// `TF_HTTP_*` credentials only if it is on a server that the deployment names.
     pub(crate) fn for_remote_state(&self, settings: &BackendSettings) -> BackendReader {
+        if settings.kind != "http" {
+            return self.clone();
+        }
         let environment = self.environment.as_ref();
-        let address = settings.string("address").filter(|_| settings.kind == "http");
+        let address = settings.string("address");
         let Some((environment, address)) = environment.zip(address) else { return self.clone() };
         let Some(confinement) = &environment.confinement else { return self.clone() };
         let server = |address: &str| Url::parse(address).ok().map(|url| url.origin());

@@ -30,10 +30,13 @@ pub fn estate_backend(
     for path in &estate.backend_files {
         settings = settings.overridden_by(read_backend_file(kind, files, path).map_err(wrong)?);
     }
-    estate.backend_config.iter().for_each(|(name, value)| settings.set(name, value));
+    for (name, value) in &estate.backend_config {
+        settings.set(name, value);
+    }
     // A misspelt path would lead to the default state file, which may be another estate's.
     let is_unknown = |name: &&str| !language::module::Backend::LOCAL_ARGUMENTS.contains(name);
-    if let Some(name) = settings.names().find(is_unknown).filter(|_| kind == BackendSettings::LOCAL)
+    if kind == BackendSettings::LOCAL
+        && let Some(name) = settings.names().find(is_unknown)
     {
         return Err(wrong(format!(
             "the local backend has no setting {name:?}; correct backend_files or backend_config"

@@ -40,8 +40,13 @@ impl BackendSettings {
     /// The value of `terraform.workspace`. If a `cloud` block names a workspace, that name replaces
     /// `default`.
     pub fn workspace_value(&self, selected: &str) -> String {
-        let named = self.location().0.remove("workspaces.name").filter(|_| self.kind == "cloud");
-        named.filter(|_| selected == DEFAULT_WORKSPACE).unwrap_or_else(|| selected.to_owned())
+        if self.kind == "cloud"
+            && selected == DEFAULT_WORKSPACE
+            && let Some(name) = self.location().0.remove("workspaces.name")
+        {
+            return name;
+        }
+        selected.to_owned()
     }
 
     /// Names a workspace's state in the same way for all settings that lead to it, such as a
@@ -128,7 +133,10 @@ impl BackendSettings {
     /// missing here.
     pub fn complete_from(&mut self, recorded: &BackendLocation) {
         let recorded = BackendSettings::of_location(recorded);
-        for (name, value) in recorded.settings.into_iter().filter(|_| recorded.kind == self.kind) {
+        if recorded.kind != self.kind {
+            return;
+        }
+        for (name, value) in recorded.settings {
             if self.settings.get(&name).is_none_or(|own| own == "") {
                 self.settings.insert(name, value);
             }

@@ -300,13 +300,17 @@ fn is_unset(value: &Json) -> bool {
 }
 
 fn constants(body: &Body, diagnostics: &mut Diagnostics) -> Map<String, Json> {
-    let known = body.attributes.iter().filter_map(|attribute| {
+    let mut known = Map::new();
+    for attribute in &body.attributes {
         let (value, found) = constant(&attribute.expression);
-        let json = json(&value).ok().filter(|_| !found.has_errors());
+        if !found.has_errors()
+            && let Ok(json) = json(&value)
+        {
+            known.insert(attribute.name.to_string(), json);
+        }
         diagnostics.extend(found);
-        Some((attribute.name.to_string(), json?))
-    });
-    known.collect()
+    }
+    known
 }
 
 fn json(value: &Value) -> Result<Json, JsonError> {

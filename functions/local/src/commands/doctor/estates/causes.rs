@@ -141,7 +141,7 @@ impl<'a> Causes<'a> {
     /// Warns if the estate has `paths` although it runs `program`, whose files no plan shows.
     pub(super) fn add_program(&mut self, program: Option<String>) {
         let is_limited = self.settings.repository.is_some() && !self.settings.paths.is_empty();
-        if let Some(program) = program.filter(|_| is_limited) {
+        if is_limited && let Some(program) = program {
             let cause = Area::Settings.cause(
                 Warned,
                 "The paths of these estates may miss files that a program reads. A change of those starts no run.",

@@ -46,7 +46,8 @@ impl Profiles {
         let variable = |name: &str| match given(name) {
             Some(Input::Plain(text)) => Some(Some(text.as_str())),
             Some(_) => None,
-            None => Some(sandbox.environment.inherited_variable(name).filter(|_| !is_stack)),
+            None if is_stack => Some(None),
+            None => Some(sandbox.environment.inherited_variable(name)),
         };
         let file = |(name, default): &(&str, &str)| match variable(name)? {
             Some(path) => (!is_stack && Path::new(path).is_absolute()).then(|| Some(path.into())),
@@ -102,7 +103,9 @@ impl Profiles {
 
     pub(super) fn find_in_backend(&mut self, backend: &BackendSettings, is_needed: bool) {
         self.needs_backend = is_needed;
-        if let Some(name) = backend.string(PROFILE).filter(|_| backend.kind == "s3") {
+        if backend.kind == "s3"
+            && let Some(name) = backend.string(PROFILE)
+        {
             let has_own_files = backend.names().any(|name| OWN_FILES.contains(&name));
             self.add(BACKEND, &Value::string(name), has_own_files);
         }
@@ -122,9 +125,10 @@ impl Profiles {
             }
         }
         for (name, block) in unit.blocks(&["generate"]) {
-            let is_enabled =
-                block.attribute("disable").and_then(|disable| disable.as_bool()) != Some(true);
-            let contents = block.attribute("contents").filter(|_| is_enabled);
+            if block.attribute("disable").and_then(|disable| disable.as_bool()) == Some(true) {
+                continue;
+            }
+            let contents = block.attribute("contents");
             let text = contents.as_ref().and_then(Value::as_str);
             let Some(text) = text.filter(|text| text.contains(PROFILE)) else { continue };
             let sources = Sources::new();
@@ -147,7 +151,8 @@ impl Profiles {
 
     pub(super) fn report(self, causes: &mut Causes<'_>) {
         let mut missing = BTreeMap::<&str, Vec<&str>>::new();
-        let defined = self.files.as_deref().filter(|_| !self.named.is_empty()).map(defined_in);
+        let defined =
+            if self.named.is_empty() { None } else { self.files.as_deref().map(defined_in) };
         for (place, name) in &self.named {
             match name.as_ref().zip(defined.as_ref()) {
                 Some((name, defined)) if defined.contains(name) => {}

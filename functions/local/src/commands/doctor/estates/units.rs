@@ -95,8 +95,10 @@ fn missing_units(unit: &Unit) -> Vec<String> {
         let is = |name, default| {
             block.attribute(name).is_none_or(|switch| switch.as_bool() == Some(default))
         };
-        let is_read = is("enabled", true) && is("skip_outputs", false);
-        let path = block.attribute("config_path").filter(|_| is_read)?;
+        if !is("enabled", true) || !is("skip_outputs", false) {
+            return None;
+        }
+        let path = block.attribute("config_path")?;
         Some((format!("The dependency {name:?}"), normalize(&unit.directory.join(path.as_str()?))))
     });
     let all = dependencies.chain([("The estate".to_owned(), unit.directory.clone())]);
@@ -124,13 +126,15 @@ fn find_profiles(
         || unit.get(&["terraform", "extra_arguments"]).is_some();
     for name in configuration.root.module.variables.keys() {
         let given = unit.get(&["inputs", name]);
-        match given.as_ref().map(|value| value.as_str()).filter(|_| !has_others) {
-            Some(Some(text)) => {
+        match given.as_ref().map(|value| value.as_str()) {
+            Some(Some(text)) if !has_others => {
                 let environment = &mut inputs.variables.environment;
                 environment.entry(format!("TF_VAR_{name}")).or_insert_with(|| text.to_owned());
             }
             None if !has_others => {}
-            _ => drop(inputs.secret_variables.insert(name.to_string())),
+            _ => {
+                inputs.secret_variables.insert(name.to_string());
+            }
         }
     }
     profiles.find_in(configuration, &inputs);

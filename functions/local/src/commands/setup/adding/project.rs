@@ -48,9 +48,11 @@ pub(super) async fn extend(
     for directory in &mut directories {
         directory.doubt(Doubt::SameState, |name| sharing.contains(name));
         directory.retain(|name, _, settings| {
-            let member = joining.get(name).filter(|_| settings.doubt.is_none());
-            !member
-                .is_some_and(|member| document.add_environment(&member.table, &member.environment))
+            if settings.doubt.is_some() {
+                return true;
+            }
+            let Some(member) = joining.get(name) else { return true };
+            !document.add_environment(&member.table, &member.environment)
         });
         if directory.estates().next().is_some() {
             let own = unmatched.remove(&normalize(&root.join(&directory.path)));
@@ -201,9 +203,11 @@ fn environment_in(
     let files =
         files.filter(|file| file.contains(PLACEHOLDER)).map(|file| PathBuf::from(own(file)));
     let workspace = table.workspace.as_ref().map(own);
-    let has_state = match found.workspace.as_deref().filter(|_| found.doubt.is_none()) {
-        Some(known) => workspace.as_deref().unwrap_or(DEFAULT_WORKSPACE) == known,
-        None => has_files_of(files, found, &Shared::new()),
+    let has_state = match found.workspace.as_deref() {
+        Some(known) if found.doubt.is_none() => {
+            workspace.as_deref().unwrap_or(DEFAULT_WORKSPACE) == known
+        }
+        _ => has_files_of(files, found, &Shared::new()),
     };
     (own(&pattern) == directory && has_state).then(|| environment.to_owned())
 }

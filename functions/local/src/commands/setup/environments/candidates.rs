@@ -275,7 +275,10 @@ impl SettingsFile {
 
     /// The name of its folder, unless that contains the module in `directory`.
     fn folder_name(&self, directory: &Path) -> Option<&str> {
-        self.folder().file_name()?.to_str().filter(|_| !directory.starts_with(self.folder()))
+        if directory.starts_with(self.folder()) {
+            return None;
+        }
+        self.folder().file_name()?.to_str()
     }
 
     /// Files are alternatives if they set mostly the same things, or have the same name in sibling

@@ -108,8 +108,10 @@ pub(super) fn find(
         }
     } else if has_alternatives && may_have_workspaces {
         // Without a prefix in the backend, HCP Terraform needs the component in each name.
-        let component = root.directory.file_name().filter(|_| block.kind == "cloud");
-        let prefix = component.map(|name| format!("{}-", name.display())).unwrap_or_default();
+        let prefix = match root.directory.file_name() {
+            Some(component) if block.kind == "cloud" => format!("{}-", component.display()),
+            _ => String::new(),
+        };
         found.named = guesses(Doubt::Workspaces, &|name| Some(format!("{prefix}{name}")));
     } else if has_alternatives && !missing.is_empty() {
         found.named = guesses(Doubt::BackendSettings, &|_| None);
@@ -250,7 +252,7 @@ impl Root<'_> {
             if workspace == DEFAULT_WORKSPACE || is_named_after_module {
                 found.plain = Some(settings);
             } else {
-                drop(found.named.entry(name).or_insert(settings));
+                found.named.entry(name).or_insert(settings);
             }
         }
     }

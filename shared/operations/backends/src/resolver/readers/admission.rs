@@ -136,7 +136,10 @@ impl Owners {
 
     /// Whether the state is a file in the estate's directory, which the commit defines.
     fn holds_file(&self, found: &RecordedEstate, Wanted { backend, .. }: &Wanted<'_>) -> bool {
-        let path = backend.string("path").filter(|_| backend.kind == BackendSettings::LOCAL);
+        if backend.kind != BackendSettings::LOCAL {
+            return false;
+        }
+        let path = backend.string("path");
         path.zip(found.entry.directory.as_deref()).is_some_and(|(path, directory)| {
             normalize(&self.known.working_directory.join(path)).parent() == Some(directory)
         })

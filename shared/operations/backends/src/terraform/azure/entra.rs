@@ -71,7 +71,7 @@ impl Identity {
         access: &Access,
     ) -> Result<Identity, BackendError> {
         let is_aks = settings.switch("use_aks_workload_identity")?;
-        let injected = |name| access.variable(name).filter(|_| is_aks).map(str::to_owned);
+        let injected = |name| if is_aks { access.variable(name).map(str::to_owned) } else { None };
         let tenant = agreed(settings, access, "tenant_id", injected("AZURE_TENANT_ID"))?;
         let client = agreed(settings, access, "client_id", injected("AZURE_CLIENT_ID"))?;
         if let (Some(tenant), Some(client)) = (tenant.clone(), client)
@@ -154,7 +154,7 @@ impl Proof {
             return Ok(None);
         }
         const INJECTED: &str = "AZURE_FEDERATED_TOKEN_FILE";
-        let injected = access.variable(INJECTED).filter(|_| is_aks);
+        let injected = if is_aks { access.variable(INJECTED) } else { None };
         let injected = injected.map(|path| access.read(INJECTED, path)).transpose();
         let injected = injected.map_err(|problem| settings.no_credentials(problem))?;
         if let Some(token) = agreed(settings, access, "oidc_token", injected)? {

@@ -131,7 +131,9 @@ fn folder(settings: &BackendSettings) -> String {
     for part in settings.string("prefix").unwrap_or_default().split('/') {
         match part {
             "" | "." => {}
-            ".." if parts.last().is_some_and(|last| *last != "..") => drop(parts.pop()),
+            ".." if parts.last().is_some_and(|last| *last != "..") => {
+                parts.pop();
+            }
             part => parts.push(part),
         }
     }

@@ -85,7 +85,8 @@ impl Mapping {
     }
 
     pub(super) fn project<'a>(&'a self, access: &'a Access) -> Option<&'a str> {
-        let variable = access.variable("TF_CLOUD_PROJECT").filter(|_| self.block.kind == "cloud");
+        let is_cloud = self.block.kind == "cloud";
+        let variable = if is_cloud { access.variable("TF_CLOUD_PROJECT") } else { None };
         self.block.string("project").or(variable)
     }
 }

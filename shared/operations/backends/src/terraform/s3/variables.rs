@@ -70,7 +70,8 @@ pub(super) fn complete(
     let set = |name: &str| environment.variable(name).filter(|value| !value.is_empty());
     let ignores_endpoint = set("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS")
         .is_some_and(|value| value.eq_ignore_ascii_case("true"));
-    let variable = |name: &str| set(name).filter(|_| !(ignores_endpoint && name == ANY_ENDPOINT));
+    let variable =
+        |name: &str| if ignores_endpoint && name == ANY_ENDPOINT { None } else { set(name) };
     let mut complete = settings.completed(&VARIABLES, variable);
 
     let has = |settings: &BackendSettings, name: &str| settings.string(name).is_some();

@@ -36,7 +36,8 @@ impl S3State {
         let key = bucket.objects.key(workspace);
         let path = format!("{}/{key}", bucket.objects.bucket);
         let encrypt = settings.switch("encrypt")?;
-        let kms_key = settings.text("kms_key_id")?.filter(|_| encrypt).map(str::to_owned);
+        let kms_key_id = settings.text("kms_key_id")?;
+        let kms_key = if encrypt { kms_key_id.map(str::to_owned) } else { None };
         Ok(S3State {
             lock_file: settings.switch("use_lockfile")?.then(|| format!("{key}.tflock")),
             info: holder.to_json(&path),
