@@ -17,8 +17,9 @@ impl Api<'_> {
         estate: &str,
     ) -> Result<ApiResponse, ApiError> {
         let found = self.outputs(request, &named(estate)?).await?;
-        let (run, updated) = found.as_ref().map(|it| (it.run.to_string(), it.updated)).unzip();
-        let outputs = found.map(|it| it.outputs).unwrap_or_default();
+        let (run, updated) =
+            found.as_ref().map(|inventory| (inventory.run.to_string(), inventory.updated)).unzip();
+        let outputs = found.map(|inventory| inventory.outputs).unwrap_or_default();
         let body = EstateOutputs { estate: estate.to_owned(), run, updated, outputs };
         Ok(ApiResponse::json(200, &body))
     }
@@ -29,8 +30,10 @@ impl Api<'_> {
         estate: &str,
     ) -> Result<ApiResponse, ApiError> {
         let found = self.resources(request, &named(estate)?).await?;
-        let (run, updated) = found.as_ref().map(|it| (it.run.to_string(), it.updated)).unzip();
-        let (total, resources) = found.map(|it| (it.total, it.resources)).unwrap_or_default();
+        let (run, updated) =
+            found.as_ref().map(|inventory| (inventory.run.to_string(), inventory.updated)).unzip();
+        let (total, resources) =
+            found.map(|inventory| (inventory.total, inventory.resources)).unwrap_or_default();
         let body = EstateResources { estate: estate.to_owned(), run, updated, total, resources };
         Ok(ApiResponse::json(200, &body))
     }
@@ -100,7 +103,8 @@ impl Api<'_> {
         self.permitted(request, Action::Read, estate)?;
         let mut found = Graph::read(&self.states, &self.deployment).await?.dependencies(estate);
         let is_visible = |other: &Dependency| {
-            named(&other.estate).is_ok_and(|it| self.permitted(request, Action::Read, &it).is_ok())
+            named(&other.estate)
+                .is_ok_and(|estate| self.permitted(request, Action::Read, &estate).is_ok())
         };
         found.upstream.retain(is_visible);
         found.downstream.retain(is_visible);

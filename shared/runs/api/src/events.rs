@@ -20,7 +20,12 @@ impl Api<'_> {
         let principal = request.principal.as_ref().ok_or(ApiError::Nobody)?;
         let is_permitted =
             |estate: &EstateReference| self.permitted(request, Action::Events, estate).is_ok();
-        if !self.deployment.estates.keys().any(|it| named(it).is_ok_and(|it| is_permitted(&it))) {
+        if !self
+            .deployment
+            .estates
+            .keys()
+            .any(|name| named(name).is_ok_and(|estate| is_permitted(&estate)))
+        {
             return Err(ApiError::ForbiddenEverywhere {
                 action: Action::Events,
                 principal: principal.to_string(),

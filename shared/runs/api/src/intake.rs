@@ -89,7 +89,9 @@ impl Batch {
     ) -> Result<Batch, RunStateError> {
         let mut receipt = Receipt { received: events.len(), ..Receipt::default() };
         let is_own = |call: &Call| {
-            call.session.as_ref().is_some_and(|it| it.is_of_worker(&environment.variables))
+            call.session
+                .as_ref()
+                .is_some_and(|session| session.is_of_worker(&environment.variables))
         };
         let mut calls = Vec::new();
         for event in events {
@@ -105,7 +107,7 @@ impl Batch {
         if !calls.is_empty()
             && let Some(directory) = Directory::read(states).await?
         {
-            estates = directory.estates_with(calls.iter().flat_map(|it| it.references.keys()));
+            estates = directory.estates_with(calls.iter().flat_map(|call| call.references.keys()));
         }
         Ok(Batch { calls, estates, receipt })
     }
@@ -114,9 +116,13 @@ impl Batch {
     async fn record(self, windows: &Windows<'_>) -> Result<Receipt, ApiError> {
         let Batch { mut calls, mut estates, mut receipt } = self;
         let deployment: &Deployment = windows.deployment;
-        calls.retain(|call| !call.session.as_ref().is_some_and(|it| it.is_of_estate(deployment)));
+        calls.retain(|call| {
+            !call.session.as_ref().is_some_and(|session| session.is_of_estate(deployment))
+        });
         receipt.own += receipt.unmatched - calls.len();
-        estates.retain(|it| !calls.is_empty() && deployment.estates.contains_key(it.0.as_str()));
+        estates.retain(|estate| {
+            !calls.is_empty() && deployment.estates.contains_key(estate.0.as_str())
+        });
         let marking: Vec<_> = estates.iter().map(|estate| mark(windows, estate, &calls)).collect();
         let results: Vec<_> = iter(marking).buffer_unordered(PARALLELISM).collect().await;
         let mut matched = BTreeSet::new();

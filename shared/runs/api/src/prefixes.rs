@@ -32,7 +32,7 @@ impl Api<'_> {
         let readable = runs
             .iter()
             .zip(owners)
-            .filter(|(_, estate)| estate.as_ref().is_some_and(|it| estates.contains(it)));
+            .filter(|(_, estate)| estate.as_ref().is_some_and(|estate| estates.contains(estate)));
         only_match(name, readable.map(|(run, _)| run.to_string()).collect()).map(RunId::from_stored)
     }
 

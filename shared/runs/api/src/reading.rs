@@ -78,7 +78,7 @@ impl Api<'_> {
             }
         }
         let announced = self.states.announced_run(&run).await?;
-        let announced = announced.filter(|it| estates.contains(&it.estate));
+        let announced = announced.filter(|run| estates.contains(&run.estate));
         if estate.is_none() {
             estate = match &announced {
                 Some(announced) => Some(announced.estate.clone()),
@@ -180,7 +180,8 @@ impl Api<'_> {
 /// start and end, or the part that starts at `offset`.
 fn text_part(text: String, offset: Option<&String>) -> Result<(String, Option<usize>), ApiError> {
     let Some(offset) = offset else {
-        return Ok(response_size::shortened_text(&text).map_or((text, None), |it| (it, Some(0))));
+        return Ok(response_size::shortened_text(&text)
+            .map_or((text, None), |shortened| (shortened, Some(0))));
     };
     let part = offset.parse::<usize>().ok().and_then(|offset| {
         response_size::text_from(&text, offset).map(|part| (part, offset + part.len()))

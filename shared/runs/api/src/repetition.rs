@@ -22,6 +22,8 @@ impl ApiRequest {
 
     /// Whether an earlier attempt may have taken effect.
     pub(crate) fn is_repeated(&self) -> bool {
-        self.header(ATTEMPT_HEADER).and_then(|it| it.parse::<u32>().ok()).is_some_and(|it| it > 1)
+        self.header(ATTEMPT_HEADER)
+            .and_then(|header| header.parse::<u32>().ok())
+            .is_some_and(|attempt| attempt > 1)
     }
 }

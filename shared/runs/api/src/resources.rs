@@ -104,7 +104,7 @@ impl Api<'_> {
             self.states.rendering(estate, &run),
             approval::find(&self.states, estate, &run)
         );
-        let approval = approval?.filter(|it| it.decision == Decision::Approved);
+        let approval = approval?.filter(|approval| approval.decision == Decision::Approved);
         change.on_deployment = true;
         change.headline = Some(headline(&origin));
         change.earlier_commits = origin.earlier_commits.hashes;
@@ -124,8 +124,8 @@ impl Api<'_> {
         (change.repository, change.event.commit) =
             origin.commit.map(|commit| (commit.repository, commit.sha)).unzip();
         change.title = origin.title.map(|title| title.to_string());
-        change.pull_request = rendering?.and_then(|it| it.pull_request);
-        change.approved_by = approval.map(|it| it.approver().to_string());
+        change.pull_request = rendering?.and_then(|rendering| rendering.pull_request);
+        change.approved_by = approval.map(|approval| approval.approver().to_string());
         Ok(change)
     }
 
@@ -148,9 +148,14 @@ impl Api<'_> {
         let more_resources = found.resources.len().saturating_sub(MAX_RESULTS);
         found.resources.truncate(MAX_RESULTS);
         let shown: BTreeSet<_> = found.resources.iter().map(|(estate, _)| estate).collect();
-        try_join_all(shown.into_iter().map(|it| self.journal_reading(principal, it))).await?;
+        try_join_all(shown.into_iter().map(|estate| self.journal_reading(principal, estate)))
+            .await?;
         Ok(SearchResults {
-            resources: found.resources.into_iter().map(|(estate, it)| names(&estate, it)).collect(),
+            resources: found
+                .resources
+                .into_iter()
+                .map(|(estate, resource)| names(&estate, resource))
+                .collect(),
             more_resources,
             more_estates: found.coverage.skipped,
             unpublished_estates: found.coverage.unpublished,

@@ -107,7 +107,7 @@ impl Api<'_> {
         // rollback.
         if mode == Mode::Deploy
             && !state.request.options.is_empty()
-            && matches!(&state.request.author, Author::Principal(it) if it != principal)
+            && matches!(&state.request.author, Author::Principal(author) if author != principal)
         {
             return Err(refusal(state, "another person requested its options; use `plumb submit`"));
         }
@@ -115,7 +115,8 @@ impl Api<'_> {
             (RunSource::Bundle(_), _) => {
                 self.permitted(request, Action::Upload, estate)?;
                 // An upload is on no branch, so only its uploader knows whether it is still wanted.
-                if !matches!(&state.request.author, Author::Principal(it) if it == principal) {
+                if !matches!(&state.request.author, Author::Principal(author) if author == principal)
+                {
                     return Err(refusal(
                         state,
                         "another person uploaded its source; use `plumb submit -bundle`",

@@ -57,7 +57,7 @@ impl RunRequest {
     fn of_form(fields: impl Iterator<Item = (String, String)>) -> Result<RunRequest, ApiError> {
         let wrong = |problem: String| Err(ApiError::Body(problem));
         let lines = |text: &str| -> BTreeSet<String> {
-            text.lines().map(str::trim).filter(|it| !it.is_empty()).map(str::to_owned).collect()
+            text.lines().map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned).collect()
         };
         let mut body = RunRequest::default();
         let mut unresolved = Unresolved::default();

@@ -82,9 +82,9 @@ impl Api<'_> {
         let estate = named(estate)?;
         let principal = self.permitted(request, Action::Drift, &estate)?;
         let body = match (request.is_form(), request.body.is_empty()) {
-            (true, _) => {
-                CheckDrift { request: request.fields().find(|it| it.0 == "request").map(|it| it.1) }
-            }
+            (true, _) => CheckDrift {
+                request: request.fields().find(|field| field.0 == "request").map(|field| field.1),
+            },
             (false, true) => CheckDrift::default(),
             (false, false) => request.parsed()?,
         };
@@ -111,7 +111,11 @@ impl Api<'_> {
         }
         let allowed =
             self.deployment.estate(&estate.0).map(|settings| &settings.run_variables).ok();
-        match options.variables.keys().find(|name| !allowed.is_some_and(|it| it.contains(*name))) {
+        match options
+            .variables
+            .keys()
+            .find(|name| !allowed.is_some_and(|names| names.contains(*name)))
+        {
             None => Ok(actions),
             Some(name) => Err(ApiError::Body(format!(
                 "a run of this estate may not set the variable {name:?}; add it to run_variables \
@@ -203,7 +207,7 @@ impl Api<'_> {
                 .states
                 .stored_run(&origin.estate, &origin.run)
                 .await
-                .is_ok_and(|it| is_other(&it))
+                .is_ok_and(|stored| is_other(&stored))
             {
                 return Err(conflict());
             }

@@ -108,7 +108,8 @@ impl Findings {
     }
 
     fn within(&self, room: usize) -> Findings {
-        let checks: Vec<Check> = self.checks.iter().filter_map(|it| self.check(&it.run)).collect();
+        let checks: Vec<Check> =
+            self.checks.iter().filter_map(|stored| self.check(&stored.run)).collect();
         Findings::new(&checks, room)
     }
 
@@ -187,14 +188,15 @@ impl DriftReader<'_> {
         let mut reads = Vec::new();
         for (estate, known) in &cache {
             let summary = overview.estates.get(estate);
-            if let Some(summary) = summary.filter(|it| !drifted_runs(it).all(|run| known.has(run)))
+            if let Some(summary) =
+                summary.filter(|summary| !drifted_runs(summary).all(|run| known.has(run)))
             {
                 reads.push(self.complete(estate, summary, known, room));
             }
         }
         let read: Vec<_> = iter(reads).buffer_unordered(AT_ONCE).try_collect().await?;
         cache.extend(read);
-        for findings in cache.values_mut().filter(|it| json_size(&it.objects) > room) {
+        for findings in cache.values_mut().filter(|findings| json_size(&findings.objects) > room) {
             *findings = findings.within(room);
         }
         if self.budget.spent() - spent_before >= WORTH_SAVING || self.budget.is_exhausted() {

@@ -45,7 +45,9 @@ impl Examiner<'_> {
             let head = match (repository.commit_at(RefKind::Branch, &branch.name).await, pushed) {
                 (Err(error), Some(pushed)) if error.kind == HostErrorKind::Absent => {
                     match &stored {
-                        Some(it) if it.log.since(pushed).is_some() => it.log.head().to_owned(),
+                        Some(stored) if stored.log.since(pushed).is_some() => {
+                            stored.log.head().to_owned()
+                        }
                         _ => pushed.to_owned(),
                     }
                 }
@@ -54,7 +56,11 @@ impl Examiner<'_> {
             let log = match stored {
                 None => states.change_log(branch, &head, |_| {}).await?.log,
                 Some(stored) if stored.log.head() == head => stored.log,
-                Some(it) if self.now() - it.moved < LAG && it.log.may_be_ahead_of(&head) => it.log,
+                Some(stored)
+                    if self.now() - stored.moved < LAG && stored.log.may_be_ahead_of(&head) =>
+                {
+                    stored.log
+                }
                 Some(stored) => self.advance(stored.log.head(), &head).await?,
             };
             if log.place(&head).is_some() {
@@ -141,7 +147,8 @@ impl Examiner<'_> {
         let mut stops = stops(range.added.as_deref().unwrap_or_default(), head, log);
         // Only a whole force push shows which of the removed changes it keeps.
         if range.order == CommitOrder::Diverged {
-            let end = stops.iter().position(|it| it == head || boundaries.contains(it.as_str()));
+            let end =
+                stops.iter().position(|stop| stop == head || boundaries.contains(stop.as_str()));
             stops.drain(..end.unwrap_or(0));
         }
         let whole = self.describe(base, head, range).await?;
@@ -220,7 +227,7 @@ impl Examiner<'_> {
     async fn settings(&self, commit: &str) -> Result<Option<String>, StepError> {
         let file = read_file(self.repository, commit, project_settings::FILE).await;
         Ok(unless_impossible(file)?
-            .and_then(|it| String::from_utf8(it.unwrap_or_default().into()).ok()))
+            .and_then(|content| String::from_utf8(content.unwrap_or_default().into()).ok()))
     }
 
     fn now(&self) -> i64 {
@@ -239,16 +246,20 @@ fn removed_by(range: &CommitRange) -> Option<BTreeSet<String>> {
 /// the ends of pushes.
 fn stops(added: &[RangeCommit], head: &str, log: &BranchLog) -> Vec<String> {
     let boundaries = log.push_boundaries();
-    let positions: BTreeMap<&str, usize> = added.iter().map(|it| &*it.sha).zip(0..).collect();
+    let positions: BTreeMap<&str, usize> =
+        added.iter().map(|commit| &*commit.sha).zip(0..).collect();
     let parent = |index: &usize| match &added[*index].parent {
         Some(parent) => positions.get(&**parent).copied(),
         None => index.checked_sub(1),
     };
     // After `git pull`, the branch's last head is the second parent of the merge.
     let previous = |index: &usize| {
-        let before = log.pushed_onto(&added[*index].sha).and_then(|it| positions.get(it).copied());
+        let before =
+            log.pushed_onto(&added[*index].sha).and_then(|sha| positions.get(sha).copied());
         let mut parents = std::iter::successors(Some(*index), parent).take(added.len());
-        before.filter(|before| !parents.any(|it| it == *before)).or_else(|| parent(index))
+        before
+            .filter(|before| !parents.any(|ancestor| ancestor == *before))
+            .or_else(|| parent(index))
     };
     let line = std::iter::successors(positions.get(head).copied(), previous).take(added.len());
     let line = line.map(|index| &added[index].sha).enumerate();

@@ -271,7 +271,7 @@ async fn refusals(
     found.extend(oversized.and_then(|oversized| oversized.check(&bundle.settings, source)));
     if let Some(name) = &bundle.settings.prepare {
         let refusal = deployment.command(name, &step.run.estate.0).err();
-        found.extend(refusal.map(|it| Diagnostic::error("Command is not allowed", it)));
+        found.extend(refusal.map(|reason| Diagnostic::error("Command is not allowed", reason)));
     }
     Ok(found)
 }

@@ -35,9 +35,9 @@ pub(crate) async fn pull_request_of(
     host: &dyn RepositoryHost,
     commit: &Commit,
 ) -> Result<Option<u64>, HostError> {
-    let lifetime = |it: &Response<Option<u64>>| match it.value {
+    let lifetime = |response: &Response<Option<u64>>| match response.value {
         Some(_) => SETTLED_LIFETIME,
-        None if it.requested - it.first_requested < LAG => LAGGING_LIFETIME,
+        None if response.requested - response.first_requested < LAG => LAGGING_LIFETIME,
         None => CHANGING_LIFETIME,
     };
     let subject = ["pull request", &commit.repository, &commit.branch, &commit.sha];
@@ -82,8 +82,8 @@ impl Merges {
     }
 
     pub(crate) async fn merge(&self, number: u64) -> Result<Merge, HostError> {
-        let lifetime = |it: &Response<Merge>| {
-            if it.value.is_settled() { SETTLED_LIFETIME } else { LAGGING_LIFETIME }
+        let lifetime = |response: &Response<Merge>| {
+            if response.value.is_settled() { SETTLED_LIFETIME } else { LAGGING_LIFETIME }
         };
         let subject = ["merge", &self.commit.repository, &number.to_string()];
         shared(&self.states, key(&subject), lifetime, self.host.merge(number)).await
@@ -101,8 +101,8 @@ impl Merges {
             return Ok(None);
         }
         // A run sees every dismissal and edit that has preceded its request.
-        let lifetime = |it: &Response<Discussion>| {
-            if it.requested < self.requested { 0 } else { CHANGING_LIFETIME }
+        let lifetime = |response: &Response<Discussion>| {
+            if response.requested < self.requested { 0 } else { CHANGING_LIFETIME }
         };
         let subject = ["discussion", &self.commit.repository, &merge.number.to_string()];
         let own = signature.prefix(PLANS);
@@ -116,8 +116,9 @@ impl Merges {
         if merge.result.as_ref() == Some(&commit.sha) {
             return Ok(true);
         }
-        let lifetime =
-            |it: &Response<bool>| if it.value { SETTLED_LIFETIME } else { LAGGING_LIFETIME };
+        let lifetime = |response: &Response<bool>| {
+            if response.value { SETTLED_LIFETIME } else { LAGGING_LIFETIME }
+        };
         let subject = ["whole", &commit.repository, &merge.number.to_string(), &commit.sha];
         shared(states, key(&subject), lifetime, merge.is_whole_in(commit, &**host)).await
     }

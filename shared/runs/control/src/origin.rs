@@ -77,7 +77,10 @@ pub(crate) async fn record_hold(step: &mut Step<'_>, ledger: &Ledger) -> Result<
     if (&hold, &overruled) == (&origin.hold, &origin.overruled_hold) {
         return Ok(());
     }
-    step.change_origin(|it| (it.hold, it.overruled_hold) = (hold.clone(), overruled.clone())).await
+    step.change_origin(|origin| {
+        (origin.hold, origin.overruled_hold) = (hold.clone(), overruled.clone())
+    })
+    .await
 }
 
 /// Checks again which earlier stages lack the run's commit, because one may have rolled back while

@@ -109,7 +109,7 @@ async fn render_signed(
     let masks = Masks::load(artifacts, &reference.artifact.key).await?;
     let deployment = &environment.deployment().await?;
     let mut ledger = step.states.enter_in_ledger(&step.state).await?;
-    if ledger.open_run(&step.run.run).is_some_and(|it| it.superseded_by.is_some()) {
+    if ledger.open_run(&step.run.run).is_some_and(|open| open.superseded_by.is_some()) {
         step.states.supersede_obsolete(&step.run.estate, &ledger).await?;
     }
     if ledger.predecessor().is_some() && has_no_objects(plan) {
@@ -283,7 +283,7 @@ async fn rendering(
         _ => Some(put(text.into_bytes()).await?),
     };
     let fingerprints =
-        plan.inputs().map(|it| Fingerprints::from_plan(&view, &it)).unwrap_or_default();
+        plan.inputs().map(|inputs| Fingerprints::from_plan(&view, &inputs)).unwrap_or_default();
     let part = RenderedPart { part, fingerprints };
     // Plain data always has a JSON form.
     let part = put(serde_json::to_vec(&part).unwrap_or_default()).await?;

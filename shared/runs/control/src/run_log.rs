@@ -52,7 +52,7 @@ pub async fn last_progress(state: &Run, stores: &Stores, room: usize) -> (String
         if text.len() > room {
             let end = &text[text.ceil_char_boundary(text.len() - room)..];
             let whole_lines =
-                end.split_once('\n').map(|(_, rest)| rest).filter(|it| !it.is_empty());
+                end.split_once('\n').map(|(_, rest)| rest).filter(|rest| !rest.is_empty());
             return (whole_lines.unwrap_or(end).to_owned(), true);
         }
     }
@@ -68,6 +68,7 @@ pub fn current_failures(state: &Run) -> Vec<String> {
 }
 
 async fn log_text(log: &ProgressLog, stores: &Stores) -> String {
-    let parts = join_all(log.parts.iter().take(MAX_PARTS).map(|it| read_note(it, stores))).await;
+    let parts =
+        join_all(log.parts.iter().take(MAX_PARTS).map(|part| read_note(part, stores))).await;
     parts.into_iter().flatten().chain([without_controls(&log.tail)]).collect()
 }

@@ -70,7 +70,8 @@ pub async fn fingerprints(
 /// before the plan, because the configuration can write them and could make them look like a plan.
 pub async fn early_text(plan: &EarlyPlan, stores: &Stores) -> Option<String> {
     let text = read_note(plan.rendering.as_ref()?.text.as_ref()?, stores).await?;
-    let messages = plan.messages.iter().map(|it| without_controls(it.text.trim()) + "\n\n");
+    let messages =
+        plan.messages.iter().map(|message| without_controls(message.text.trim()) + "\n\n");
     Some(messages.chain([text]).collect())
 }
 
@@ -78,7 +79,7 @@ pub async fn early_text(plan: &EarlyPlan, stores: &Stores) -> Option<String> {
 pub(crate) async fn parts(progress: &RunProgress, stores: &Stores) -> Vec<StepReport> {
     let mut parts = Vec::new();
     let has_rendering = progress.parts.iter().any(is_rendered);
-    let reads = join_all(progress.parts.iter().map(|it| artifact::get(&*stores.artifacts, it)));
+    let reads = join_all(progress.parts.iter().map(|part| artifact::get(&*stores.artifacts, part)));
     for (reference, part) in progress.parts.iter().zip(reads.await) {
         let Ok(part) = part else { continue };
         let Ok(mut part) = serde_json::from_slice::<StepReport>(&part) else { continue };

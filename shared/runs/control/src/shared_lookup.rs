@@ -56,8 +56,8 @@ pub(crate) async fn shared<T: Clone + Serialize + DeserializeOwned, E>(
         let Ok((mut stored, version)) = read::<T>(states, &key).await else { break };
         let now = states.clock().seconds();
         let earlier_turns = *turns_at_start.get_or_insert(stored.turns);
-        let is_fresh = |it: &mut Response<T>| {
-            it.turn > earlier_turns || (now - it.requested).max(0) < lifetime(it)
+        let is_fresh = |response: &mut Response<T>| {
+            response.turn > earlier_turns || (now - response.requested).max(0) < lifetime(response)
         };
         if let Some(response) = stored.response.take_if(is_fresh) {
             return Ok(response.value);
@@ -76,7 +76,8 @@ pub(crate) async fn shared<T: Clone + Serialize + DeserializeOwned, E>(
         };
         let result = request.await;
         if let Ok(value) = &result {
-            let first_requested = stored.response.as_ref().map_or(now, |it| it.first_requested);
+            let first_requested =
+                stored.response.as_ref().map_or(now, |earlier| earlier.first_requested);
             stored.response = Some(Response {
                 value: value.clone(),
                 requested: now,

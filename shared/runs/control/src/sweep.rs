@@ -65,7 +65,7 @@ pub async fn report_sweep(
     let reader = DriftReader { environment, states: &states, budget };
     let _ = reader.read(&Vec::from_iter(estates)).await;
     // A failed scan raises an alarm. A check that gave way to an apply or a person is no failure.
-    let mut codes = looks.iter().filter_map(|it| it.look.code.as_deref());
+    let mut codes = looks.iter().filter_map(|estate| estate.look.code.as_deref());
     let has_failed = codes.any(|code| code != SUPERSEDED && code != CANCELLED);
     let report = SweepReport {
         new_findings,

@@ -34,7 +34,8 @@ pub(crate) async fn after_fetch(
     let others = settings_files::of_others(bundle, links);
     let others: ChangedPaths = others.iter().filter_map(|file| file.to_str()).collect();
     let deployment = step.environment.deployment().await?;
-    let listed = step.settings(&deployment)?.paths.iter().flat_map(|it| others.at(Path::new(it)));
+    let listed =
+        step.settings(&deployment)?.paths.iter().flat_map(|path| others.at(Path::new(path)));
     let foreign = used.among(&others).chain(listed).map(PathBuf::from).collect();
     let configuration = &Configuration { used, read, foreign };
     states.record_in_ledger(run, Event::Fetched { run: &run.id, configuration }).await?;
@@ -45,7 +46,7 @@ pub(crate) async fn after_preview(step: &Step<'_>, reported: PlanUsage) -> Resul
     let Step { states, state: run, .. } = step;
     let Some(commit) = run.commit().filter(|_| reported.is_complete) else { return Ok(()) };
     let paths = reported.paths.following(&states.links(commit).await?);
-    Ok(states.change_previews(&run.estate, |it| it.add(&commit.sha, paths.clone())).await?)
+    Ok(states.change_previews(&run.estate, |used| used.add(&commit.sha, paths.clone())).await?)
 }
 
 /// Attributes a preview's failure or outputs to its pull request, if it has read a changed file.
@@ -98,7 +99,7 @@ async fn add_plan(
     let artifacts = environment.stores_for_notes(&run.estate.0).await?.artifacts;
     let stored = async { artifacts.get(&keys::plan_usage(&run.estate, &run.id)?).await };
     let stored = stored.await.map_err(ArtifactError::from)?;
-    let Some(mut usage) = stored.and_then(|it| serde_json::from_slice::<PlanUsage>(&it).ok())
+    let Some(mut usage) = stored.and_then(|bytes| serde_json::from_slice::<PlanUsage>(&bytes).ok())
     else {
         return Ok(());
     };

@@ -93,7 +93,8 @@ impl<'a> Windows<'a> {
         let estate = &reference.estate;
         let now = self.now();
         let marks = self.advance(estate).await?;
-        let Some(window) = marks.pacing.window.as_ref().filter(|it| it.id == reference.id) else {
+        let Some(window) = marks.pacing.window.as_ref().filter(|window| window.id == reference.id)
+        else {
             return Ok(WindowAnswer::Success);
         };
         let mut until = marks.pacing.earliest_start(window);
@@ -106,7 +107,9 @@ impl<'a> Windows<'a> {
             return Ok(WindowAnswer::Success);
         }
         self.change(estate, |marks| {
-            if let Some(window) = marks.pacing.window.as_mut().filter(|it| it.id == reference.id) {
+            if let Some(window) =
+                marks.pacing.window.as_mut().filter(|window| window.id == reference.id)
+            {
                 window.next_poll = until;
             }
         })
@@ -182,7 +185,9 @@ impl<'a> Windows<'a> {
         let marks = Marks::read(self.states, estate).await?;
         let Some((check, targets)) = marks.pacing.running() else { return Ok(marks) };
         let status = self.start(estate, &check.run, targets).await?;
-        if status.is_some_and(|it| !it.is_final()) && self.now() - check.started < LONGEST_WAIT {
+        if status.is_some_and(|status| !status.is_final())
+            && self.now() - check.started < LONGEST_WAIT
+        {
             return Ok(marks);
         }
         let again = match (status, targets) {
@@ -196,8 +201,8 @@ impl<'a> Windows<'a> {
             _ => None,
         };
         let release = |marks: &mut Marks| {
-            let ended = marks.pacing.check.as_mut().filter(|it| it.run == check.run);
-            if let (Some(_), Some(again)) = (ended.and_then(|it| it.targets.take()), &again) {
+            let ended = marks.pacing.check.as_mut().filter(|stored| stored.run == check.run);
+            if let (Some(_), Some(again)) = (ended.and_then(|check| check.targets.take()), &again) {
                 marks.enqueue(again.clone());
             }
         };

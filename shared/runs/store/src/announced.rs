@@ -73,7 +73,7 @@ impl RunStates {
     /// Ends those runs of a delivery that have not been stored, as not affected.
     pub async fn settle_announced_runs(&self, id: &RunId) -> Result<(), RunStateError> {
         let settle = |stored: &mut Option<AnnouncedRuns>| {
-            stored.iter_mut().for_each(|it| it.is_settled = true);
+            stored.iter_mut().for_each(|announced| announced.is_settled = true);
         };
         self.change_document(&keys::announced_runs(id)?, settle).await.map(drop)
     }
@@ -89,7 +89,8 @@ impl RunStates {
         for batch in batches {
             let reads = batch.iter().map(|entry| self.document::<AnnouncedRuns>(&entry.key));
             let found = try_join_all(reads).await?;
-            if let Some(run) = found.into_iter().find_map(|it| it?.into_run(id, now)) {
+            if let Some(run) = found.into_iter().find_map(|announced| announced?.into_run(id, now))
+            {
                 return Ok(Some(run));
             }
         }

@@ -250,14 +250,18 @@ pub async fn check_author(
     if needs_login && approver.is_unmapped() {
         return Err(ApprovalError::UnmappedApprover { principal: principal.clone() });
     }
-    authors.iter().find(|author| approver.has_login(author)).map_or(Ok(()), |it| Err(own(it)))
+    authors
+        .iter()
+        .find(|author| approver.has_login(author))
+        .map_or(Ok(()), |author| Err(own(author)))
 }
 
 /// The logins and addresses of the authors of a run's plan.
 pub async fn authors(states: &RunStates, state: &Run) -> Result<BTreeSet<String>, RunStateError> {
     let mut rendering = states.rendering(&state.estate, &state.id).await?;
     if rendering.is_none() && state.status() == Status::Fetched {
-        rendering = states.early_plan(&state.estate, &state.id).await?.and_then(|it| it.rendering);
+        rendering =
+            states.early_plan(&state.estate, &state.id).await?.and_then(|plan| plan.rendering);
     }
     authors_with(states, state, rendering.and_then(|rendering| rendering.authorship)).await
 }
@@ -280,9 +284,9 @@ pub async fn authors_with(
         Authorship { logins: named.collect(), ..Authorship::default() }
     });
     let included = ledger.contributions(&state.facts()).into_iter();
-    let direct =
-        included.filter(|it| it.commit.as_ref().is_none_or(|it| !merged_commits.contains(it)));
-    logins.extend(direct.flat_map(|it| it.authors));
+    let direct = included
+        .filter(|edit| edit.commit.as_ref().is_none_or(|commit| !merged_commits.contains(commit)));
+    logins.extend(direct.flat_map(|edit| edit.authors));
     Ok(logins)
 }
 

@@ -86,7 +86,7 @@ where
             cache.remove(estate);
             let Some(value) = read(estate, !version.is_absent()) else { continue };
             reads.push(async move {
-                value.await.map(|value| value.map(|it| (estate.clone(), (version, it))))
+                value.await.map(|value| value.map(|value| (estate.clone(), (version, value))))
             });
         }
     }

@@ -97,8 +97,9 @@ impl Inventory {
     ) -> Inventory {
         let mut room = OUTPUT_ROOM;
         let outputs = reading.state.outputs.iter();
-        let outputs =
-            outputs.map(|(name, it)| output(name, &it.value, redactor, &mut room)).collect();
+        let outputs = outputs
+            .map(|(name, stored)| output(name, &stored.value, redactor, &mut room))
+            .collect();
         let mut resources = resources(reading, redactor);
         let total = resources.len();
         resources.sort_by_key(|resource| resource.status);
@@ -114,7 +115,9 @@ impl Inventory {
 
     /// Whether an instance is in doubt or has a conflicting result.
     pub fn has_doubts(&self) -> bool {
-        self.resources.first().is_some_and(|it| it.status <= ResourceStatus::Conflicting)
+        self.resources
+            .first()
+            .is_some_and(|resource| resource.status <= ResourceStatus::Conflicting)
     }
 
     /// The estate's inventory, with one request. `None` until a run has published one.
@@ -134,7 +137,7 @@ impl Inventory {
         let replace = |stored: &mut Option<Inventory>| {
             if stored
                 .as_ref()
-                .is_none_or(|it| (it.updated, it.serial) <= (self.updated, self.serial))
+                .is_none_or(|stored| (stored.updated, stored.serial) <= (self.updated, self.serial))
             {
                 *stored = Some(self.clone());
             }
@@ -158,11 +161,12 @@ pub fn statuses(reading: &EstateReading) -> BTreeMap<&ResourceInstance, Resource
     let mut statuses = BTreeMap::new();
     for (address, instance) in &reading.state.instances {
         let is_tainted =
-            instance.current.as_ref().is_some_and(|it| it.status != ObjectStatus::Ready);
+            instance.current.as_ref().is_some_and(|object| object.status != ObjectStatus::Ready);
         statuses
             .insert(address, if is_tainted { ResourceStatus::Tainted } else { ResourceStatus::Ok });
     }
-    statuses.extend(reading.strays.iter().map(|it| (&it.address, ResourceStatus::Conflicting)));
+    statuses
+        .extend(reading.strays.iter().map(|stray| (&stray.address, ResourceStatus::Conflicting)));
     let doubts = reading.records.iter().filter(|(_, facts)| facts.doubt.is_some());
     statuses.extend(doubts.map(|(address, _)| (address, ResourceStatus::InDoubt)));
     statuses.retain(|address, _| address.resource.mode == ResourceMode::Managed);
@@ -175,7 +179,9 @@ fn resources(reading: &EstateReading, redactor: &Redactor) -> Vec<ResourceSummar
     let summary = |(address, status): (&ResourceInstance, ResourceStatus)| ResourceSummary {
         address: redactor.conceal(&address.to_string()),
         ty: address.resource.ty.to_string(),
-        provider: object(address).map(|it| it.provider.provider.to_string()).unwrap_or_default(),
+        provider: object(address)
+            .map(|object| object.provider.provider.to_string())
+            .unwrap_or_default(),
         status,
     };
     statuses(reading).into_iter().map(summary).collect()

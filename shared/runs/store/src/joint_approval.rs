@@ -46,7 +46,8 @@ pub async fn check(
         checked => return checked.map(|()| Approver::Alone),
     };
     let mut logins = approval::authors(states, run).await?;
-    let requester = run.request.requester().into_iter().flat_map(|it| deployment.git_logins(it));
+    let requester =
+        run.request.requester().into_iter().flat_map(|principal| deployment.git_logins(principal));
     logins.extend(requester.map(str::to_owned));
     let authors = deployment.person(logins.iter().map(String::as_str));
     let caller = deployment.person(deployment.git_logins(principal));
@@ -61,10 +62,10 @@ pub async fn check(
             continue;
         }
         // The members of a group are unknown, so one of them may be able to approve alone.
-        if is_group || !table.git_logins.iter().any(|it| authors.has_login(it)) {
+        if is_group || !table.git_logins.iter().any(|login| authors.has_login(login)) {
             return Err(refusal);
         }
-        has_partner |= !table.git_logins.iter().any(|it| caller.has_login(it));
+        has_partner |= !table.git_logins.iter().any(|login| caller.has_login(login));
     }
     if has_partner && !caller.is_unmapped() { Ok(Approver::Jointly) } else { Err(refusal) }
 }

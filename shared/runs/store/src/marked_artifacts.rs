@@ -32,9 +32,9 @@ impl MarkedArtifacts {
     fn rename(&self, key: &str) -> Option<String> {
         let (folder, name) = key.split_once('/')?;
         let is_digest =
-            name.len() == DIGEST_LENGTH && name.bytes().all(|it| it.is_ascii_hexdigit());
+            name.len() == DIGEST_LENGTH && name.bytes().all(|byte| byte.is_ascii_hexdigit());
         // All estates share one download of a commit, which no worker can read.
-        let is_download = keys::download(&name).is_ok_and(|it| it.as_str() == key);
+        let is_download = keys::download(&name).is_ok_and(|download| download.as_str() == key);
         (is_digest && !is_download)
             .then(|| format!("{folder}/{}{}", self.mark, &name[self.mark.len()..]))
     }

@@ -42,8 +42,8 @@ pub async fn add_titles(
         for commit in &mut gap.commits {
             let run = ledgers.get(&gap.estate).and_then(|ledger| ledger.run_of(&commit.sha));
             if let Some(run) = run.filter(|_| !titles.contains_key(&commit.sha)) {
-                let title = states.origin(&gap.estate, run).await?.and_then(|it| it.title);
-                titles.insert(commit.sha.clone(), title.map(|it| it.to_string()));
+                let title = states.origin(&gap.estate, run).await?.and_then(|origin| origin.title);
+                titles.insert(commit.sha.clone(), title.map(|title| title.to_string()));
             }
             commit.title = titles.get(&commit.sha).cloned().flatten();
         }
@@ -77,7 +77,7 @@ pub fn add_missed(
     earlier: &BTreeMap<EstateReference, Ledger>,
 ) {
     let facts = run.facts();
-    let listed = BTreeSet::from_iter(gaps.iter().map(|it| it.estate.clone()));
+    let listed = BTreeSet::from_iter(gaps.iter().map(|gap| gap.estate.clone()));
     for estate in earlier.keys().filter(|estate| !listed.contains(*estate)) {
         let pushes = own.missed_by(&facts, estate);
         if !pushes.is_empty() {
@@ -94,7 +94,8 @@ pub fn add_missed(
 /// Whether a run need not wait for earlier rollout stages, because it applies no new commit: its
 /// commit is already applied, or it only destroys, adopts or dismisses objects.
 pub fn brings_no_commit(run: &Run, ledger: &Ledger) -> bool {
-    let is_applied = run.commit().is_some_and(|it| ledger.applied_commit() == Some(&it.sha));
+    let is_applied =
+        run.commit().is_some_and(|commit| ledger.applied_commit() == Some(&commit.sha));
     is_applied || run.request.options.destroy || run.request.options.unresolved().is_some()
 }
 
@@ -118,7 +119,7 @@ pub async fn check_again(
     // If the list of estates that lack the commit is already truncated, there is no need to add to
     // it: an approval that overrides the order of stages also covers the estates that are not
     // listed.
-    if unchanged.promotion.as_ref().map_or(earlier.is_empty(), |it| it.unlisted > 0) {
+    if unchanged.promotion.as_ref().map_or(earlier.is_empty(), |promotion| promotion.unlisted > 0) {
         return Ok(unchanged);
     }
     let facts = &run.facts();
@@ -133,7 +134,9 @@ pub async fn check_again(
         let stages = &deployment.stages;
         let reason = GapReason::NotChecked;
         gaps.extend(
-            earlier.iter().map(|it| Gap::new(it.clone(), stages.name_of(it), reason, vec![])),
+            earlier
+                .iter()
+                .map(|estate| Gap::new(estate.clone(), stages.name_of(estate), reason, vec![])),
         );
     } else if let Some(commit) = run.commit() {
         let log = states.branch_log(&Branch::from_commit(commit)).await?;
@@ -142,11 +145,12 @@ pub async fn check_again(
         add_missed(&mut gaps, deployment, run, &own, &ledgers);
     }
     let mut promotion = unchanged.promotion.unwrap_or_default();
-    let has_grown = gaps.iter().any(|new| promotion.gaps.iter().all(|it| it.estate != new.estate));
+    let has_grown =
+        gaps.iter().any(|new| promotion.gaps.iter().all(|known| known.estate != new.estate));
     // A plan that was made ahead of a stage stays so. The other reasons were just judged again.
     let is_judged = |gap: &Gap| matches!(gap.reason, GapReason::RolledBack | GapReason::Reverted);
     promotion.gaps.retain(|gap| ledgers.contains_key(&gap.estate) && !is_judged(gap));
-    gaps.retain(|new| promotion.gaps.iter().all(|it| it.estate != new.estate));
+    gaps.retain(|new| promotion.gaps.iter().all(|known| known.estate != new.estate));
     add_titles(states, &mut gaps, &ledgers).await?;
     promotion.add(gaps);
     record(states, run, Some(&promotion)).await?;

@@ -278,8 +278,8 @@ impl RemoteApi {
             (None, _) | (_, Some(INVALID_SETTINGS)) => Reply::Final,
             (_, Some(_)) if status == StatusCode::INTERNAL_SERVER_ERROR => Reply::Final,
             (_, Some(_)) if status == StatusCode::SERVICE_UNAVAILABLE => Reply::Unavailable,
-            (Some(it), _) if may_be_throttled || it.retry_after.is_some() => {
-                Reply::Busy { retry_after: it.retry_after.unwrap_or_default() }
+            (Some(response), _) if may_be_throttled || response.retry_after.is_some() => {
+                Reply::Busy { retry_after: response.retry_after.unwrap_or_default() }
             }
             (Some(_), _) => Reply::Unavailable,
         };

@@ -135,8 +135,9 @@ impl Api<'_> {
         comment: &CommandComment,
     ) -> Result<Vec<PresentedPlan>, ApiError> {
         let read = || presented_plans(&self.states, &comment.repository, comment.pull_request);
-        let is_verified =
-            |plans: &[PresentedPlan]| plans.iter().all(|it| it.visibility != Visibility::Unsigned);
+        let is_verified = |plans: &[PresentedPlan]| {
+            plans.iter().all(|plan| plan.visibility != Visibility::Unsigned)
+        };
         let mut plans = read().await?;
         if is_verified(&plans) {
             return Ok(plans);
@@ -203,10 +204,12 @@ impl Api<'_> {
             return Ok(false);
         }
         let digest = if plan.is_early {
-            self.states.early_approval(&run.estate, &run.id).await?.map(|it| it.digest)
+            self.states.early_approval(&run.estate, &run.id).await?.map(|approval| approval.digest)
         } else {
             let recorded = approval::find(&self.states, &run.estate, &run.id).await?;
-            recorded.filter(|it| it.decision == Decision::Approved).map(|it| it.plan_digest)
+            recorded
+                .filter(|approval| approval.decision == Decision::Approved)
+                .map(|approval| approval.plan_digest)
         };
         Ok(digest.as_ref() == Some(&plan.plan_digest))
     }

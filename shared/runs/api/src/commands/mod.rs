@@ -88,7 +88,7 @@ fn list(results: &[(String, String)]) -> String {
     }
     let mut text = String::new();
     for (result, estates) in groups.iter().take(MAX_LINES) {
-        let names: Vec<_> = estates.iter().take(MAX_NAMES).map(|it| code(it)).collect();
+        let names: Vec<_> = estates.iter().take(MAX_NAMES).map(|estate| code(estate)).collect();
         let more = match estates.len() - names.len() {
             0 => String::new(),
             count => format!(" and {count} more"),

@@ -165,7 +165,9 @@ impl Login<'_> {
             ATTEMPT_SECONDS,
         )?);
         let redirect = ApiResponse::see_other(self.issuer().await?.authorization_url(&attempt));
-        Ok(headers.into_iter().fold(redirect, |it, header| with_header(it, "set-cookie", header)))
+        Ok(headers
+            .into_iter()
+            .fold(redirect, |response, header| with_header(response, "set-cookie", header)))
     }
 
     async fn finish(&self) -> Result<ApiResponse, ApiError> {

@@ -108,8 +108,9 @@ impl Api<'_> {
         }
         dashboard.rollouts = self.listed_rollouts(request, sources);
         let standings = sources.standings.iter();
-        dashboard.applied =
-            standings.filter_map(|(estate, it)| Some((estate.0.to_string(), it.line()?))).collect();
+        dashboard.applied = standings
+            .filter_map(|(estate, standing)| Some((estate.0.to_string(), standing.line()?)))
+            .collect();
         dashboard
     }
 
@@ -130,7 +131,8 @@ impl Api<'_> {
         estate: &EstateReference,
         run: &'r RunSummary,
     ) -> ListedRun<'r> {
-        let is_undone = sources.standings.get(estate).is_some_and(|it| it.has_undone(run));
+        let is_undone =
+            sources.standings.get(estate).is_some_and(|standing| standing.has_undone(run));
         let status = run.plain_status().rolled_back_if(is_undone);
         let row = RunRow {
             drifted_since_plan: sources.outdated.contains(&run.run),

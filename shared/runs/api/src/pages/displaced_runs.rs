@@ -38,7 +38,8 @@ impl Api<'_> {
         let commits: Vec<_> = rows
             .filter_map(|row| known.get(row.runs.first()?.run.as_str())?.commit.as_ref())
             .collect();
-        let ids: Vec<_> = commits.iter().map(|it| TallyId::of_commit(it, Mode::Deploy)).collect();
+        let ids: Vec<_> =
+            commits.iter().map(|commit| TallyId::of_commit(commit, Mode::Deploy)).collect();
         let tallies = try_join_all(ids.iter().map(|id| self.states.tally(id))).await?;
         let mut missing = Vec::new();
         for (commit, tally) in commits.iter().zip(&tallies) {
@@ -68,7 +69,7 @@ impl Api<'_> {
         for ((_, estate, _, sha), state) in missing.iter().zip(&states) {
             // A rollback to the commit, and a follow-up at a later one, belong to other rows.
             let is_own = |run: &RunSummary| {
-                run.is_in_rollout && run.commit.as_ref().is_some_and(|it| it.sha == **sha)
+                run.is_in_rollout && run.commit.as_ref().is_some_and(|commit| commit.sha == **sha)
             };
             let run = state.as_ref().map(RunSummary::from_run).filter(is_own);
             displaced.entry(estate.clone()).or_default().extend(run);

@@ -41,11 +41,13 @@ impl Api<'_> {
         let runs = states.iter().map(RunSummary::from_run).filter(|run| !run.is_untouched());
         let settings = self.deployment.estates.get(estate.0.as_str());
         let dependencies = self.dependencies(request, &estate).await?;
-        let names = |others: Vec<Dependency>| others.into_iter().map(|it| it.estate).collect();
+        let names =
+            |others: Vec<Dependency>| others.into_iter().map(|other| other.estate).collect();
         let findings = self.states.findings(&estate).await?;
         let (has_drifted, last_check) = self.current_check(&estate, &summary, findings);
-        let mut links =
-            settings.map(|it| repository_links(&self.deployment, it)).unwrap_or_default();
+        let mut links = settings
+            .map(|settings| repository_links(&self.deployment, settings))
+            .unwrap_or_default();
         if let Some(text) = standing.line().map(|line| format!("Applied commit: {line}")) {
             links.push(match &standing.applied_run {
                 Some(run) => Link::run(&text, estate.0.as_str(), run.as_str()),
@@ -81,8 +83,10 @@ impl Api<'_> {
 fn earlier_commits(ledger: &Ledger, runs: &[StoredRun]) -> Vec<(String, String)> {
     let described = ledger.earlier_commits().take(LISTED).map(|sha| {
         let requests = runs.iter().map(|run| run.unverified_request());
-        let mut own = requests.filter(|it| it.commit.as_ref().is_some_and(|it| it.sha == *sha));
-        let title = own.find_map(|it| it.title.as_ref()).map_or("", |title| title.as_str());
+        let mut own = requests
+            .filter(|request| request.commit.as_ref().is_some_and(|commit| commit.sha == *sha));
+        let title =
+            own.find_map(|request| request.title.as_ref()).map_or("", |title| title.as_str());
         (sha.to_owned(), format!("{sha:.7} {title}"))
     });
     described.collect()

@@ -105,7 +105,7 @@ impl Forms<'_> {
             offered.push((&[Acknowledge], self.acknowledge(finding)));
         }
         let needed = offered.iter().flat_map(|(actions, _)| actions.iter().copied());
-        let lacking: BTreeSet<Action> = needed.filter(|it| !(self.permits)(*it)).collect();
+        let lacking: BTreeSet<Action> = needed.filter(|action| !(self.permits)(*action)).collect();
         if !lacking.is_empty() {
             let names: Vec<String> = lacking.iter().map(Action::to_string).collect();
             notes.push(format!(
@@ -114,7 +114,7 @@ impl Forms<'_> {
                 names.join(", ")
             ));
         }
-        offered.retain(|(actions, _)| !actions.iter().any(|it| lacking.contains(it)));
+        offered.retain(|(actions, _)| !actions.iter().any(|action| lacking.contains(action)));
         let forms = offered.into_iter().map(|(_, form)| form).collect();
         FindingActions { forms, note: (!notes.is_empty()).then(|| notes.join(" ")) }
     }

@@ -44,8 +44,8 @@ impl Api<'_> {
         }
         let page = SearchPage {
             query: text,
-            caveats: results.iter().flat_map(|it| it.caveats()).collect(),
-            results: results.map(|it| it.resources.into_iter().map(search_row).collect()),
+            caveats: results.iter().flat_map(|results| results.caveats()).collect(),
+            results: results.map(|results| results.resources.into_iter().map(search_row).collect()),
         };
         Ok(ApiResponse::served(site.search_page(&page)))
     }
@@ -68,10 +68,14 @@ impl Api<'_> {
         };
         ResourcePage {
             warning: if removed { Some("removed") } else { status_warning(resource.status) },
-            facts: facts.into_iter().filter_map(|(label, it)| Some((label, it?))).collect(),
+            facts: facts.into_iter().filter_map(|(label, text)| Some((label, text?))).collect(),
             as_of: resource.updated,
             findings: resource.findings,
-            history: resource.history.into_iter().map(|it| self.history_row(&estate, it)).collect(),
+            history: resource
+                .history
+                .into_iter()
+                .map(|event| self.history_row(&estate, event))
+                .collect(),
             earlier_changes: resource.earlier_changes,
             attributes,
             estate,
@@ -86,8 +90,9 @@ impl Api<'_> {
         let own = event.commit.map(|sha| (sha, pull_request));
         let earlier = change.earlier_commits.into_iter().map(|sha| (sha, None));
         // A run that has only found a change is not its cause.
-        let name = change.headline.as_ref().filter(|_| !is_found).map_or("Run", |it| &it.what);
-        let run = event.run.filter(|_| on_deployment).map(|it| Link::run(name, estate, &it));
+        let name =
+            change.headline.as_ref().filter(|_| !is_found).map_or("Run", |headline| &headline.what);
+        let run = event.run.filter(|_| on_deployment).map(|run| Link::run(name, estate, &run));
         let mut links = Vec::from_iter(run);
         for (sha, pull_request) in own.into_iter().chain(earlier).filter(|_| !is_found) {
             // An apply from the CLI may have used files that were not committed.
@@ -101,7 +106,9 @@ impl Api<'_> {
                 found => links.extend(found),
             }
         }
-        let person = |it: String| short_name(it.strip_prefix("git:").unwrap_or(&it)).to_owned();
+        let person = |principal: String| {
+            short_name(principal.strip_prefix("git:").unwrap_or(&principal)).to_owned()
+        };
         let mut commit_authors: Vec<String> = change.authors.into_iter().collect();
         let mut author = event.principal.map(person);
         // The schedule has only found a push whose webhook was lost.

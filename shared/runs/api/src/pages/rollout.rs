@@ -119,10 +119,11 @@ impl Api<'_> {
             let report = details(run, None, &stores, request.address().as_deref()).await;
             // The table already says what a run waits for.
             let waiting = obstacle(run).filter(|_| !run.status().is_final());
-            part.messages =
-                messages(&report).filter(|it| Some(&it.text) != waiting.as_ref()).collect();
+            part.messages = messages(&report)
+                .filter(|message| Some(&message.text) != waiting.as_ref())
+                .collect();
             if report.tone == Tone::Bad && run.progress.blocked_by.is_none() {
-                part.errors = part.messages.extract_if(.., |it| it.error).collect();
+                part.errors = part.messages.extract_if(.., |message| message.error).collect();
             }
             part.plan = report.plan;
         }
@@ -132,8 +133,8 @@ impl Api<'_> {
             part.messages.retain(|message| !early.messages.contains(message));
             part.messages.extend(early.messages.iter().cloned());
             let shown = if reads_plan { early_part(early, &stores).await } else { None };
-            part.messages.extend(shown.iter().flat_map(|it| it.messages.iter().cloned()));
-            part.plan = shown.and_then(|it| it.plan);
+            part.messages.extend(shown.iter().flat_map(|report| report.messages.iter().cloned()));
+            part.plan = shown.and_then(|report| report.plan);
         }
         if part.plan.is_some() {
             let early = member.early.plan.as_ref();
@@ -142,8 +143,11 @@ impl Api<'_> {
         if let Some(drift) = self.states.drift_since_plan(run).await? {
             part.messages.insert(0, Message { error: true, text: drift.warning() });
         }
-        part.approved_by =
-            member.early.approval.as_ref().map(|it| short_name(it.principal.as_str()).to_owned());
+        part.approved_by = member
+            .early
+            .approval
+            .as_ref()
+            .map(|approval| short_name(approval.principal.as_str()).to_owned());
         let field = |digest: &str| format!("{} {digest} {}", run.id, run.estate.0);
         // An author may reject a plan that they cannot approve.
         if run.status() == Status::WaitingForApproval
@@ -166,10 +170,13 @@ impl Api<'_> {
 
 /// A report's errors and warnings, including those of policies and validation.
 fn messages(report: &RunReport) -> impl Iterator<Item = Message> {
-    let objections =
-        report.verdicts.iter().filter(|it| matches!(it.outcome, Outcome::Warn | Outcome::Reject));
+    let objections = report
+        .verdicts
+        .iter()
+        .filter(|verdict| matches!(verdict.outcome, Outcome::Warn | Outcome::Reject));
     let objections = objections.map(|verdict| {
-        let address = verdict.address.as_ref().map(|it| format!("{it}: ")).unwrap_or_default();
+        let address =
+            verdict.address.as_ref().map(|address| format!("{address}: ")).unwrap_or_default();
         Message { error: verdict.is_reject(), text: address + &verdict.message }
     });
     report.messages.iter().cloned().chain(objections)
@@ -183,7 +190,8 @@ fn plans_to_read(members: &[Member]) -> Vec<bool> {
     let mut room = MAX_CHANGES;
     let mut fitting = vec![false; members.len()];
     for (position, member) in order {
-        let early = member.early.plan.as_ref().and_then(|it| Some(it.rendering.as_ref()?.counts()));
+        let early =
+            member.early.plan.as_ref().and_then(|plan| Some(plan.rendering.as_ref()?.counts()));
         let own = member.run.as_ref().and_then(|run| run.progress.changes);
         if let Some(left) = room.checked_sub(own.or(early).unwrap_or_default().total()) {
             room = left;
@@ -194,7 +202,7 @@ fn plans_to_read(members: &[Member]) -> Vec<bool> {
 }
 
 fn status(rollout: &Rollout, members: &[Member]) -> StatusLabel {
-    let labels = members.iter().filter_map(|it| Some(it.status()?.label));
+    let labels = members.iter().filter_map(|member| Some(member.status()?.label));
     let label = labels.min().unwrap_or(StatusLabel::NoChanges);
     // A run that has ended may still start others.
     let has_ended = rollout.estates.iter().all(|(.., phase)| phase.has_ended());

@@ -21,7 +21,7 @@ pub(super) fn run_row(
     let mut counts = run.counts().filter(|_| run.mode != Mode::Drift).unwrap_or_default();
     // The row highlights these separately.
     let destroys = std::mem::take(&mut counts.destroy);
-    let links = run.commit.iter().flat_map(|it| commit_links(deployment, it, Label::Short));
+    let links = run.commit.iter().flat_map(|commit| commit_links(deployment, commit, Label::Short));
     let rollout = run.commit.as_ref().filter(|_| run.is_in_rollout);
     RunRow {
         estate: estate.0.to_string(),
@@ -34,7 +34,7 @@ pub(super) fn run_row(
         author: headline.who,
         requested: run.requested,
         drifted_since_plan: false,
-        source: links.chain(rollout.map(|it| Link::rollout("Rollout", &it.sha))).collect(),
+        source: links.chain(rollout.map(|commit| Link::rollout("Rollout", &commit.sha))).collect(),
     }
 }
 

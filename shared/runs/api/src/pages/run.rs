@@ -111,9 +111,15 @@ impl Api<'_> {
         let progress = &state.progress;
         let cause = state.request.cause.as_ref();
         let related = [
-            ("Waiting for", progress.waiting_for.as_ref().map(|it| (&it.estate, &it.run))),
-            ("Blocked by", progress.blocked_by.as_ref().map(|it| (&it.estate, &it.run))),
-            ("Started by", cause.map(|it| (&it.after.estate, &it.after.run))),
+            (
+                "Waiting for",
+                progress.waiting_for.as_ref().map(|upstream| (&upstream.estate, &upstream.run)),
+            ),
+            (
+                "Blocked by",
+                progress.blocked_by.as_ref().map(|blocker| (&blocker.estate, &blocker.run)),
+            ),
+            ("Started by", cause.map(|cause| (&cause.after.estate, &cause.after.run))),
         ];
         for (relation, other) in related {
             if let Some((estate, run)) = other
@@ -137,7 +143,7 @@ fn fitting(mut render: impl FnMut(PageOptions) -> ApiResponse) -> ApiResponse {
 /// Shortens the longest messages until all of them fit.
 fn shorten_messages(report: &mut RunReport) {
     let mut messages: Vec<&mut String> =
-        report.messages.iter_mut().map(|it| &mut it.text).collect();
+        report.messages.iter_mut().map(|message| &mut message.text).collect();
     messages.sort_by_key(|text| text.len());
     let count = messages.len();
     let mut room = MESSAGE_ROOM;

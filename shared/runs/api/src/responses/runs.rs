@@ -161,7 +161,10 @@ impl<R: AnyRequest> From<&Run<R>> for RunView {
             author: request.author.principal().to_string(),
             ran_on: progress.ran_on.clone(),
             options: (!request.options.is_empty()).then(|| state.shown_options()),
-            cause: cause.map(|it| RunCause { reason: it.reason, after: OtherRun::from(&it.after) }),
+            cause: cause.map(|cause| RunCause {
+                reason: cause.reason,
+                after: OtherRun::from(&cause.after),
+            }),
             rollback_of: request.rollback.clone(),
             rolled_back: false,
             trigger: request.trigger,

@@ -27,7 +27,7 @@ impl Api<'_> {
         // Approve early plans first, because a downstream run plans again as soon as the runs
         // before it have applied.
         let early: Vec<_> =
-            plans.iter().map(|it| self.approve_if_early(request, sha, it, limit)).collect();
+            plans.iter().map(|plan| self.approve_if_early(request, sha, plan, limit)).collect();
         let early: Vec<_> = iter(early).buffered(AT_ONCE).collect().await;
         let rest = plans.iter().zip(early).map(|(plan, early)| async move {
             let is_early = early?;
@@ -109,7 +109,8 @@ impl Api<'_> {
             principal: principal.clone(),
             decided: self.environment.clock.seconds(),
             logins: self.deployment.git_logins(principal).into_iter().map(str::to_owned).collect(),
-            has_own_permission: own_entry.is_some_and(|it| it.may(Action::Approve, &run.estate.0)),
+            has_own_permission: own_entry
+                .is_some_and(|entry| entry.may(Action::Approve, &run.estate.0)),
             is_promoted: run.request.promotion.is_some(),
             rollback: plan.rollback,
             hold: plan.hold,

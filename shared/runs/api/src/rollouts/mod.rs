@@ -95,8 +95,10 @@ impl Api<'_> {
         let mut turns = BTreeMap::new();
         for estate in graph.in_order(&readable) {
             // Sort an estate by its own stage, or by the latest stage of the estates upstream.
-            let upstream =
-                graph.upstream(&estate).into_iter().map(|it| turns.get(&it).copied().flatten());
+            let upstream = graph
+                .upstream(&estate)
+                .into_iter()
+                .map(|upstream| turns.get(&upstream).copied().flatten());
             let turn = upstream.fold(self.deployment.stages.position(&estate), Option::max);
             turns.insert(estate.clone(), turn);
             match standing(&estate) {
@@ -126,7 +128,7 @@ impl Api<'_> {
     ) -> Result<Option<(Commit, Tally)>, RunStateError> {
         let settings = estates.iter().filter_map(|estate| self.deployment.estate(&estate.0).ok());
         let repositories: BTreeSet<&String> =
-            settings.filter_map(|it| it.repository.as_ref()).collect();
+            settings.filter_map(|table| table.repository.as_ref()).collect();
         for mode in [Mode::Deploy, Mode::Plan] {
             for repository in &repositories {
                 let repository = (*repository).clone();
@@ -134,7 +136,8 @@ impl Api<'_> {
                 let commit = Commit { repository, sha, branch: String::new(), pull_request: None };
                 let tally = self.states.tally(&TallyId::of_commit(&commit, mode)).await?;
                 if estates.iter().any(|estate| tally.estates.contains_key(estate.0.as_str())) {
-                    let commit = tally.members.as_ref().map_or(commit, |it| it.commit.clone());
+                    let commit =
+                        tally.members.as_ref().map_or(commit, |members| members.commit.clone());
                     return Ok(Some((commit, tally)));
                 }
             }
@@ -176,7 +179,7 @@ impl Api<'_> {
             member.is_rolled_back = rollout
                 .rollbacks
                 .get(estate)
-                .is_some_and(|it| it.has_undone(&RunSummary::from_run(&run)));
+                .is_some_and(|rollback| rollback.has_undone(&RunSummary::from_run(&run)));
             member.run = Some(run);
         }
         Ok(member)
@@ -276,7 +279,8 @@ impl Rollout {
     /// title.
     pub(crate) fn title(&self, members: &[Member]) -> Option<String> {
         let runs = members.iter().filter_map(|member| member.run.as_ref());
-        let mut own = runs.filter(|run| run.commit().is_some_and(|it| it.sha == self.commit.sha));
+        let mut own =
+            runs.filter(|run| run.commit().is_some_and(|commit| commit.sha == self.commit.sha));
         own.find_map(|run| run.request.title.as_ref()).map(ToString::to_string)
     }
 }
@@ -300,11 +304,13 @@ pub(crate) fn rollout_headline(members: &[Member]) -> Option<Headline> {
     let runs = || members.iter().filter_map(|member| member.run.as_ref());
     let is_advancing = runs().any(|run| {
         let follows_output =
-            run.request.cause.as_ref().is_some_and(|it| it.reason == Reason::OutputsChanged);
+            run.request.cause.as_ref().is_some_and(|cause| cause.reason == Reason::OutputsChanged);
         !run.status().is_final() && run.request.rollback.is_none() && !follows_output
     });
     runs()
         .map(|run| &run.request)
-        .min_by_key(|it| (it.rollback.is_some() == is_advancing, it.cause.is_some(), it.requested))
+        .min_by_key(|request| {
+            (request.rollback.is_some() == is_advancing, request.cause.is_some(), request.requested)
+        })
         .map(headline)
 }

@@ -82,8 +82,8 @@ impl Api<'_> {
         let run = self.states.read_with_rendering(&estate, &id).await?;
         let commit =
             run.commit().map(|own| Commit { sha: sha.to_ascii_lowercase(), ..own.clone() });
-        if !commit.is_some_and(|it| {
-            TallyId::all_of(&run.request).contains(&TallyId::of_commit(&it, run.request.mode))
+        if !commit.is_some_and(|commit| {
+            TallyId::all_of(&run.request).contains(&TallyId::of_commit(&commit, run.request.mode))
         }) {
             return Err(ApiError::Body(format!("run {id} is not part of this commit's rollout")));
         }
@@ -104,8 +104,10 @@ impl Api<'_> {
             return Ok(ApiResponse::see_other(format!("../{}", percent_encoded(sha))));
         }
         let verb = if decision == Decision::Approved { "approved" } else { "rejected" };
-        let refused: Vec<_> =
-            refused.iter().map(|it| format!("{}: {}", it.estate, it.error)).collect();
+        let refused: Vec<_> = refused
+            .iter()
+            .map(|refusal| format!("{}: {}", refusal.estate, refusal.error))
+            .collect();
         let page = self.site(request)?.partly_decided_page(sha, verb, decided, &refused);
         Ok(ApiResponse { status: 409, ..ApiResponse::served(page) })
     }

@@ -18,7 +18,7 @@ impl Api<'_> {
         let plans = NamedPlan::all(request, &["reject"])?;
         let limit = TimeLimit::start(self.states.clock());
         let rejections: Vec<_> =
-            plans.iter().map(|it| self.reject_member(request, sha, it, limit)).collect();
+            plans.iter().map(|plan| self.reject_member(request, sha, plan, limit)).collect();
         let results: Vec<_> = iter(rejections).buffered(AT_ONCE).collect().await;
         let mut body = RolloutRejected::default();
         for (NamedPlan { estate, run, .. }, result) in plans.into_iter().zip(results) {

@@ -45,12 +45,16 @@ impl Api<'_> {
     fn estate_view(&self, member: &Member, text: Option<String>) -> RolloutEstate {
         let early_plan = member.early.plan.as_ref().map(|plan| {
             let (changes, record_changes) =
-                PlanCounts::split(plan.rendering.as_ref().map(|it| it.counts()));
+                PlanCounts::split(plan.rendering.as_ref().map(|rendering| rendering.counts()));
             EarlyPlanView {
                 changes,
                 record_changes,
                 problem: plan.problem.clone(),
-                approved_by: member.early.approval.as_ref().map(|it| it.principal.to_string()),
+                approved_by: member
+                    .early
+                    .approval
+                    .as_ref()
+                    .map(|approval| approval.principal.to_string()),
                 text,
             }
         });

@@ -45,8 +45,10 @@ pub(super) async fn admit(
         Ok(Effect::Plan { rollback, last_edit }) => {
             record_last_edit(step, commit, last_edit).await?;
             let included = ledger.contributions(&step.state.facts());
-            let included =
-                included.iter().rev().filter_map(|it| Some((it.commit.as_ref()?, &it.authors)));
+            let included = included
+                .iter()
+                .rev()
+                .filter_map(|edit| Some((edit.commit.as_ref()?, &edit.authors)));
             let earlier = EarlierCommits::from_commits(included, &commit.sha);
             origin::record_earlier_commits(step, earlier).await?;
             origin::record_rollback(step, rollback).await?;
@@ -110,10 +112,12 @@ async fn decide(
         let read = states.ledger(run).await?;
         let mut log = examiner.update(Some(&commit.sha)).await?;
         // The log may have begun only after the push that gives the estate its first run.
-        if let Some(position) =
-            read.position().or(run.previous_commit()).filter(|it| log.since(it).is_none())
+        if let Some(position) = read
+            .position()
+            .or(run.previous_commit())
+            .filter(|position| log.since(position).is_none())
         {
-            log = examiner.extend(&log, position, |it| matters(&read, estate, it)).await?;
+            log = examiner.extend(&log, position, |moved| matters(&read, estate, moved)).await?;
         }
         let follow = Event::BranchMoved { estate, log: &log };
         let mut followed = read.clone();
@@ -124,9 +128,10 @@ async fn decide(
         if let (Ok(place), Some(oldest)) = (&mut place, oldest)
             && place.later.contains(oldest)
         {
-            let moves = examiner.moves(&log, &commit.sha, oldest, |it| matters(&read, estate, it));
+            let moves =
+                examiner.moves(&log, &commit.sha, oldest, |moved| matters(&read, estate, moved));
             earlier = moves.await?.unwrap_or_default();
-            place.later.extend(earlier.iter().map(|it| it.after.clone()));
+            place.later.extend(earlier.iter().map(|moved| moved.after.clone()));
         }
         let proposal = place.map(|place| Proposal { run: run.facts(), place });
         let decide = |ledger: &mut Ledger| {
@@ -192,7 +197,8 @@ async fn contains(
     if commit == other {
         return Ok(Some(true));
     }
-    Ok(known(repository.compare(commit, other).await)?.map(|it| it == Comparison::Contained))
+    Ok(known(repository.compare(commit, other).await)?
+        .map(|comparison| comparison == Comparison::Contained))
 }
 
 /// The run is reported on the pull request of `edit`, the commit that last changed the estate. If

@@ -73,7 +73,8 @@ impl WholeCommit {
         let source = (repository, commit);
         let CommitTree { files, origins, refused } =
             submodules::download(step, hosts, source, files, &settings.submodules).await?;
-        let notes = refused.iter().take(NAMED).map(|it| how_to_allow(it, commit)).collect();
+        let notes =
+            refused.iter().take(NAMED).map(|submodule| how_to_allow(submodule, commit)).collect();
         let is_too_large = !files.outlined_commits().is_empty()
             || (origins.len() > 1 && files.check_size(Bounds::default()).is_err());
         let is_partial = is_too_large || settings.partial_checkout;
@@ -166,7 +167,8 @@ async fn filled(
 ) -> Result<BundleFiles, StepError> {
     files.check_size(Bounds::default())?;
     for sha in files.outlined_commits() {
-        let Some(Origin { repository, name, .. }) = origins.iter().find(|it| it.sha == sha) else {
+        let Some(Origin { repository, name, .. }) = origins.iter().find(|origin| origin.sha == sha)
+        else {
             let problem = "is a stub for a commit that was not downloaded";
             return Err(BundleError::Path { path: sha, problem }.into());
         };

@@ -40,7 +40,7 @@ impl Declarations {
                 estates: project
                     .estates
                     .iter()
-                    .map(|(name, it)| (name.clone(), Declaration::from_table(it)))
+                    .map(|(name, table)| (name.clone(), Declaration::from_table(table)))
                     .collect(),
             })
         };

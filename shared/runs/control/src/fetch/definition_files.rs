@@ -35,7 +35,8 @@ struct EstatePaths {
 /// when the estate is looked up.
 fn estates(project: &str) -> Arc<BTreeMap<String, EstatePaths>> {
     static PARSED: ParseCache<Arc<BTreeMap<String, EstatePaths>>> = ParseCache::new();
-    let parse = |text: &str| toml::from_str::<ProjectPaths>(text).map(|it| Arc::new(it.estates));
+    let parse =
+        |text: &str| toml::from_str::<ProjectPaths>(text).map(|project| Arc::new(project.estates));
     PARSED.get_or_parse(project, parse).unwrap_or_default()
 }
 
@@ -58,12 +59,17 @@ pub(super) fn is_always_kept(path: &str) -> bool {
 /// All configuration files, and the files that the text of `plumb.toml` names.
 pub(super) fn paths<'f>(files: &'f BundleFiles, project: &str) -> BTreeSet<&'f str> {
     let estates = estates(project);
-    let directories: BTreeSet<&String> = estates.values().flat_map(|it| &it.directory).collect();
-    let mut patterns: BTreeSet<_> = directories.iter().map(|it| normalize(Path::new(it))).collect();
+    let directories: BTreeSet<&String> =
+        estates.values().flat_map(|estate| &estate.directory).collect();
+    let mut patterns: BTreeSet<_> =
+        directories.iter().map(|directory| normalize(Path::new(directory))).collect();
     for estate in estates.values() {
         // An estate's table without `directory` only overrides settings that another table defines.
         // Its files may then be relative to any of the directories, so try them all.
-        let bases = estate.directory.as_ref().map_or_else(|| directories.clone(), |it| [it].into());
+        let bases = estate
+            .directory
+            .as_ref()
+            .map_or_else(|| directories.clone(), |directory| [directory].into());
         for file in estate.var_files.iter().chain(&estate.backend_files) {
             patterns.extend(
                 bases.iter().map(|base| normalize(&files.real_path(Path::new(base)).join(file))),
@@ -72,7 +78,9 @@ pub(super) fn paths<'f>(files: &'f BundleFiles, project: &str) -> BTreeSet<&'f s
     }
     let named = patterns.iter().flat_map(|pattern| matching(files, &pattern.to_string_lossy()));
     let kept = files.iter().map(|(path, _)| path).filter(|path| is_always_kept(path)).chain(named);
-    kept.flat_map(|path| [Some(path), files.original(path).map(|it| it.0)]).flatten().collect()
+    kept.flat_map(|path| [Some(path), files.original(path).map(|original| original.0)])
+        .flatten()
+        .collect()
 }
 
 /// The files that match a pattern. For a matching directory, this includes its smallest file, so
@@ -80,7 +88,7 @@ pub(super) fn paths<'f>(files: &'f BundleFiles, project: &str) -> BTreeSet<&'f s
 fn matching<'f>(files: &'f BundleFiles, pattern: &str) -> Vec<&'f str> {
     let parts: Vec<&str> = pattern.split('/').collect();
     let fixed: Vec<&str> =
-        parts.iter().copied().take_while(|it| !it.contains(ENVIRONMENT)).collect();
+        parts.iter().copied().take_while(|part| !part.contains(ENVIRONMENT)).collect();
     let fits = |(part, name): (&&str, &&str)| match part.split_once(ENVIRONMENT) {
         Some((start, end)) => name.starts_with(start) && name.ends_with(end),
         None => part == name,

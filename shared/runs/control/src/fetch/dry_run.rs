@@ -157,7 +157,7 @@ impl<'a> Unpacked<'a> {
             }
         }
         problems.extend(Problem::all(&diagnostics, &self.sources, &step.redactor));
-        let missing_paths = estate.paths.iter().filter(|it| !self.has(it)).cloned().collect();
+        let missing_paths = estate.paths.iter().filter(|path| !self.has(path)).cloned().collect();
         Ok(Fetched { bundle, settings, source, loaded, pinned_module, missing_paths })
     }
 

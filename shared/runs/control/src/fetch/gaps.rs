@@ -54,7 +54,7 @@ pub(super) fn check(
         let file = normalize(&root.join(&**name));
         let text = String::from_utf8_lossy(content);
         let module = file.parent().unwrap_or(&root);
-        named_paths::in_text(&text, module, &root).into_iter().for_each(|it| uses.add(it));
+        named_paths::in_text(&text, module, &root).into_iter().for_each(|path| uses.add(path));
     }
     uses.refusals(gaps)
 }
@@ -85,7 +85,7 @@ pub(super) fn check_in(gaps: &[Gap], files: &BundleFiles, root: &Path) -> Diagno
         }
     }
     uses.parents = root.ancestors().map(Into::into).collect();
-    named.into_iter().for_each(|it| uses.add(it));
+    named.into_iter().for_each(|path| uses.add(path));
     uses.refusals(gaps)
 }
 

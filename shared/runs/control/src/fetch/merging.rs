@@ -132,14 +132,16 @@ async fn review_would_cover_more(history: &History<'_>, base: &str) -> Result<bo
         return Ok(false);
     }
     let ledger = states.stored_ledger(&run.estate).await?;
-    let Some(mut ledger) = ledger.filter(|it| it.applied().is_some()) else { return Ok(true) };
+    let Some(mut ledger) = ledger.filter(|ledger| ledger.applied().is_some()) else {
+        return Ok(true);
+    };
     let branch = &Branch::from_commit(history.commit);
     let examiner = Examiner { states, repository: history.repository, branch };
     let mut log = match states.branch_log(branch).await? {
         Some(log) if log.head() == base => log,
         _ => Box::pin(examiner.update(None)).await?,
     };
-    if let Some(position) = ledger.position().filter(|it| log.since(it).is_none()) {
+    if let Some(position) = ledger.position().filter(|position| log.since(position).is_none()) {
         log = Box::pin(examiner.extend(&log, position, |_| false)).await?;
     }
     let estate = follower(&history.deployment, &run.estate);
@@ -183,7 +185,7 @@ async fn merge(
             Some(TestMerge::Commit { sha, parents }) => {
                 if let [into, head] = &parents[..]
                     && *head == history.commit.sha
-                    && history.range(into, base).await?.is_some_and(|it| contains_base(&it))
+                    && history.range(into, base).await?.is_some_and(|range| contains_base(&range))
                 {
                     let outdated_base = (into != base).then(|| into.clone());
                     let base = base.to_owned();

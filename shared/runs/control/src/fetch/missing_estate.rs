@@ -36,9 +36,9 @@ pub(super) async fn note_earlier_stages(
     let goes_forward = run.kind().plans_and_applies() && run.request.rollback.is_none();
     let Some(commit) = run.commit().filter(|_| goes_forward) else { return Ok(()) };
     let mut earlier = step.environment.deployment().await?.earlier_estates(&run.estate);
-    earlier.retain(|it| !bundle.estates.contains_key(it.0.as_str()));
+    earlier.retain(|estate| !bundle.estates.contains_key(estate.0.as_str()));
     for estate in earlier {
-        let note = |it: &mut Ledger| it.handle(&ledger::Event::FoundUndeclared);
+        let note = |ledger: &mut Ledger| ledger.handle(&ledger::Event::FoundUndeclared);
         states.change_ledger_of(&estate, Some(&commit.branch), note).await?;
     }
     Ok(())
@@ -51,7 +51,9 @@ pub(super) fn check_directory(step: &Step<'_>, bundle: &OpenBundle) -> Option<Di
     let is_usable = entries.is_ok_and(|entries| {
         bundle.settings.terragrunt
             || step.options().destroy
-            || entries.iter().any(|it| Dialect::OpenTofu.is_module_file(&it.name.to_string_lossy()))
+            || entries
+                .iter()
+                .any(|entry| Dialect::OpenTofu.is_module_file(&entry.name.to_string_lossy()))
     });
     // A command may write the configuration.
     if is_usable || bundle.settings.prepare.is_some() {

@@ -187,9 +187,10 @@ pub(super) async fn install(
 /// Whether a module was loaded through a symbolic link. The manifest then names the link's target.
 fn calls_through_link(configuration: &Configuration, directory: &Path) -> bool {
     let folders = configuration.modules().flat_map(|node| node.module.directory.ancestors());
-    let mut folders = folders.filter(|it| it.file_name().is_some()).map(|it| directory.join(it));
+    let mut folders =
+        folders.filter(|folder| folder.file_name().is_some()).map(|folder| directory.join(folder));
     // The marker of a left-out directory is a link too, but leads nowhere.
-    folders.any(|it| it.is_symlink() && it.is_dir())
+    folders.any(|folder| folder.is_symlink() && folder.is_dir())
 }
 
 /// Whether the configuration calls a registry or remote module.

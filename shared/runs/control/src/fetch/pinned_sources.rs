@@ -100,8 +100,9 @@ impl<'a> PinnedSources<'a> {
         for dependency in unit.all_dependencies(&environment) {
             if let Pin::Fetched(pinned) = self.of_unit(step, &dependency).await? {
                 let mut module = BundleFiles::default();
-                module
-                    .extend(pinned.module_files().map(|(path, it)| (path.to_owned(), it.clone())));
+                module.extend(
+                    pinned.module_files().map(|(path, file)| (path.to_owned(), file.clone())),
+                );
                 pinned.add_to(files, &dependency, &module)?;
             }
         }
@@ -147,7 +148,8 @@ impl<'a> PinnedSources<'a> {
 
     /// Whether a source has a known `ref`, and the address of the estate's repository.
     async fn is_named_by(&self, step: &Step<'_>, source: &GitSource) -> Result<bool, StepError> {
-        let is_pinned = source.reference.as_ref().is_some_and(|it| !it.contains(UNKNOWN));
+        let is_pinned =
+            source.reference.as_ref().is_some_and(|reference| !reference.contains(UNKNOWN));
         let (Some(own), GitRepository::Url(url), true) = (&self.own, &source.repository, is_pinned)
         else {
             return Ok(false);
@@ -155,7 +157,9 @@ impl<'a> PinnedSources<'a> {
         let deployment = step.environment.deployment().await?;
         let name = &own.commit.repository;
         let named = SubmoduleSource::parse(url, name);
-        Ok(named.is_some_and(|it| it.among(std::slice::from_ref(name), &deployment).is_some()))
+        Ok(named.is_some_and(|address| {
+            address.among(std::slice::from_ref(name), &deployment).is_some()
+        }))
     }
 
     async fn commit(
@@ -212,7 +216,7 @@ impl OwnRepository<'_> {
         if revision == "HEAD" {
             return Ok(Ok(commit.sha.clone()));
         }
-        let is_hex = revision.bytes().all(|it| it.is_ascii_hexdigit());
+        let is_hex = revision.bytes().all(|byte| byte.is_ascii_hexdigit());
         if RevisionName::of_hash(revision).is_none() && RevisionName::of_ref(revision).is_some() {
             let branch = branch_name(revision);
             let tag = revision.strip_prefix("refs/tags/").unwrap_or(revision);

@@ -50,7 +50,7 @@ pub(super) async fn examine(
     let proposal = Proposal { repository, commit, declarations: Declarations::from_files(files) };
     proposal.record_new_estates(step).await?;
     let name = step.run.estate.0.as_str();
-    if proposal.declarations.as_ref().is_some_and(|it| !it.estates.contains_key(name)) {
+    if proposal.declarations.as_ref().is_some_and(|declared| !declared.estates.contains_key(name)) {
         proposal.judge_undeclared(step).await?;
         return Ok(None);
     }
@@ -141,7 +141,7 @@ impl Proposal<'_> {
         let named: BTreeMap<String, String> = new
             .into_iter()
             .take(MAX_NEW)
-            .map(|(name, it)| (name.clone(), it.directory.clone()))
+            .map(|(name, declaration)| (name.clone(), declaration.directory.clone()))
             .collect();
         step.change_origin(|origin| origin.new_estates.clone_from(&named)).await
     }
@@ -150,7 +150,10 @@ impl Proposal<'_> {
     async fn judge_undeclared(&self, step: &mut Step<'_>) -> Result<(), StepError> {
         let changed = self.changed(step).await?;
         let is_unrelated = self.branch(step).await?.is_some_and(|branch| {
-            branch.estates.get(step.run.estate.0.as_str()).is_none_or(|it| !it.depends_on(&changed))
+            branch
+                .estates
+                .get(step.run.estate.0.as_str())
+                .is_none_or(|declaration| !declaration.depends_on(&changed))
         });
         record_unrelated(step, is_unrelated.then_some(changed)).await
     }

@@ -31,8 +31,8 @@ pub(super) async fn note(step: &Step<'_>, bundle: &OpenBundle) -> Result<(), Ste
     let name = gone_estate(step, bundle, &log, &directory).await?;
     // An estate that has had no run leaves no trace but the edit of `plumb.toml`.
     let is_only_named = log.pushes().any(|push| {
-        push.iter().any(|it| it.settings.affects(run.estate.0.as_str()))
-            && push.iter().any(|it| it.settings.removes_any())
+        push.iter().any(|moved| moved.settings.affects(run.estate.0.as_str()))
+            && push.iter().any(|moved| moved.settings.removes_any())
             && !changes(push, &directory)
     });
     if name.is_some() || is_only_named {
@@ -66,9 +66,9 @@ async fn gone_estate(
         }
         let ledger = step.states.stored_ledger(&other).await?.unwrap_or_default();
         let unapplied = log.heads_after(ledger.applied_commit().unwrap_or_default());
-        let leaves = |it: &Move| {
-            unapplied.contains(&it.after)
-                && (it.settings.removes(name) || ledger.has_used(&it.files))
+        let leaves = |moved: &Move| {
+            unapplied.contains(&moved.after)
+                && (moved.settings.removes(name) || ledger.has_used(&moved.files))
         };
         let has_moved =
             log.pushes().any(|push| changes(push, directory) && push.iter().any(leaves));

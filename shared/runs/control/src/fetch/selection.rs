@@ -47,8 +47,8 @@ impl Part {
         let (Part::Whole(path) | Part::OwnFiles(path)) = self;
         let mut found = self.files(files);
         if found.is_empty() {
-            let mut above = path.ancestors().filter(|it| !it.as_os_str().is_empty());
-            found.extend(above.find_map(|it| files.below(&it.to_string_lossy()).next()));
+            let mut above = path.ancestors().filter(|folder| !folder.as_os_str().is_empty());
+            found.extend(above.find_map(|folder| files.below(&folder.to_string_lossy()).next()));
         }
         found
     }

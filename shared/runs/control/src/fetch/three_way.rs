@@ -20,20 +20,20 @@ struct Edit<'a> {
 /// The files of `ancestor` with the changes of both `sides`. `None` if those conflict.
 pub(super) fn merge(ancestor: &BundleFiles, sides: [&BundleFiles; 2]) -> Option<BundleFiles> {
     let paths: BTreeSet<&str> =
-        sides.iter().flat_map(|it| it.iter()).map(|(path, _)| path).collect();
+        sides.iter().flat_map(|side| side.iter()).map(|(path, _)| path).collect();
     let mut merged = BundleFiles::default();
     for path in paths {
         let old = ancestor.get(path);
-        let [ours, theirs] = sides.map(|it| it.get(path));
+        let [ours, theirs] = sides.map(|side| side.get(path));
         let file = match changed_side(old, [ours, theirs]) {
             Some(file) => file.cloned(),
             None => Some(merge_file(old?, [ours?, theirs?])?),
         };
         merged.extend(file.map(|file| (path.to_owned(), file)));
     }
-    for link in sides.iter().flat_map(|it| it.link_texts().keys()) {
+    for link in sides.iter().flat_map(|side| side.link_texts().keys()) {
         let old = ancestor.link_texts().get(link);
-        let text = changed_side(old, sides.map(|it| it.link_texts().get(link)))?;
+        let text = changed_side(old, sides.map(|side| side.link_texts().get(link)))?;
         merged.add_link_texts(text.map(|text| (link.clone(), text.clone())));
     }
     Some(merged)
@@ -45,11 +45,11 @@ fn changed_side<T: PartialEq>(old: T, [ours, theirs]: [T; 2]) -> Option<T> {
 }
 
 fn merge_file(old: &BundleFile, sides: [&BundleFile; 2]) -> Option<BundleFile> {
-    let content = match changed_side(&old.content, sides.map(|it| &it.content)) {
+    let content = match changed_side(&old.content, sides.map(|side| &side.content)) {
         Some(content) => content.clone(),
         None => merge_lines(&lines(old)?, [&lines(sides[0])?, &lines(sides[1])?])?,
     };
-    let executable = changed_side(old.executable, sides.map(|it| it.executable))?;
+    let executable = changed_side(old.executable, sides.map(|side| side.executable))?;
     Some(BundleFile { content, executable })
 }
 

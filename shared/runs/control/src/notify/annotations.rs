@@ -119,7 +119,7 @@ fn destroy_warning(state: &Run) -> Option<String> {
 
 fn downstream_names(state: &Run, show: impl Fn(&str) -> String) -> String {
     let downstream = state.downstream();
-    let names = downstream.iter().take(MAX_NAMED).map(|it| show(it.0.as_str()));
+    let names = downstream.iter().take(MAX_NAMED).map(|estate| show(estate.0.as_str()));
     let more = downstream.len().checked_sub(MAX_NAMED).filter(|more| *more > 0);
     names.chain(more.map(|n| format!("and {n} more"))).collect::<Vec<_>>().join(", ")
 }
@@ -140,7 +140,8 @@ fn overtaking(state: &Run) -> Option<String> {
 fn replanning(state: &Run) -> Option<&'static str> {
     let is_stale = state.status() == Status::Rejected
         && state.progress.code.as_deref() == Some(RejectCode::Stale.as_str());
-    let is_repetition = state.request.cause.as_ref().is_some_and(|it| it.reason == Reason::Stale);
+    let is_repetition =
+        state.request.cause.as_ref().is_some_and(|cause| cause.reason == Reason::Stale);
     (is_stale && !is_repetition)
         .then_some("A new run plans again automatically, unless the estate has a newer run.")
 }

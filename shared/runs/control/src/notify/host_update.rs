@@ -76,7 +76,8 @@ fn is_untouched(report: &Report) -> bool {
 
 /// Whether the run only plans, and does not belong to a pull request.
 fn is_bare_plan(report: &Report) -> bool {
-    report.mode == Mode::Plan && report.commit.as_ref().is_some_and(|it| it.pull_request.is_none())
+    report.mode == Mode::Plan
+        && report.commit.as_ref().is_some_and(|commit| commit.pull_request.is_none())
 }
 
 impl HostUpdate {

@@ -45,9 +45,9 @@ pub(super) struct SharedComment<'a> {
 impl<'a> CommentInput<'a> {
     pub(super) fn render(&self) -> SharedComment<'a> {
         let mut detailed: Vec<&Section> =
-            self.sections.iter().filter(|it| it.weight < Weight::Unchanged).collect();
+            self.sections.iter().filter(|section| section.weight < Weight::Unchanged).collect();
         // An early plan must not take the room of the plan that it waits for.
-        detailed.sort_by_key(|&it| (it.is_early, it.weight, &it.estate));
+        detailed.sort_by_key(|&section| (section.is_early, section.weight, &section.estate));
         let head = self.head();
         let (quiet, mut included) = self.quiet_lines();
 
@@ -55,7 +55,7 @@ impl<'a> CommentInput<'a> {
         let mut room = self.room.saturating_sub(fixed) / 2;
         // The table gets up to half of the room, and the plans the rest.
         let half = room;
-        let fits = |it: &&&Section| take(&mut room, row(it, false).len());
+        let fits = |section: &&&Section| take(&mut room, row(section, false).len());
         let listed: Vec<&Section> = detailed.iter().take_while(fits).copied().collect();
         room += half;
         let mut folds = String::new();
@@ -70,11 +70,14 @@ impl<'a> CommentInput<'a> {
         let mut text = head;
         if !listed.is_empty() {
             text.push_str("| Estate | Result | Details |\n|---|---|---|\n");
-            text.extend(listed.iter().map(|it| row(it, included.contains(&*it.estate))));
+            text.extend(
+                listed.iter().map(|section| row(section, included.contains(&*section.estate))),
+            );
             text.push('\n');
         }
         text.push_str(&quiet);
-        let left_out = detailed.iter().filter(|it| !included.contains(&*it.estate)).count();
+        let left_out =
+            detailed.iter().filter(|section| !included.contains(&*section.estate)).count();
         text.push_str(&self.closing(left_out, detailed.len() - listed.len()));
         text.push_str(&folds);
         SharedComment { text, included }
@@ -84,8 +87,9 @@ impl<'a> CommentInput<'a> {
         let Section { commit, headline, is_preview, .. } = self.newest;
         let purpose = if *is_preview { "plan" } else { "rollout" };
         let sha: String = commit.sha.chars().take(SHORT_HASH).collect();
-        let headline =
-            headline.as_ref().map(|it| format!("{}, by {} · ", code(&it.what), code(&it.who)));
+        let headline = headline
+            .as_ref()
+            .map(|headline| format!("{}, by {} · ", code(&headline.what), code(&headline.who)));
         let mut head = format!(
             "{}\n### {}Plumbline: {purpose} of {}\n\n",
             self.marker,
@@ -98,7 +102,8 @@ impl<'a> CommentInput<'a> {
                 notes.entry(basis).or_default().push(&section.estate);
             }
         }
-        let planned = self.sections.iter().filter(|it| it.weight != Weight::Untouched).count();
+        let planned =
+            self.sections.iter().filter(|section| section.weight != Weight::Untouched).count();
         for (note, estates) in notes {
             if estates.len() < planned {
                 head.push_str(&format!("For {}:\n\n", names(&estates, MAX_NAMED)));
@@ -112,9 +117,11 @@ impl<'a> CommentInput<'a> {
     /// unfinished ones. Also returns the unchanged estates that fit into those lines by name.
     fn quiet_lines(&self) -> (String, BTreeSet<&'a str>) {
         let with = |weight| {
-            let sections =
-                self.sections.iter().filter(|it| it.weight == weight && it.exemption.is_none());
-            sections.map(|it| it.estate.as_str()).collect::<Vec<&'a str>>()
+            let sections = self
+                .sections
+                .iter()
+                .filter(|section| section.weight == weight && section.exemption.is_none());
+            sections.map(|section| section.estate.as_str()).collect::<Vec<&'a str>>()
         };
         let unchanged = with(Weight::Unchanged);
         let untouched = with(Weight::Untouched).len() + self.unaffected;
@@ -139,7 +146,7 @@ impl<'a> CommentInput<'a> {
     }
 
     fn exempt_line(&self, exemption: Exemption) -> Option<String> {
-        let exempt = self.sections.iter().filter(|it| it.exemption == Some(exemption));
+        let exempt = self.sections.iter().filter(|section| section.exemption == Some(exemption));
         let more = exempt.clone().count().saturating_sub(MAX_NAMED);
         let mut names: Vec<String> = exempt.take(MAX_NAMED).map(linked_name).collect();
         names.extend((more > 0).then(|| format!("and {more} more")));
@@ -192,7 +199,7 @@ fn linked_name(section: &Section) -> String {
 /// form is used to reserve space.
 fn row(section: &Section, is_included: bool) -> String {
     let name = linked_name(section);
-    let caution = section.headline.as_ref().and_then(|it| it.caution.as_ref());
+    let caution = section.headline.as_ref().and_then(|headline| headline.caution.as_ref());
     let name = name + &caution.map(|caution| format!(" ({caution})")).unwrap_or_default();
     let sign = if section.weight == Weight::Prominent { "⚠️ " } else { "" };
     let details = if is_included { INCLUDED } else { LEFT_OUT };

@@ -61,11 +61,14 @@ impl<'a> Coordinator<'a> {
     /// call finishes the work.
     pub async fn reconcile(&self, invocation: ReconcileInvocation) -> Result<(), StepError> {
         let mut branches = Branch::all_followed(&self.deployment);
-        branches.retain(|it| invocation.reconcile.branch.as_ref().is_none_or(|only| only == it));
+        branches.retain(|branch| {
+            invocation.reconcile.branch.as_ref().is_none_or(|only| only == branch)
+        });
         // The branches share one reading of the ledgers. If it fails, each reads its own, and a
         // damaged ledger stops only one.
         let all = self.states.renew_ledgers().await.ok();
-        let work: Vec<_> = branches.iter().map(|it| self.check_branch(it, all.as_ref())).collect();
+        let work: Vec<_> =
+            branches.iter().map(|branch| self.check_branch(branch, all.as_ref())).collect();
         let results: Vec<_> = iter(work).buffer_unordered(PARALLELISM).collect().await;
         results.into_iter().collect()
     }
@@ -75,7 +78,7 @@ impl<'a> Coordinator<'a> {
         let ledgers = match all {
             Some(all) => estates
                 .iter()
-                .map(|it| (it.clone(), all.get(it).cloned().unwrap_or_default()))
+                .map(|estate| (estate.clone(), all.get(estate).cloned().unwrap_or_default()))
                 .collect(),
             None => self.states.ledgers(&estates).await?,
         };
@@ -90,7 +93,7 @@ impl<'a> Coordinator<'a> {
         note(&mut checked);
         if checked != log {
             self.states
-                .change_log(branch, log.head(), |it: &mut StoredLog| note(&mut it.log))
+                .change_log(branch, log.head(), |stored: &mut StoredLog| note(&mut stored.log))
                 .await?;
         }
         self.start_due(branch, &log, ledgers).await
@@ -125,7 +128,8 @@ impl<'a> Coordinator<'a> {
         let settings = self.deployment.estate(&estate.0).ok()?;
         let branch =
             Branch { repository: settings.repository.clone()?, name: settings.branch.clone() };
-        Some(branch).filter(|it| it.is_followed(&self.deployment) && self.repositories.is_some())
+        Some(branch)
+            .filter(|branch| branch.is_followed(&self.deployment) && self.repositories.is_some())
     }
 
     /// If an estate is due, the run that is about to plan it. `ledger` must have followed the log.
@@ -147,8 +151,8 @@ impl<'a> Coordinator<'a> {
             Box::pin(self.start_due(&branch, &log, ledgers)).await?;
             run = self.unfetched_run(&branch, estate, ledger).await?;
         }
-        Ok(run.map(|it| {
-            UpstreamRun::new(estate.clone(), it.id.clone(), it.unverified_request().rollout())
+        Ok(run.map(|run| {
+            UpstreamRun::new(estate.clone(), run.id.clone(), run.unverified_request().rollout())
         }))
     }
 
@@ -160,11 +164,11 @@ impl<'a> Coordinator<'a> {
         estate: &EstateReference,
         ledger: &Ledger,
     ) -> Result<Option<StoredRun>, StepError> {
-        let push = ledger.unplanned_push().filter(|it| Some(*it) != ledger.position());
+        let push = ledger.unplanned_push().filter(|push| Some(*push) != ledger.position());
         for commit in ledger.position().into_iter().chain(push) {
             let rollout = Rollout::of_commit(&branch.commit(commit.to_owned()));
             let entry = Entry::read(&self.states, &rollout, estate).await?;
-            if let Some(entry) = entry.filter(|it| it.ending().is_none())
+            if let Some(entry) = entry.filter(|entry| entry.ending().is_none())
                 && ledger.open_run(&entry.run).is_none()
                 && let Some(run) = self.find(estate, &entry.run).await?
                 && !run.status().is_final()
@@ -193,8 +197,11 @@ impl<'a> Coordinator<'a> {
         if let Some(update) = update.await? {
             update.start(self.executions).await?;
         }
-        let before =
-            log.pushes().next_back().and_then(<[_]>::first).map_or(log.head(), |it| &it.before);
+        let before = log
+            .pushes()
+            .next_back()
+            .and_then(<[_]>::first)
+            .map_or(log.head(), |first| &first.before);
         let begin = |estate: &EstateReference| {
             let new = NewRun {
                 run: run_of(&head, estate, Mode::Deploy, Some(before)),

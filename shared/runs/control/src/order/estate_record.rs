@@ -92,7 +92,8 @@ impl HeldEstate {
         by: &EstateReference,
     ) -> Result<Vec<EstateReference>, RunStateError> {
         let records = states.store().get_all(&keys::held_estates(by)).await?;
-        let held = records.iter().filter_map(|(_, it)| serde_json::from_slice(&it.body).ok());
+        let held =
+            records.iter().filter_map(|(_, record)| serde_json::from_slice(&record.body).ok());
         Ok(held.map(|held: HeldEstate| held.estate).collect())
     }
 }

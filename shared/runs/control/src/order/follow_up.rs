@@ -129,8 +129,10 @@ impl Coordinator<'_> {
         if !ended.is_complete() || own.scope != Scope::Full || own.commit.is_none() {
             return Ok(());
         }
-        let same =
-            ledger.runs().iter().filter(|it| it.scope == Scope::Full && it.commit == own.commit);
+        let same = ledger
+            .runs()
+            .iter()
+            .filter(|open| open.scope == Scope::Full && open.commit == own.commit);
         let event = lifecycle::Event::SupersededBy(state.id.clone());
         for other in self.states.runs_in_flight(&state.estate, same).await? {
             let is_older = other.unverified_request().requested < state.request.requested;
@@ -206,8 +208,9 @@ impl Coordinator<'_> {
                 // This estate's run was planned before the earlier stage had applied its commit, so
                 // approving it needs an override. That stage has now succeeded, so replace the run,
                 // unless a person has already approved, declined or cancelled it.
-                let is_undecided =
-                    |it: StoredRun| may_be_superseded(&it) || it.status() == Status::TimedOut;
+                let is_undecided = |state: StoredRun| {
+                    may_be_superseded(&state) || state.status() == Status::TimedOut
+                };
                 if !self.find(estate, run).await?.is_some_and(is_undecided) {
                     return Ok(None);
                 }
@@ -233,7 +236,7 @@ impl Coordinator<'_> {
     /// older commit could revert a newer one. `None` if the estate is read-only or has no
     /// repository.
     pub(super) fn branch_of(&self, estate: &EstateReference) -> Option<RunSource> {
-        let settings = self.deployment.estate(&estate.0).ok().filter(|it| !it.read_only)?;
+        let settings = self.deployment.estate(&estate.0).ok().filter(|table| !table.read_only)?;
         let repository = settings.repository.clone()?;
         let branch = settings.branch.clone();
         let name = RevisionName::Ref(branch.clone());
@@ -303,7 +306,8 @@ impl Coordinator<'_> {
         let origin = &state.request;
         let is_stale = state.status() == Status::Rejected
             && state.progress.code.as_deref() == Some(RejectCode::Stale.as_str());
-        let is_repetition = origin.cause.as_ref().is_some_and(|it| it.reason == Reason::Stale);
+        let is_repetition =
+            origin.cause.as_ref().is_some_and(|cause| cause.reason == Reason::Stale);
         let is_unwanted = origin.stopped_by.is_some() || state.cancelled_by().is_some();
         if !is_stale || is_repetition || is_unwanted || origin.check_trusted_source().is_err() {
             return Ok(None);
@@ -311,7 +315,7 @@ impl Coordinator<'_> {
         let run = derived_id(&["stale", state.id.as_str()]);
         // Do not plan again if a newer run exists: applying this older source would revert its
         // configuration.
-        let newer = self.newer_run(state, ledger).await?.filter(|it| it.id != run);
+        let newer = self.newer_run(state, ledger).await?.filter(|newer| newer.id != run);
         if newer.is_some() && !origin.options.is_partial() {
             return Ok(None);
         }
@@ -340,11 +344,11 @@ impl Coordinator<'_> {
         ledger: &Ledger,
     ) -> Result<Option<StoredRun>, RunStateError> {
         let open = ledger.runs().iter().rev().filter(|open| open.scope.is_full());
-        for run in open.map(|open| &open.run).chain(ledger.applied().map(|it| &it.run)) {
+        for run in open.map(|open| &open.run).chain(ledger.applied().map(|applied| &applied.run)) {
             let Some(state) = self.find(&older.estate, run).await? else { continue };
             let is_live = state.status().is_success() || !state.status().is_final();
             // Request times are in whole seconds. A tie goes to the run that lacks no later change.
-            let recency = |it: &Origin| (it.requested, ledger.is_current(&it.facts()));
+            let recency = |origin: &Origin| (origin.requested, ledger.is_current(&origin.facts()));
             let is_newer = recency(state.unverified_request()) > recency(&older.request);
             if is_newer && is_live {
                 return Ok(Some(state));
@@ -369,7 +373,7 @@ impl Coordinator<'_> {
             (Status::Rejected, _) if is_stale => self.newer_run(state, ledger).await?,
             _ => return Ok(None),
         };
-        Ok(newer.map(|it| it.unverified_request().rollout()).or(of_head))
+        Ok(newer.map(|newer| newer.unverified_request().rollout()).or(of_head))
     }
 
     /// If the ended run did not bring the whole estate up to date, finds another run of the estate
@@ -389,10 +393,10 @@ impl Coordinator<'_> {
             .rev()
             .filter(|open| open.run != ended.state.id && open.scope.is_full());
         let others = self.states.runs_in_flight(&ended.state.estate, others).await?;
-        Ok(others.into_iter().find(|it| {
-            !it.is_stopped()
-                && it.unverified_request().kind().plans_and_applies()
-                && it.unverified_request().rollout() == ended.rollout
+        Ok(others.into_iter().find(|other| {
+            !other.is_stopped()
+                && other.unverified_request().kind().plans_and_applies()
+                && other.unverified_request().rollout() == ended.rollout
         }))
     }
 
@@ -426,8 +430,8 @@ impl Coordinator<'_> {
         let completes = origin.kind() == RunKind::SavedPlan && ended.is_complete();
         let sibling = self.sibling(ended, ledger).await?;
         let settle = |entry: &mut Option<Entry>| {
-            let is_own = |it: &&mut Entry| match it.ending() {
-                None => it.run == state.id,
+            let is_own = |entry: &&mut Entry| match entry.ending() {
+                None => entry.run == state.id,
                 Some(_) => completes,
             };
             let Some(entry) = entry.as_mut().filter(is_own) else { return };
@@ -458,8 +462,9 @@ impl Coordinator<'_> {
         let state = self.find(&waiter.estate, &waiter.run).await?;
         // Wake the run only if it still waits for an upstream run. If it has moved on, its task
         // token belongs to the wait for an approval, which must not be ended here.
-        let waiting =
-            state.filter(|it| it.status() == Status::Fetched && it.progress.waiting_for.is_some());
+        let waiting = state.filter(|state| {
+            state.status() == Status::Fetched && state.progress.waiting_for.is_some()
+        });
         match waiting.and_then(|state| state.progress.task_token) {
             Some(token) => Ok(unless_woken(self.executions.succeed(&token).await)?),
             None => Ok(()),

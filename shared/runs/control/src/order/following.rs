@@ -60,8 +60,8 @@ impl Coordinator<'_> {
         let is_kept = kept.since(&position).is_some();
         let follow = |(name, mut read): (EstateReference, Ledger)| async move {
             let estate = follower(&self.deployment, &name);
-            let is_unblocked = |it: &Ledger| {
-                it.blocked_by().is_some_and(|by| self.deployment.estate(&by.0).is_err())
+            let is_unblocked = |ledger: &Ledger| {
+                ledger.blocked_by().is_some_and(|by| self.deployment.estate(&by.0).is_err())
             };
             let has_same_paths = read.position().is_none() || read.paths() == estate.paths;
             if is_kept && has_same_paths && log.has_follower(estate.name) && !is_unblocked(&read) {

@@ -134,7 +134,9 @@ impl Coordinator<'_> {
             let waiter = Waiter { estate: estate.clone(), run: run.clone() };
             waiter.register(&self.states, &upstream.run).await?;
             let is_running = if upstream.estate == *estate {
-                self.find(estate, &upstream.run).await?.is_some_and(|it| !it.status().is_final())
+                self.find(estate, &upstream.run)
+                    .await?
+                    .is_some_and(|state| !state.status().is_final())
             } else {
                 (Entry::read(&self.states, &upstream.rollout, &upstream.estate).await?)
                     .is_some_and(|entry| entry.run == upstream.run && entry.ending().is_none())
@@ -156,8 +158,11 @@ impl Coordinator<'_> {
         ledger: &Ledger,
     ) -> Result<Option<UpstreamRun>, RunStateError> {
         let is_requested = state.request.cause.is_none() && state.kind() != RunKind::Push;
-        let yields =
-            state.request.cause.as_ref().is_some_and(|it| it.reason == Reason::OutputsChanged);
+        let yields = state
+            .request
+            .cause
+            .as_ref()
+            .is_some_and(|cause| cause.reason == Reason::OutputsChanged);
         let commit = state.facts().commit;
         let goes_first = |open: &OpenRun| {
             yields

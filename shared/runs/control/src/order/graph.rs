@@ -143,7 +143,7 @@ impl Graph {
         for (name, _) in deployment.following(&commit.repository, &commit.branch) {
             let Some((estate, table)) = named(name).zip(tables.get(name)) else { continue };
             let deployed =
-                table.depends_on.iter().filter(|it| deployment.estates.contains_key(*it));
+                table.depends_on.iter().filter(|name| deployment.estates.contains_key(*name));
             let declared: Estates = deployed.filter_map(|name| named(name)).collect();
             let upstream = self.estates.entry(estate).or_default();
             if upstream.declared != declared && upstream.declared_at <= requested {
@@ -256,9 +256,11 @@ impl Graph {
         let before = declared(Direction::Up);
         let after = declared(Direction::Down);
         let all = reachable(estate, &self.edges(Upstream::all, Direction::Up)).into_iter();
-        all.filter(|it| !in_cycle.contains(*it) || before.contains(it) && !after.contains(it))
-            .cloned()
-            .collect()
+        all.filter(|estate| {
+            !in_cycle.contains(*estate) || before.contains(estate) && !after.contains(estate)
+        })
+        .cloned()
+        .collect()
     }
 
     /// The direct dependencies of an estate.

@@ -207,7 +207,7 @@ impl<'a> Coordinator<'a> {
         ledger: &Ledger,
     ) -> Result<(), StepError> {
         let mut effects = self.states.supersede_obsolete(estate, ledger).await?;
-        if let Some(name) = ledger.predecessor().and_then(|it| it.name.clone()) {
+        if let Some(name) = ledger.predecessor().and_then(|predecessor| predecessor.name.clone()) {
             effects.extend(self.states.cancel_runs_of_removed(&self.deployment, vec![name]).await?);
         }
         for effect in effects {

@@ -68,7 +68,9 @@ impl Coordinator<'_> {
             self.states.note_applied(estate, &plan, state.progress.updated).await?;
         }
         if options.is_targeted() {
-            addresses.retain(|it| plan.written.contains(it) || options.targets_contain(it));
+            addresses.retain(|address| {
+                plan.written.contains(address) || options.targets_contain(address)
+            });
         }
         if addresses.is_empty() {
             return Ok(None);

@@ -142,10 +142,10 @@ impl Entry {
 /// Registers the runs of a push or a pull request in their rollout.
 /// Call it before any of them starts, so that each finds its upstream runs.
 pub async fn enlist(states: &RunStates, runs: &[StoredRun]) -> Result<(), RunStateError> {
-    let is_new = |it: &&StoredRun| {
-        let request = it.unverified_request();
+    let is_new = |run: &&StoredRun| {
+        let request = run.unverified_request();
         (request.kind().plans_and_applies() || request.proposed_commit().is_some())
-            && it.status() == Status::Requested
+            && run.status() == Status::Requested
     };
     let writes: Vec<_> =
         runs.iter().filter(is_new).map(|state| enlist_one(states, state)).collect();
@@ -164,11 +164,14 @@ async fn enlist_one(states: &RunStates, state: &StoredRun) -> Result<(), RunStat
     }
     // The commit has had a run before. Downstream runs must not take that one's end for this one's.
     let replace = |entry: &mut Option<Entry>| {
-        let is_earlier = |it: &&mut Entry| {
+        let is_earlier = |earlier: &&mut Entry| {
             // A preview also replaces one that is still running, or whose execution was lost.
-            let since =
-                if proposed.is_some() { Some(it.requested) } else { it.ending().map(|end| end.at) };
-            it.run != state.id && since.is_some_and(|since| since <= requested)
+            let since = if proposed.is_some() {
+                Some(earlier.requested)
+            } else {
+                earlier.ending().map(|end| end.at)
+            };
+            earlier.run != state.id && since.is_some_and(|since| since <= requested)
         };
         if let Some(entry) = entry.as_mut().filter(is_earlier) {
             entry.pass_to(&state.id, requested);
@@ -201,7 +204,10 @@ impl Waiter {
         upstream: &RunId,
     ) -> Result<Vec<Waiter>, RunStateError> {
         let records = states.store().get_all(&keys::waiting_runs(upstream)).await?;
-        Ok(records.iter().filter_map(|(_, it)| serde_json::from_slice(&it.body).ok()).collect())
+        Ok(records
+            .iter()
+            .filter_map(|(_, record)| serde_json::from_slice(&record.body).ok())
+            .collect())
     }
 }
 

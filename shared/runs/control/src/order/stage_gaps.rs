@@ -34,8 +34,8 @@ impl Coordinator<'_> {
         let mut ledgers = Box::pin(self.earlier_ledgers(earlier)).await?;
         let Some(commit) = run.commit() else {
             let stages = &self.deployment.stages;
-            let gap = |it: &EstateReference| {
-                Gap::new(it.clone(), stages.name_of(it), GapReason::Upload, Vec::new())
+            let gap = |estate: &EstateReference| {
+                Gap::new(estate.clone(), stages.name_of(estate), GapReason::Upload, Vec::new())
             };
             return Ok((ledgers, earlier.iter().map(gap).collect()));
         };
@@ -118,7 +118,8 @@ impl Coordinator<'_> {
             let repository = &*repositories.open(&commit.repository).await?;
             let examiner =
                 Examiner { states: &self.states, repository, branch: &Branch::from_commit(commit) };
-            let paths = examiner.compare(commits[0], commits[1]).await?.and_then(|it| it.paths);
+            let paths =
+                examiner.compare(commits[0], commits[1]).await?.and_then(|range| range.paths);
             compared.extend(paths.map(|paths| (key.clone(), ChangedPaths::from_iter(paths))));
         }
         Ok(compared.get(&key).cloned().unwrap_or_else(ChangedPaths::everything))

@@ -77,15 +77,15 @@ impl Coordinator<'_> {
         // a later one. That estate may itself be waiting for this run, which would be a deadlock.
         let dependent = graph.downstream_of_any(self.deployment.stages.same_or_later(&run.estate));
         let mut awaited: Vec<&EstateReference> =
-            earlier.iter().filter(|it| !dependent.contains(*it)).collect();
+            earlier.iter().filter(|estate| !dependent.contains(*estate)).collect();
         // Order the estates within each stage pseudo-randomly. This run waits for the first
         // unfinished estate in the list, and is woken when that one ends. If the list were in the
         // order in which they finish, the run would be woken once for each of N estates. In an
         // unrelated order, it is woken about ln(N) times.
-        awaited.sort_by_cached_key(|it| {
+        awaited.sort_by_cached_key(|estate| {
             (
-                self.deployment.stages.position(it),
-                derived_id(&[run.estate.0.as_str(), it.0.as_str()]),
+                self.deployment.stages.position(estate),
+                derived_id(&[run.estate.0.as_str(), estate.0.as_str()]),
             )
         });
         let mut previous = None;
@@ -184,8 +184,9 @@ impl Coordinator<'_> {
                 continue;
             }
             let Some(entry) = Entry::read(&self.states, &rollout, estate).await? else { continue };
-            let is_final = |it: &&Ending| it.successor.is_none() && !is_deliberate(run, it.at);
-            if let Some(ending) = entry.ending().filter(is_final).filter(|it| it.blocks()) {
+            let is_final =
+                |ending: &&Ending| ending.successor.is_none() && !is_deliberate(run, ending.at);
+            if let Some(ending) = entry.ending().filter(is_final).filter(|ending| ending.blocks()) {
                 return Ok(Some((blocker(estate, entry.run.clone(), ending), ending.at)));
             }
         }
@@ -238,11 +239,11 @@ impl Coordinator<'_> {
             let full = ledger.runs().iter().filter(|open| open.scope.is_full());
             let others = self.states.runs_in_flight(estate, full).await?.into_iter().rev();
             let others: Vec<_> = others
-                .map(|it| {
+                .map(|other| {
                     UpstreamRun::new(
                         estate.clone(),
-                        it.id.clone(),
-                        it.unverified_request().rollout(),
+                        other.id.clone(),
+                        other.unverified_request().rollout(),
                     )
                 })
                 .collect();
@@ -251,7 +252,7 @@ impl Coordinator<'_> {
         // The webhook of its push may be lost or late.
         if let Some(ledger) = ledger.filter(|_| prospect.open.is_none()) {
             let due = Box::pin(self.due_run(estate, ledger)).await?;
-            prospect.open = due.filter(|it| !is_requested(run) || read.contains(&it.rollout));
+            prospect.open = due.filter(|due| !is_requested(run) || read.contains(&due.rollout));
         }
         Ok(prospect)
     }

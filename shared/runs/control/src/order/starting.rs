@@ -181,7 +181,8 @@ impl Starter<'_> {
         };
         let mut origin = self.states.new_origin(&request.new_run(first));
         origin.title.clone_from(&request.title);
-        let runs: Vec<_> = estates.into_iter().map(|it| (request.run_of(&it), it)).collect();
+        let runs: Vec<_> =
+            estates.into_iter().map(|estate| (request.run_of(&estate), estate)).collect();
         // The ID names the execution. It includes the time, so that delivering the webhook again
         // helps if that execution has failed.
         let id = self.states.announce_runs(origin, runs.iter().cloned().collect()).await?;
@@ -226,7 +227,7 @@ impl Starter<'_> {
             touched.extend(reached.iter().filter(|_| request.comment.is_some()).cloned());
         }
         let mut estates: Vec<_> =
-            touched.iter().filter(|it| request.may_start(it)).cloned().collect();
+            touched.iter().filter(|estate| request.may_start(estate)).cloned().collect();
         let mut unaffected = Vec::new();
         if request.mode == Mode::Plan {
             let Commit { repository, branch, .. } = &request.commit;
@@ -284,7 +285,8 @@ impl Starter<'_> {
     where
         E: From<RunStateError> + From<ExecutionError>,
     {
-        let runs = estates.iter().map(|it| (it.clone(), Some(request.run_of(it)))).collect();
+        let runs =
+            estates.iter().map(|estate| (estate.clone(), Some(request.run_of(estate)))).collect();
         let commit = (&request.commit, request.mode);
         if request.wants_latest_commit() {
             // The runs update the status once they know their commit.
@@ -313,7 +315,7 @@ impl Starter<'_> {
         enlist(self.states, &begun).await?;
         let starts: Vec<_> = begun
             .iter()
-            .map(|it| effects::perform(self.executions, lifecycle::start(it)))
+            .map(|state| effects::perform(self.executions, lifecycle::start(state)))
             .collect();
         iter(starts).buffered(PARALLELISM).try_collect::<()>().await?;
         if let Some(missed) = missed {

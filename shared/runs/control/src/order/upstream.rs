@@ -64,7 +64,7 @@ impl Coordinator<'_> {
                 // Its estate may have succeeded since, while this run waited for another one.
                 if Box::pin(self.later_success(candidate, run))
                     .await?
-                    .is_some_and(|it| rollouts.insert(it))
+                    .is_some_and(|rollout| rollouts.insert(rollout))
                 {
                     continue;
                 }
@@ -96,7 +96,7 @@ impl Coordinator<'_> {
             let Some((newest, older)) = runs.split_first() else { continue };
             let Ending { is_behind, at, .. } = *newest.ending;
             // A rollback does not replace the run of the head, which can still fail afterwards.
-            let later = older.iter().filter(|it| is_behind && it.ending.at > at);
+            let later = older.iter().filter(|other| is_behind && other.ending.at > at);
             for run in later.chain([newest]) {
                 if candidate.is_blocked_by(run.upstream, run.ending)
                     && !self.was_unnecessary(&run.blocker(), candidate.state).await?
@@ -119,7 +119,7 @@ impl Coordinator<'_> {
     ) -> Result<bool, RunStateError> {
         // A push to the estate's own files overrules whatever has happened upstream before it.
         let has_change = state.kind() == RunKind::Push
-            && state.commit().is_some_and(|it| ledger.has_unapplied_files(&it.sha));
+            && state.commit().is_some_and(|commit| ledger.has_unapplied_files(&commit.sha));
         let went_back_since = newest.ending.is_behind && newest.ending.at > state.request.requested;
         if is_requested(state) || (has_change && !went_back_since) {
             return Ok(false);
@@ -148,8 +148,8 @@ impl Coordinator<'_> {
         let ledger = self.states.stored_ledger(estate).await?;
         let Some(applied) = ledger.as_ref().and_then(Ledger::applied) else { return Ok(None) };
         let state = self.find(estate, &applied.run).await?;
-        let later = state.filter(|it| it.progress.updated > run.ending.at);
-        Ok(later.map(|it| it.unverified_request().rollout()))
+        let later = state.filter(|state| state.progress.updated > run.ending.at);
+        Ok(later.map(|state| state.unverified_request().rollout()))
     }
 
     /// Whether an outage has ended an upstream run before its plan, although its estate has no
@@ -161,13 +161,15 @@ impl Coordinator<'_> {
             return Ok(false);
         }
         let state = self.find(&upstream.estate, &upstream.run).await?;
-        let has_work =
-            |it: &StoredRun| it.progress.plan.is_some() || it.unverified_request().cause.is_some();
-        if state.is_none_or(|it| has_work(&it) || it.is_stopped()) {
+        let has_work = |state: &StoredRun| {
+            state.progress.plan.is_some() || state.unverified_request().cause.is_some()
+        };
+        if state.is_none_or(|state| has_work(&state) || state.is_stopped()) {
             return Ok(false);
         }
         let (ledgers, gaps) = self.read_stages(run, std::slice::from_ref(&upstream.estate)).await?;
-        let will_apply = |it: &Ledger| it.is_due() || it.runs().iter().any(OpenRun::applies_branch);
+        let will_apply =
+            |ledger: &Ledger| ledger.is_due() || ledger.runs().iter().any(OpenRun::applies_branch);
         Ok(gaps.is_empty() && !ledgers.values().any(will_apply))
     }
 
@@ -187,7 +189,7 @@ impl Coordinator<'_> {
             let reads: Vec<_> = candidate
                 .predecessors
                 .iter()
-                .map(|it| Entry::read(&self.states, &rollout, it))
+                .map(|estate| Entry::read(&self.states, &rollout, estate))
                 .collect();
             let entries: Vec<Option<Entry>> =
                 iter(reads).buffered(PARALLELISM).try_collect().await?;
@@ -220,15 +222,19 @@ impl Snapshot {
     /// The runs of each estate that has none in progress, newest first, unless replaced or skipped.
     fn ended_runs(&self) -> BTreeMap<&EstateReference, Vec<EndedRun<'_>>> {
         let mut entries = Vec::from_iter(&self.entries);
-        entries.sort_by_key(|(_, it)| (it.ending().is_none(), std::cmp::Reverse(it.requested)));
+        entries.sort_by_key(|(_, entry)| {
+            (entry.ending().is_none(), std::cmp::Reverse(entry.requested))
+        });
         let mut runs: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for (upstream, entry) in entries {
             let Some(ending) = entry.ending() else {
                 runs.remove(&upstream.estate);
                 continue;
             };
-            let is_replaced =
-                ending.successor.as_ref().is_some_and(|it| self.rollouts.contains(it));
+            let is_replaced = ending
+                .successor
+                .as_ref()
+                .is_some_and(|successor| self.rollouts.contains(successor));
             if !is_replaced && ending.code.as_deref() != Some(UNTOUCHED) {
                 runs.entry(&upstream.estate).or_default().push(EndedRun { upstream, ending });
             }

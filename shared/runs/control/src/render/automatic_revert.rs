@@ -67,7 +67,8 @@ async fn original_revert(step: &Step<'_>) -> Result<Option<RunId>, StepError> {
         }
         _ => Some(origin.clone()),
     };
-    let first = first.filter(|it| it.cause.as_ref().is_some_and(|it| it.reason == Reason::Drift));
+    let first = first
+        .filter(|origin| origin.cause.as_ref().is_some_and(|cause| cause.reason == Reason::Drift));
     Ok(first.map(|first| first.run))
 }
 
@@ -95,8 +96,9 @@ async fn exceptions(
         "Its commit is not the one that was last applied, so it may have changes that were not approved.".to_owned()
     });
     let record = step.states.findings_record(estate).await?;
-    let is_acknowledged =
-        |it: &&Finding| it.acknowledgement.as_ref().is_some_and(|it| it.until > now);
+    let is_acknowledged = |finding: &&Finding| {
+        finding.acknowledgement.as_ref().is_some_and(|acknowledgement| acknowledgement.until > now)
+    };
     let acknowledged: BTreeSet<&str> =
         record.findings().filter(is_acknowledged).map(|finding| &*finding.id).collect();
     let exception = |finding: &Finding| {

@@ -115,8 +115,8 @@ async fn render_result(
     let mut problem = None;
     let ledger = step.states.ledger(&step.state).await?;
     let hold = hold_of(step.origin()?, &ledger);
-    let reminder = overruled_hold(step.origin()?, &ledger).map(|it| it.reminder());
-    let hold_warning = hold.as_ref().map(|it| it.warning(None)).or(reminder);
+    let reminder = overruled_hold(step.origin()?, &ledger).map(|hold| hold.reminder());
+    let hold_warning = hold.as_ref().map(|hold| hold.warning(None)).or(reminder);
     let warnings = rollback_warning(&step.state).into_iter().chain(hold_warning);
     let messages = warnings.map(|text| Message { error: false, text }).chain(messages).collect();
     if rendering.has_changes {
@@ -137,10 +137,12 @@ async fn render_result(
 /// The errors, warnings and policy violations in a step's report, limited in number and length so
 /// that they fit into one stored record.
 fn messages(part: &StepReport) -> Vec<Message> {
-    let objections =
-        part.verdicts.iter().filter(|it| matches!(it.outcome, Outcome::Warn | Outcome::Reject));
+    let objections = part
+        .verdicts
+        .iter()
+        .filter(|verdict| matches!(verdict.outcome, Outcome::Warn | Outcome::Reject));
     let objections = objections.map(|verdict| (verdict.is_reject(), &verdict.message));
-    let all = objections.chain(part.messages.iter().map(|it| (it.error, &it.text)));
+    let all = objections.chain(part.messages.iter().map(|message| (message.error, &message.text)));
     let shorten = |(error, text): (bool, &String)| Message {
         error,
         text: text.chars().take(LONGEST_MESSAGE).collect(),

@@ -142,7 +142,8 @@ impl<'p> Ownership<'p> {
     /// destroys or forgets an object that can be identified.
     pub(super) async fn check(step: &Step<'_>, plan: &'p Plan) -> Ownership<'p> {
         let changes = plan.changes.resources.iter();
-        let transfers: Vec<_> = changes.filter_map(|it| Transfer::from_change(plan, it)).collect();
+        let transfers: Vec<_> =
+            changes.filter_map(|change| Transfer::from_change(plan, change)).collect();
         let mut ownership = Ownership::default();
         if !transfers.is_empty()
             && let Err(error) = ownership.compare(step, &transfers).await
@@ -178,14 +179,15 @@ impl<'p> Ownership<'p> {
                 {
                     removals.insert(&owner.0, transfers.removals(&owner.0).await?);
                 }
-                let overlap = match (removal, removals.get(&owner.0).and_then(|it| it.get(object)))
-                {
-                    (Some(Removal::Forget), _) => continue,
-                    (Some(Removal::Destroy), _) => Overlap::DestroysRecorded,
-                    (None, None) => Overlap::ImportsRecorded,
-                    (None, Some(Removal::Destroy)) => Overlap::ImportsDestroyed,
-                    (None, Some(Removal::Forget)) => Overlap::MovesIn,
-                };
+                let overlap =
+                    match (removal, removals.get(&owner.0).and_then(|removed| removed.get(object)))
+                    {
+                        (Some(Removal::Forget), _) => continue,
+                        (Some(Removal::Destroy), _) => Overlap::DestroysRecorded,
+                        (None, None) => Overlap::ImportsRecorded,
+                        (None, Some(Removal::Destroy)) => Overlap::ImportsDestroyed,
+                        (None, Some(Removal::Forget)) => Overlap::MovesIn,
+                    };
                 found.push((overlap, owner, None));
             }
             for importer in importers.get(object).into_iter().flatten() {
@@ -193,7 +195,9 @@ impl<'p> Ownership<'p> {
                     Some(Removal::Forget) => found.push((Overlap::MovesOut, importer, None)),
                     // Skip an importing estate that is already in `found`. It has applied its
                     // import, so it was reported above as managing the object.
-                    Some(Removal::Destroy) if found.iter().all(|(_, it, _)| it.0 != importer.0) => {
+                    Some(Removal::Destroy)
+                        if found.iter().all(|(_, other, _)| other.0 != importer.0) =>
+                    {
                         found.push((Overlap::DestroysImported, importer, None));
                     }
                     Some(Removal::Destroy) | None => {}
@@ -201,7 +205,7 @@ impl<'p> Ownership<'p> {
             }
             for (importer, plan) in planned.get(object).into_iter().flatten() {
                 if *removal == Some(Removal::Destroy)
-                    && found.iter().all(|(_, it, _)| it.0 != importer.0)
+                    && found.iter().all(|(_, other, _)| other.0 != importer.0)
                 {
                     found.push((Overlap::DestroysImported, importer, Some(plan)));
                 }
@@ -215,10 +219,9 @@ impl<'p> Ownership<'p> {
                     Ok(address) => format!("estate {} as {address}", other.0),
                     Err(_) => format!("estate {}", other.0),
                 };
-                let plan =
-                    plan.map(
-                        |it| if is_named { describe_plan(it) } else { "a recent plan".to_owned() },
-                    );
+                let plan = plan.map(|plan| {
+                    if is_named { describe_plan(plan) } else { "a recent plan".to_owned() }
+                });
                 let description = overlap.describe(&name, plan);
                 self.overlaps.entry(overlap).or_default().push((*change, description));
             }
@@ -234,10 +237,11 @@ impl<'p> Ownership<'p> {
         deployment: &Deployment,
         own: &[Transfer<'_>],
     ) -> Result<BTreeMap<ObjectIdentity, Vec<Other>>, StepError> {
-        let wanted = own.iter().filter(|it| it.removal != Some(Removal::Forget));
-        let objects: BTreeSet<&ObjectIdentity> = wanted.map(|it| &it.object).collect();
+        let wanted = own.iter().filter(|transfer| transfer.removal != Some(Removal::Forget));
+        let objects: BTreeSet<&ObjectIdentity> = wanted.map(|transfer| &transfer.object).collect();
         let all = deployment.estates.keys().filter_map(|name| name.clone().try_into().ok());
-        let others: Vec<EstateReference> = all.filter(|it| *it != step.run.estate).collect();
+        let others: Vec<EstateReference> =
+            all.filter(|estate| *estate != step.run.estate).collect();
         let mut owners = BTreeMap::<_, Vec<_>>::new();
         if objects.is_empty() || others.is_empty() {
             return Ok(owners);
@@ -289,7 +293,8 @@ impl<'p> Ownership<'p> {
         }));
         for change in part.plan.iter_mut().flat_map(|plan| &mut plan.changes) {
             if let Some(first) = reasons.get(&(change.address.clone(), change.deposed.clone())) {
-                let others = change.reason.as_ref().map(|it| format!("; {it}")).unwrap_or_default();
+                let others =
+                    change.reason.as_ref().map(|reason| format!("; {reason}")).unwrap_or_default();
                 change.reason = Some(format!("{first}{others}"));
             }
         }
@@ -357,7 +362,9 @@ async fn exchange(
 ) -> Result<BTreeMap<ObjectIdentity, Vec<Other>>, StepError> {
     transfers.record(estate, imports, removals).await?;
     let mut importers = BTreeMap::<_, Vec<_>>::new();
-    for (other, objects) in transfers.imports().await?.into_iter().filter(|it| it.0 != *estate) {
+    for (other, objects) in
+        transfers.imports().await?.into_iter().filter(|import| import.0 != *estate)
+    {
         for (object, address) in objects {
             importers.entry(object).or_default().push((other.clone(), address));
         }
@@ -370,10 +377,11 @@ async fn exchange(
 /// see the plans in comments.
 fn may_name(deployment: &Deployment, own: &EstateReference, other: &EstateReference) -> bool {
     let repository = |estate: &EstateReference| {
-        deployment.estates.get(estate.0.as_str()).and_then(|it| it.repository.as_ref())
+        deployment.estates.get(estate.0.as_str()).and_then(|table| table.repository.as_ref())
     };
     let read = deployment::Action::Read;
-    let mut readers = deployment.principals.values().filter(|it| it.may(read, &own.0));
+    let mut readers =
+        deployment.principals.values().filter(|principal| principal.may(read, &own.0));
     repository(own).is_none_or(|own| repository(other) == Some(own))
-        && readers.all(|it| it.may(read, &other.0))
+        && readers.all(|reader| reader.may(read, &other.0))
 }

@@ -17,7 +17,7 @@ pub(super) async fn explain(
 ) -> Result<(), StepError> {
     let is_protected = environment.protected_estates().contains(&run.estate.0);
     let origin = states.origin(&run.estate, &run.run).await?;
-    if origin.is_none_or(|it| it.archive.is_none() || it.is_protected == is_protected) {
+    if origin.is_none_or(|origin| origin.archive.is_none() || origin.is_protected == is_protected) {
         return Ok(());
     }
     let noting = step(environment, Invocation { run: run.clone() }, async |step| {

@@ -27,7 +27,9 @@ pub(super) async fn record(
             let mut approved = None;
             if outcome == Outcome::Applied {
                 let approval = approval::find(states, &run.estate, &run.run).await?;
-                approved = approval.filter(|it| it.reviews.is_empty()).map(|it| it.decided);
+                approved = approval
+                    .filter(|approval| approval.reviews.is_empty())
+                    .map(|approval| approval.decided);
             }
             let ledger = states.close_in_ledger(&state, status, code.as_deref(), approved).await?;
             if ledger.was_overtaken(&run.run) {

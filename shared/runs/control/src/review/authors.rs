@@ -84,14 +84,16 @@ impl Contributions {
     /// The index in `list` of a commit's pull request, which is added if it is new.
     async fn look_up(&mut self, commit: Option<&str>) -> Result<Option<usize>, HostError> {
         let Some((merges, sha)) = self.merges.as_ref().zip(commit) else { return Ok(None) };
-        let lists = |it: &Contribution| it.merge.iter().any(|it| it.commits.contains(sha));
+        let lists = |contribution: &Contribution| {
+            contribution.merge.iter().any(|merge| merge.commits.contains(sha))
+        };
         let listed = self.list.iter().position(lists);
         if listed.is_some() || self.lookups == MAX_LOOKUPS || self.unread_authors.is_some() {
             return Ok(listed);
         }
         self.lookups += 1;
         let Some(number) = merges.number_of(sha).await? else { return Ok(None) };
-        if let Some(index) = self.list.iter().position(|it| it.number() == Some(number)) {
+        if let Some(index) = self.list.iter().position(|known| known.number() == Some(number)) {
             return Ok(Some(index));
         }
         let merge = merges.merge(number).await?;
@@ -99,13 +101,13 @@ impl Contributions {
     }
 
     pub(super) fn of_commit(&self, commit: &Commit) -> Option<&Contribution> {
-        self.list.iter().find(|it| it.commits.contains(&commit.sha))
+        self.list.iter().find(|contribution| contribution.commits.contains(&commit.sha))
     }
 
     /// The pull request of `edit`, the last commit that changed the estate, or else that of the
     /// run's own `commit`.
     pub(super) fn last_merge(&self, commit: &Commit, edit: &Commit) -> Option<&Merge> {
-        [edit, commit].into_iter().find_map(|it| self.of_commit(it)?.merge.as_ref())
+        [edit, commit].into_iter().find_map(|commit| self.of_commit(commit)?.merge.as_ref())
     }
 
     /// The number of the [last merge](Self::last_merge).
@@ -117,15 +119,18 @@ impl Contributions {
     pub(crate) fn authorship(&self, run: &Run) -> Authorship {
         let own = run.commit().and_then(|commit| self.of_commit(commit));
         let mut logins: BTreeSet<_> =
-            self.list.iter().flat_map(|it| &it.authors).cloned().collect();
+            self.list.iter().flat_map(|contribution| &contribution.authors).cloned().collect();
         if run.kind() != RunKind::Push {
             logins.extend(run.named_authors());
         }
-        let merged = self.list.iter().filter(|it| it.merge.is_some());
+        let merged = self.list.iter().filter(|contribution| contribution.merge.is_some());
         Authorship {
             logins,
-            merged_commits: merged.flat_map(|it| &it.commits).cloned().collect(),
-            is_merged: own.is_some_and(|it| it.merge.is_some()),
+            merged_commits: merged
+                .flat_map(|contribution| &contribution.commits)
+                .cloned()
+                .collect(),
+            is_merged: own.is_some_and(|own| own.merge.is_some()),
         }
     }
 }

@@ -158,7 +158,9 @@ impl Search<'_> {
     async fn reviews(&self, edit: &Commit) -> Result<Vec<ApprovingReview>, Stop> {
         let merge = self.last_merge(edit).await?;
         let list = &self.contributions.list;
-        if list.iter().any(|it| it.is_refused && it.number() == Some(merge.number)) {
+        if list.iter().any(|contribution| {
+            contribution.is_refused && contribution.number() == Some(merge.number)
+        }) {
             return Err(refusal(DECLINED));
         }
         let request = self.with_reviews(&merge).await?.ok_or_else(|| refusal(NOT_MERGED))?;
@@ -207,7 +209,7 @@ impl Search<'_> {
     /// Considers all unapplied work outside the pull request `own`, even later work: that may have
     /// changed a script that the estate's `paths` setting does not list.
     async fn earlier(&self, own: u64) -> Result<Earlier, Stop> {
-        let is_other = |it: &&Contribution| it.number() != Some(own);
+        let is_other = |contribution: &&Contribution| contribution.number() != Some(own);
         let others: Vec<_> = self.contributions.list.iter().filter(is_other).collect();
         let mut earlier = Earlier::default();
         for (age, other) in others.into_iter().rev().enumerate().rev() {

@@ -47,7 +47,8 @@ fn json(value: &Value, secrets: &SecretDetector, depth: usize) -> Json {
         if members.keys().any(|key| secrets.finds_in(key)) {
             return MASK.into();
         }
-        let members = members.iter().map(|(key, it)| (key.to_string(), json(it, secrets, depth)));
+        let members =
+            members.iter().map(|(key, member)| (key.to_string(), json(member, secrets, depth)));
         return Json::Object(members.collect());
     }
     if let Some(text) = value.as_str() {
@@ -63,7 +64,8 @@ fn json(value: &Value, secrets: &SecretDetector, depth: usize) -> Json {
 /// Masks every attribute value that is masked in `earlier`, a previous copy of the same object. The
 /// step that wrote that copy may have known more secrets.
 pub(super) fn keep_masks(attributes: &mut Attributes, earlier: &Attributes) {
-    let pairs = attributes.iter_mut().filter_map(|(name, it)| Some((it, earlier.get(name)?)));
+    let pairs =
+        attributes.iter_mut().filter_map(|(name, attribute)| Some((attribute, earlier.get(name)?)));
     let mut open: Vec<(&mut Json, &Json)> = pairs.collect();
     while let Some((value, earlier)) = open.pop() {
         match (value, earlier) {
@@ -73,7 +75,9 @@ pub(super) fn keep_masks(attributes: &mut Attributes, earlier: &Attributes) {
             }
             (Json::Object(members), Json::Object(earlier)) => {
                 open.extend(
-                    members.iter_mut().filter_map(|(key, it)| Some((it, earlier.get(key)?))),
+                    members
+                        .iter_mut()
+                        .filter_map(|(key, member)| Some((member, earlier.get(key)?))),
                 );
             }
             _ => {}

@@ -79,12 +79,12 @@ impl Manifest {
     ) -> Result<Option<Manifest>, RunStateError> {
         let found: Option<Stamped<Manifest>> =
             states.document(&keys::catalog_manifest(estate)?).await?;
-        Ok(found.map(|it| it.content))
+        Ok(found.map(|stamped| stamped.content))
     }
 
     /// Whether the estate has a catalog of the records with this serial.
     pub async fn is_current(states: &RunStates, estate: &EstateReference, serial: u64) -> bool {
-        matches!(Manifest::read(states, estate).await, Ok(Some(it)) if it.serial == serial)
+        matches!(Manifest::read(states, estate).await, Ok(Some(manifest)) if manifest.serial == serial)
     }
 
     /// Reads one resource of this catalog, with one request.
@@ -106,7 +106,7 @@ pub(super) async fn read_names(
     estate: &EstateReference,
 ) -> Result<Vec<Names>, RunStateError> {
     let found: Option<Stamped<Vec<Names>>> = states.document(&keys::catalog_names(estate)?).await?;
-    Ok(found.map(|it| it.content).unwrap_or_default())
+    Ok(found.map(|stamped| stamped.content).unwrap_or_default())
 }
 
 pub(super) fn shard_of(address: &str, shards: NonZeroU8) -> u8 {

@@ -26,10 +26,10 @@ pub(super) struct OutsideChanges<'a> {
 
 impl<'a> OutsideChanges<'a> {
     pub(super) fn from_plan(run: &'a RunId, plan: &Plan) -> OutsideChanges<'a> {
-        let current = plan.changes.resources.iter().filter(|it| it.deposed.is_none());
-        let planned: BTreeMap<_, _> = current.map(|it| (&it.address, it)).collect();
+        let current = plan.changes.resources.iter().filter(|change| change.deposed.is_none());
+        let planned: BTreeMap<_, _> = current.map(|change| (&change.address, change)).collect();
         let found = plan.drift.iter().filter_map(|drift| {
-            let own = planned.get(&drift.address).filter(|it| it.action != Action::NoOp);
+            let own = planned.get(&drift.address).filter(|change| change.action != Action::NoOp);
             let found = match (drift.action, own) {
                 (Action::Delete, _) => OutsideChange::Deleted,
                 (Action::Update, None) => OutsideChange::Changed(differences(drift)),
@@ -81,8 +81,8 @@ impl<'a> OutsideChanges<'a> {
 }
 
 fn found_earlier(event: &RecordEvent, published: &[RecordEvent]) -> Option<OutsideChange> {
-    let is_same = |it: &&RecordEvent| (&it.run, it.time) == (&event.run, event.time);
-    let found = published.iter().filter(is_same).find(|it| it.kind.is_found())?;
+    let is_same = |earlier: &&RecordEvent| (&earlier.run, earlier.time) == (&event.run, event.time);
+    let found = published.iter().filter(is_same).find(|earlier| earlier.kind.is_found())?;
     Some(match found.kind {
         RecordEventKind::FoundDeleted => OutsideChange::Deleted,
         _ => OutsideChange::Changed(found.attributes.iter().cloned().collect()),

@@ -56,14 +56,16 @@ impl Publication<'_> {
     ) -> Result<(), RunStateError> {
         let serial = self.reading.header.as_ref().map_or(0, |header| header.serial);
         let stamp = Stamp { time: self.now, serial };
-        let stored_shards = Manifest::read(states, estate).await?.map_or(0, |it| it.shards.get());
+        let stored_shards =
+            Manifest::read(states, estate).await?.map_or(0, |manifest| manifest.shards.get());
         let reads = iter(0..stored_shards).map(|number| async move {
             states.document::<Stamped<Shard>>(&keys::catalog_shard(estate, &number)?).await
         });
         let stored: Vec<Option<Stamped<Shard>>> = reads.buffered(AT_ONCE).try_collect().await?;
         let earlier = stored.iter().flatten().flat_map(|shard| shard.content.values());
-        let (resources, names) =
-            self.resources(earlier.map(|it| (it.names.address.as_str(), it)).collect());
+        let (resources, names) = self.resources(
+            earlier.map(|resource| (resource.names.address.as_str(), resource)).collect(),
+        );
 
         let shards = shard_count(resources.len(), stored_shards);
         let mut contents = vec![Shard::new(); shards.get().into()];
@@ -96,7 +98,8 @@ impl Publication<'_> {
         let mut events = history::by_address(self.history);
         let outside = OutsideChanges::from_plan(self.run, self.plan);
         for (address, events) in &mut events {
-            let published = earlier.get(address.as_str()).map_or(&[][..], |it| &it.history);
+            let published =
+                earlier.get(address.as_str()).map_or(&[][..], |resource| &resource.history);
             outside.separate(address, events, published);
         }
 
@@ -107,7 +110,8 @@ impl Publication<'_> {
         }
         // Take removed resources only from the stored catalog. Their secrets are no longer known,
         // so only the names that were published before are safe to show.
-        let gone = earlier.into_values().filter(|it| events.contains_key(&it.names.address));
+        let gone =
+            earlier.into_values().filter(|resource| events.contains_key(&resource.names.address));
         resources.extend(gone.map(removed));
         for resource in &mut resources {
             let Names { id, arn, masked, .. } = &mut resource.names;
@@ -119,13 +123,13 @@ impl Publication<'_> {
             resource.history = all.into_iter().rev().take(MAX_EVENTS).collect();
         }
         let (hidden, shown): (Vec<_>, Vec<_>) =
-            resources.into_iter().partition(|it| secrets.finds_in(&it.names.address));
+            resources.into_iter().partition(|resource| secrets.finds_in(&resource.names.address));
         let hidden = hidden.into_iter().map(|Resource { names, .. }| Names {
             address: redactor.conceal(&names.address),
             masked: true,
             ..names
         });
-        let names = shown.iter().map(|it| it.names.clone()).chain(hidden).collect();
+        let names = shown.iter().map(|resource| resource.names.clone()).chain(hidden).collect();
         (shown, names)
     }
 
@@ -134,13 +138,15 @@ impl Publication<'_> {
     fn marked_values(&self) -> BTreeMap<ResourceInstance, Value> {
         let upstream = UpstreamSecrets::of(self.plan);
         // The configuration may call a value sensitive before an apply has recorded that.
-        let changes = self.plan.changes.resources.iter().filter(|it| it.deposed.is_none());
+        let changes = self.plan.changes.resources.iter().filter(|change| change.deposed.is_none());
         let planned: BTreeMap<_, _> = changes
-            .map(|it| (it.previous_address.as_ref().unwrap_or(&it.address), &it.after))
+            .map(|change| {
+                (change.previous_address.as_ref().unwrap_or(&change.address), &change.after)
+            })
             .collect();
         let instances = ShownState::made(&self.reading.state, self.plan).instances.into_iter();
         let marked = instances.filter_map(|instance| {
-            let paths = planned.get(&instance.address).map(|it| it.marked_paths());
+            let paths = planned.get(&instance.address).map(|after| after.marked_paths());
             let paths = paths.iter().flatten().map(|(path, marks)| (path, *marks));
             let value = upstream.mark(&instance.current?.value.mark_paths(paths));
             Some((instance.address, value))
@@ -157,14 +163,20 @@ impl Publication<'_> {
         secrets: &SecretDetector,
     ) -> Resource {
         let ty = &address.resource.ty;
-        let object = self.reading.state.instances.get(address).and_then(|it| it.current.as_ref());
+        let object = self
+            .reading
+            .state
+            .instances
+            .get(address)
+            .and_then(|instance| instance.current.as_ref());
         let revision = object.and(self.reading.records.get(address));
         let revision = revision.map(|facts| facts.revision.0.to_string());
-        let unchanged = earlier.filter(|it| revision.is_some() && it.revision == revision);
+        let unchanged =
+            earlier.filter(|earlier| revision.is_some() && earlier.revision == revision);
         let mut resource = Resource {
             names: Names { address: address.to_string(), ..Names::default() },
             ty: ty.to_string(),
-            provider: object.map(|it| it.provider.provider.to_string()),
+            provider: object.map(|object| object.provider.provider.to_string()),
             status,
             revision,
             attributes: None,
@@ -172,24 +184,26 @@ impl Publication<'_> {
             earlier_events: 0,
         };
         let Some(value) = value else {
-            return unchanged.map_or(resource, |it| Resource { status, ..it.clone() });
+            return unchanged.map_or(resource, |earlier| Resource { status, ..earlier.clone() });
         };
         let mut attributes = attributes::masked(&mark_for_display(ty, value), secrets);
-        if let Some(earlier) = unchanged.and_then(|it| it.attributes.as_ref()) {
+        if let Some(earlier) = unchanged.and_then(|earlier| earlier.attributes.as_ref()) {
             attributes::keep_masks(&mut attributes, earlier);
         }
         resource.names.id = shown_text(&attributes, "id").map(str::to_owned);
         resource.names.arn = shown_text(&attributes, "arn").map(str::to_owned);
-        resource.names.masked =
-            NAMES.iter().any(|name| attributes.get(*name).is_some_and(|it| it == MASK));
+        resource.names.masked = NAMES
+            .iter()
+            .any(|name| attributes.get(*name).is_some_and(|attribute| attribute == MASK));
         // A name that is masked only because it contains a secret still identifies the object, as
         // when an SSM parameter holds the account's ID. Its digest is never shown on a page.
         let is_sensitive = |name: &&str| {
             let attribute = value.as_map().and_then(|all| all.get(*name));
-            value.marks().is_secret() || attribute.is_some_and(|it| it.marks().is_secret())
+            value.marks().is_secret()
+                || attribute.is_some_and(|attribute| attribute.marks().is_secret())
         };
         if !NAMES.iter().any(is_sensitive) {
-            let identity = object.and_then(|it| it.identity.as_ref());
+            let identity = object.and_then(|object| object.identity.as_ref());
             resource.names.object = ObjectIdentity::from_object(ty, value, identity);
         }
         Resource { attributes: Some(attributes), ..resource }

@@ -71,7 +71,8 @@ impl RunStates {
         let exact: BTreeSet<_> = exact.into_iter().collect();
         let mut candidates = directory.estates_with(&words, words.len());
         candidates.sort_by_key(|estate| !exact.contains(estate));
-        let mut found = read(self, &directory, candidates, &|it| query.fit(it).is_some()).await?;
+        let mut found =
+            read(self, &directory, candidates, &|names| query.fit(names).is_some()).await?;
         found.resources.sort_by_cached_key(|(_, names)| (query.fit(names), names.removed));
         Ok(found)
     }
@@ -86,7 +87,7 @@ impl RunStates {
         let directory = Directory::read(self, estates, budget).await?;
         let terms = objects.iter().copied().map(Term::of_object).collect();
         let is_wanted =
-            |names: &Names| names.object.as_ref().is_some_and(|it| objects.contains(it));
+            |names: &Names| names.object.as_ref().is_some_and(|object| objects.contains(object));
         read(self, &directory, directory.estates_with(&terms, 1), &is_wanted).await
     }
 }

@@ -54,8 +54,8 @@ impl RunStates {
         check: &Check,
     ) -> Result<bool, RunStateError> {
         let Some(ledger) = self.stored_ledger(estate).await? else { return Ok(false) };
-        let open = ledger.runs().iter().filter(|it| it.applies_branch()).map(|it| &it.run);
-        let runs: Vec<&RunId> = open.chain(ledger.applied().map(|it| &it.run)).collect();
+        let open = ledger.runs().iter().filter(|open| open.applies_branch()).map(|open| &open.run);
+        let runs: Vec<&RunId> = open.chain(ledger.applied().map(|applied| &applied.run)).collect();
         for run in runs {
             match self.stored_run(estate, run).await {
                 Ok(run) if !run.status().is_final() || run.progress.updated > check.began() => {
@@ -75,9 +75,10 @@ impl RunStates {
         (id, fingerprint): (&str, &str),
         acknowledgement: &Acknowledgement,
     ) -> Result<Option<Finding>, RunStateError> {
-        let is_named = |it: &Finding| it.id == id && it.fingerprint == fingerprint;
-        let record = self.change_findings(estate, |it| it.acknowledge(is_named, acknowledgement));
-        Ok(record.await?.findings().find(|it| is_named(it)).cloned())
+        let is_named = |finding: &Finding| finding.id == id && finding.fingerprint == fingerprint;
+        let record =
+            self.change_findings(estate, |record| record.acknowledge(is_named, acknowledgement));
+        Ok(record.await?.findings().find(|finding| is_named(finding)).cloned())
     }
 
     /// Records which findings an applied plan reverted, so that they count as new if they are found

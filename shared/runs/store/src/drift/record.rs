@@ -153,15 +153,19 @@ impl FindingsRecord {
             return;
         }
         let entries = std::mem::take(&mut self.entries).into_iter();
-        let mut earlier: BTreeMap<_, _> = entries.map(|it| (it.finding.id.clone(), it)).collect();
+        let mut earlier: BTreeMap<_, _> =
+            entries.map(|entry| (entry.finding.id.clone(), entry)).collect();
         let mut recent =
             RecentCheck { run: run.clone(), began, new: BTreeSet::new(), resolved: Vec::new() };
         let later = self.recent.iter().filter(|other| other.began > began);
-        let resolved_later: BTreeSet<_> =
-            later.flat_map(|it| &it.resolved).map(|it| (&it.id, &it.fingerprint)).collect();
+        let resolved_later: BTreeSet<_> = later
+            .flat_map(|recent| &recent.resolved)
+            .map(|resolved| (&resolved.id, &resolved.fingerprint))
+            .collect();
         for found in &check.findings {
             let is_left_to_run = check.overlaps_run && found.kind == FindingKind::Pending;
-            let is_open = |it: &Entry| it.finding.kind.needs_attention() && it.reverted.is_none();
+            let is_open =
+                |entry: &Entry| entry.finding.kind.needs_attention() && entry.reverted.is_none();
             if is_left_to_run && !earlier.get(&found.id).is_some_and(is_open) {
                 continue;
             }
@@ -211,7 +215,9 @@ impl FindingsRecord {
         }
         for entry in earlier.into_values() {
             let address = &entry.finding.address;
-            if entry.seen <= began && check.scope.as_ref().is_none_or(|it| it.contains(address)) {
+            if entry.seen <= began
+                && check.scope.as_ref().is_none_or(|scope| scope.contains(address))
+            {
                 recent.resolve(entry);
             } else {
                 self.entries.push(entry);
@@ -248,7 +254,8 @@ impl FindingsRecord {
     pub fn choose_revert(&mut self, check: &RunId, now: i64) {
         let Some(recent) = self.recent.iter().find(|recent| recent.run == *check) else { return };
         let findings = self.entries.iter_mut().map(|entry| &mut entry.finding);
-        let new = findings.filter(|it| recent.new.contains(&it.id) && it.needs_attention());
+        let new = findings
+            .filter(|finding| recent.new.contains(&finding.id) && finding.needs_attention());
         self.reverts.choose(check, new, now);
     }
 
@@ -265,7 +272,7 @@ impl FindingsRecord {
         is_named: impl Fn(&Finding) -> bool,
         acknowledgement: &Acknowledgement,
     ) {
-        if let Some(entry) = self.entries.iter_mut().find(|it| is_named(&it.finding)) {
+        if let Some(entry) = self.entries.iter_mut().find(|entry| is_named(&entry.finding)) {
             entry.finding.acknowledgement = Some(acknowledgement.clone());
             // Reset this, so that the finding is announced again when the acknowledgement expires.
             entry.announced = false;

@@ -26,7 +26,7 @@ pub fn objections(saved: &SavedPlan) -> Vec<String> {
     let mut found = Vec::new();
     for change in &changes.resources {
         let address = &change.address;
-        let is_moved = change.previous_address.as_ref().is_some_and(|it| it != address);
+        let is_moved = change.previous_address.as_ref().is_some_and(|previous| previous != address);
         let verb = match change.action {
             _ if is_moved => "moves",
             Action::NoOp => continue,
@@ -46,7 +46,8 @@ pub fn objections(saved: &SavedPlan) -> Vec<String> {
         found.push(format!("It {verb} {address}."));
     }
     found.extend(plan.imports.keys().map(|address| format!("It imports {address}.")));
-    found.extend(changes.actions.all.iter().map(|it| format!("It invokes {}.", it.address)));
+    found
+        .extend(changes.actions.all.iter().map(|action| format!("It invokes {}.", action.address)));
     let outputs = changes.outputs.iter().filter(|(_, output)| output.action != Action::NoOp);
     found.extend(outputs.map(|(name, _)| format!("It changes output.{name}.")));
     if !changes.deferred.is_empty() {

@@ -66,7 +66,9 @@ impl Reverts {
         let mut room = TARGETS_ROOM;
         // Never revert a deletion: the object would come back empty, and someone may have deleted
         // it on purpose.
-        for finding in new.filter(|it| it.kind == FindingKind::Changed && !it.is_unconfigured()) {
+        for finding in
+            new.filter(|finding| finding.kind == FindingKind::Changed && !finding.is_unconfigured())
+        {
             if self.is_exhausted(finding, &run, now) {
                 finding.automatic_revert = Some(AutomaticRevert::LimitReached { limit: LIMIT });
                 continue;

@@ -47,7 +47,7 @@ impl Calls {
         let mark = self.0.instances.get(&finding.address);
         let mark = mark.filter(|_| finding.kind != FindingKind::Pending)?;
         let instance: ResourceInstance = finding.address.parse().ok()?;
-        let attribute = finding.attribute.as_deref().and_then(|it| it.split('.').next());
+        let attribute = finding.attribute.as_deref().and_then(|path| path.split('.').next());
         let (tagging, others): (Vec<_>, Vec<_>) =
             mark.history.candidates(finding.since).partition(|call| call.changes_tags());
         // Some services change tags together with other attributes, but no tagging call changes
@@ -57,9 +57,11 @@ impl Calls {
         let words = instance.resource.ty.split('_').chain(attribute.unwrap_or("").split('_'));
         let words: BTreeSet<&str> = words.filter(|word| word.len() > 2).collect();
         // Among equally likely calls, the last one wins.
-        let cause = candidates.iter().max_by_key(|it| (it.names_part, it.shared_words(&words)))?;
+        let cause =
+            candidates.iter().max_by_key(|call| (call.names_part, call.shared_words(&words)))?;
         let principals = candidates.iter().map(|call| call.principal.clone());
-        let others: BTreeSet<_> = principals.filter(|it| *it != cause.principal).collect();
+        let others: BTreeSet<_> =
+            principals.filter(|principal| *principal != cause.principal).collect();
         Some(Attribution {
             principal: cause.principal.clone(),
             call: cause.name.clone(),

@@ -111,7 +111,7 @@ impl Call {
             first_text([&record["recipientAccountId"], &event["account"], &identity["accountId"]]);
         let region = first_text([&record["awsRegion"], &event["region"]]);
         let principal =
-            first_text(["arn", "invokedBy", "principalId", "type"].map(|it| &identity[it]));
+            first_text(["arn", "invokedBy", "principalId", "type"].map(|field| &identity[field]));
         let account = account.unwrap_or_default();
         let region = region.unwrap_or_default();
         Ok(Call {
@@ -141,12 +141,16 @@ fn first_text<'v>(values: impl IntoIterator<Item = &'v Value>) -> Option<&'v str
 
 /// AWS writes these names in printable ASCII. Anything else could disguise one.
 fn printable(text: &str, longest: usize) -> String {
-    text.chars().take(longest).map(|it| if it.is_ascii_graphic() { it } else { '?' }).collect()
+    text.chars()
+        .take(longest)
+        .map(|character| if character.is_ascii_graphic() { character } else { '?' })
+        .collect()
 }
 
 fn references(record: &Value, scope: Scope<'_>) -> BTreeMap<Digest, Reference> {
     let resources = record["resources"].as_array().into_iter().flatten().take(MAX_STRINGS);
-    let resources = resources.filter_map(|it| Some((it["ARN"].as_str()?, Reference::Subject)));
+    let resources =
+        resources.filter_map(|resource| Some((resource["ARN"].as_str()?, Reference::Subject)));
     let mut request = Vec::new();
     let mut response = Vec::new();
     collect_strings(&record["requestParameters"], Reference::Subject, &mut request);

@@ -52,7 +52,9 @@ impl Directory {
         let before = Directory::read(states).await?;
         let estates: Vec<EstateReference> = match before {
             Some(_) => vec![estate.clone()],
-            None => deployment.estates.keys().filter_map(|it| it.clone().try_into().ok()).collect(),
+            None => {
+                deployment.estates.keys().filter_map(|name| name.clone().try_into().ok()).collect()
+            }
         };
         let reads = iter(estates).map(|estate| async move {
             let index = ResourceIndex::read(states, &estate).await?;

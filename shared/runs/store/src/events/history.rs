@@ -71,12 +71,14 @@ impl History {
         {
             return;
         }
-        self.calls.insert(self.calls.partition_point(|it| *it < call), call);
+        self.calls.insert(self.calls.partition_point(|known| *known < call), call);
         if self.calls.len() > MAX_CALLS {
             // Keep each principal's last call if possible, so that many calls by one cannot hide
             // another.
             let is_repeated = |at: &usize| {
-                self.calls[at + 1..].iter().any(|it| it.principal == self.calls[*at].principal)
+                self.calls[at + 1..]
+                    .iter()
+                    .any(|later| later.principal == self.calls[*at].principal)
             };
             let dropped = (0..self.calls.len()).find(is_repeated).unwrap_or(0);
             self.calls.remove(dropped);

@@ -125,7 +125,8 @@ impl<'a> Identifier<'a> {
         }
         // A queue's URL has several possible hosts, and Route 53 accepts a zone with or without its
         // path.
-        let is_path = ["https://", "http://", "/hostedzone/"].iter().any(|it| text.starts_with(it));
+        let is_path =
+            ["https://", "http://", "/hostedzone/"].iter().any(|prefix| text.starts_with(prefix));
         Some(match Arn::parse(text) {
             Some(arn) => Identifier::Arn(arn),
             None if is_path => Identifier::Name(text.rsplit('/').next()?),

@@ -90,8 +90,8 @@ impl ResourceIndex {
         estate: &EstateReference,
     ) -> Result<(), RunStateError> {
         let now = states.clock().seconds();
-        let is_later = |it: &ResourceIndex| {
-            it.updated <= now && (it.updated, it.serial) > (self.updated, self.serial)
+        let is_later = |index: &ResourceIndex| {
+            index.updated <= now && (index.updated, index.serial) > (self.updated, self.serial)
         };
         let replace = |stored: &mut Option<ResourceIndex>| {
             if !stored.as_ref().is_some_and(is_later) {
@@ -103,7 +103,7 @@ impl ResourceIndex {
 
     /// Whether the estate has an index of the records with this serial.
     pub async fn is_current(states: &RunStates, estate: &EstateReference, serial: u64) -> bool {
-        matches!(ResourceIndex::read(states, estate).await, Ok(Some(it)) if it.serial == serial)
+        matches!(ResourceIndex::read(states, estate).await, Ok(Some(index)) if index.serial == serial)
     }
 
     pub async fn read(
@@ -132,12 +132,13 @@ fn identifiers<'a>(
 ) -> ResourceIdentifiers<'a> {
     let is_public = |name: &str, value: &str| {
         let path = Path::attribute(name);
-        !object.sensitive_paths.iter().any(|it| path.starts_with(&marked_path(it).0))
+        !object.sensitive_paths.iter().any(|sensitive| path.starts_with(&marked_path(sensitive).0))
             && redactor.conceal(value) == value
     };
     let mut attributes = strings(&object.attributes);
     attributes.retain(|name, value| is_public(name, value));
-    let identity = object.identity.iter().flat_map(|it| strings(&it.attributes).into_keys());
+    let identity =
+        object.identity.iter().flat_map(|identity| strings(&identity.attributes).into_keys());
     ResourceIdentifiers::new(ty, attributes, identity)
 }
 

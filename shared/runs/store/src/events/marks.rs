@@ -76,7 +76,9 @@ impl Marks {
                 mark.received = mark.received.max(now);
                 mark.history.add_call(call, *reference, now);
             }
-            self.enqueue(Targets::Instances(instances.keys().map(|&it| it.to_owned()).collect()));
+            self.enqueue(Targets::Instances(
+                instances.keys().map(|&address| address.to_owned()).collect(),
+            ));
         }
         self.events.drain(..self.events.len().saturating_sub(REMEMBERED_EVENTS));
         self.prune(now);

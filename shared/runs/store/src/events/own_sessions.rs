@@ -29,7 +29,8 @@ impl Session {
     /// Whether the session belongs to `apply` or to a protected worker, or to the long runner of
     /// one. The event rule has no room to leave out the protected workers, as it does the others.
     pub fn is_of_worker(&self, variables: &BTreeMap<String, String>) -> bool {
-        let protected = variables.get(ROLES_VARIABLE).into_iter().flat_map(|it| it.split(','));
+        let protected =
+            variables.get(ROLES_VARIABLE).into_iter().flat_map(|roles| roles.split(','));
         let apply = variables.get(APPLY_ROLE_VARIABLE).map(String::as_str);
         protected.chain(apply).any(|arn| self.has_role(arn))
     }
@@ -37,7 +38,7 @@ impl Session {
     /// Whether a run opened it for an estate. People may use the same role under another session
     /// name.
     pub fn is_of_estate(&self, deployment: &Deployment) -> bool {
-        let mut roles = deployment.estates.values().filter_map(|it| it.apply.role.as_deref());
+        let mut roles = deployment.estates.values().filter_map(|table| table.apply.role.as_deref());
         self.is_named_like_a_run && roles.any(|arn| self.has_role(arn))
     }
 

@@ -76,7 +76,8 @@ impl Pacing {
     /// The minimum delay between the check that is about to start for `events` events and the next
     /// check, in seconds.
     pub fn next_gap(&self, window: &Window, events: usize) -> i64 {
-        let previous = self.check.as_ref().filter(|it| window.opened < it.started + it.gap);
+        let previous =
+            self.check.as_ref().filter(|check| window.opened < check.started + check.gap);
         if events < BURST {
             GAP
         } else {

@@ -22,5 +22,7 @@ fn digests(question: &Question) -> Vec<Digest> {
     let unknown = Scope { service: "", account: "", region: "" };
     let scope = own().find_map(Arn::parse).map_or(unknown, |arn| arn.scope);
     let identifiers = own().chain(question.values()).filter_map(Identifier::parse);
-    identifiers.flat_map(|it| scope.with_wider().map(|scope| it.digest(scope))).collect()
+    identifiers
+        .flat_map(|identifier| scope.with_wider().map(|scope| identifier.digest(scope)))
+        .collect()
 }

@@ -98,7 +98,8 @@ impl<'a> ResourceIdentifiers<'a> {
         let mut digests = self.usual_digests(account);
         for names in [self.names_in_identity(), self.names_in_arn()] {
             match names.as_slice() {
-                [name] => digests.extend(Identifier::parse(name).map(|it| it.digest(scope))),
+                [name] => digests
+                    .extend(Identifier::parse(name).map(|identifier| identifier.digest(scope))),
                 // Use the name together with its parent's, because it is not unique alone: every
                 // API may have a stage called prod.
                 [.., parent, name] => digests.extend([scope.pair_digest(parent, name)]),
@@ -136,7 +137,8 @@ impl<'a> ResourceIdentifiers<'a> {
         // A child resource's name is unique only within its parent, so use only its generated IDs
         // and its parent's identifier.
         let ids = own.filter(|identifier| matches!(identifier, Identifier::Id(_)));
-        let mut digests: BTreeSet<_> = ids.chain([parent]).map(|it| it.digest(scope)).collect();
+        let mut digests: BTreeSet<_> =
+            ids.chain([parent]).map(|identifier| identifier.digest(scope)).collect();
         if let Identifier::Arn(arn) = parent {
             digests.extend(arn.name().map(|name| arn.scope.digest(name)));
         }
@@ -147,7 +149,7 @@ impl<'a> ResourceIdentifiers<'a> {
     /// the other children of its parent.
     pub(super) fn part_name(&self, account: &str) -> Option<Digest> {
         let is_part =
-            self.arn().is_none() && PARENTS.iter().any(|it| self.identifier(it).is_some());
+            self.arn().is_none() && PARENTS.iter().any(|parent| self.identifier(parent).is_some());
         let name = self.identifier("name").filter(|_| is_part)?;
         Some(name.digest(self.scope_without_arn(account)))
     }
@@ -163,7 +165,7 @@ impl<'a> ResourceIdentifiers<'a> {
     fn scope_without_arn<'s>(&'s self, account: &'s str) -> Scope<'s> {
         let ty = self.ty.split_once('_').map_or(self.ty, |(_, rest)| rest);
         let listed = SERVICES.iter().find(|(prefix, _)| ty.starts_with(prefix));
-        let service = listed.map_or_else(|| ty.split('_').next().unwrap_or(ty), |it| it.1);
+        let service = listed.map_or_else(|| ty.split('_').next().unwrap_or(ty), |row| row.1);
         match service {
             // Bucket names are global, as in their ARNs.
             "s3" => Scope { service, account: "", region: "" },

@@ -26,14 +26,17 @@ impl RunStates {
         most_reads: usize,
     ) -> Vec<EstateReference> {
         let mut estates = branch.estates(deployment);
-        let has_paths = estates.iter().any(|it| !follower(deployment, it).paths.is_empty());
+        let has_paths = estates.iter().any(|estate| !follower(deployment, estate).paths.is_empty());
         let Some(moves) = moves.filter(|_| has_paths) else { return estates };
         let ledgers = self.some_ledgers(&estates, most_reads).await.unwrap_or_default();
         let mut unplanned = Vec::new();
         estates.retain(|estate| {
-            let Some(ledger) = ledgers.get(estate).map(|it| &it.ledger) else { return true };
+            let Some(ledger) = ledgers.get(estate).map(|standing| &standing.ledger) else {
+                return true;
+            };
             let follower = follower(deployment, estate);
-            let has = |impact| moves.iter().any(|it| ledger.impact_of(follower, it) == impact);
+            let has =
+                |impact| moves.iter().any(|moved| ledger.impact_of(follower, moved) == impact);
             let is_affected = has(Impact::Affected);
             let is_unknown = has(Impact::Unknown);
             if is_unknown && !is_affected && !ledger.has_had_run() {
@@ -46,7 +49,7 @@ impl RunStates {
             estates.retain(|estate| {
                 previews
                     .get(estate)
-                    .is_none_or(|own| !moves.iter().all(|it| own.spare(mode, &it.files)))
+                    .is_none_or(|own| !moves.iter().all(|moved| own.spare(mode, &moved.files)))
             });
         }
         estates

@@ -56,14 +56,21 @@ impl Branch {
 /// The settings by which an estate judges the moves of its branch.
 pub fn follower<'d>(deployment: &'d Deployment, estate: &'d EstateReference) -> Follower<'d> {
     let settings = deployment.estates.get(estate.0.as_str());
-    let repository = settings.and_then(|it| deployment.repositories.get(it.repository.as_ref()?));
+    let repository =
+        settings.and_then(|table| deployment.repositories.get(table.repository.as_ref()?));
     // An approver without Git logins can approve no plan that has authors, so a team that only
     // submits its runs and has listed none would be locked out.
-    let mut approvers =
-        deployment.principals.values().filter(|it| it.may(Action::Approve, &estate.0));
+    let mut approvers = deployment
+        .principals
+        .values()
+        .filter(|principal| principal.may(Action::Approve, &estate.0));
     let has_authors = repository.is_some_and(|table| table.webhook_secret.is_some())
         || deployment.stages.position(estate).is_some_and(|stage| stage > 0)
         || (!deployment.approvals(&estate.0).author_may_approve
-            && approvers.all(|it| !it.git_logins.is_empty()));
-    Follower { name: estate.0.as_str(), paths: settings.map_or(&[], |it| &it.paths), has_authors }
+            && approvers.all(|approver| !approver.git_logins.is_empty()));
+    Follower {
+        name: estate.0.as_str(),
+        paths: settings.map_or(&[], |table| &table.paths),
+        has_authors,
+    }
 }

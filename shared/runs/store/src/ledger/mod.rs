@@ -95,7 +95,7 @@ impl RunStates {
     pub async fn renew_ledgers(&self) -> Result<BTreeMap<EstateReference, Ledger>, RunStateError> {
         let all = self.some_ledgers(&self.estates_with_ledgers().await?, usize::MAX).await?;
         let now = self.clock().seconds();
-        let old = all.iter().filter(|(_, it)| it.format != 0 && !it.is_fresh(now));
+        let old = all.iter().filter(|(_, stored)| stored.format != 0 && !stored.is_fresh(now));
         let writes: Vec<_> =
             old.map(|(estate, _)| self.change_ledger_of(estate, None, |_| ())).collect();
         iter(writes).buffer_unordered(cache::AT_ONCE).try_collect::<Vec<_>>().await?;
@@ -258,7 +258,7 @@ impl RunStates {
         ledger: &Ledger,
     ) -> Result<Vec<Effect>, RunStateError> {
         let mut effects = Vec::new();
-        let obsolete = ledger.runs().iter().filter(|it| it.superseded_by.is_some());
+        let obsolete = ledger.runs().iter().filter(|open| open.superseded_by.is_some());
         for state in self.runs_in_flight(estate, obsolete).await? {
             let by = ledger.open_run(&state.id).and_then(|open| open.superseded_by.clone());
             let Some(event) = by.map(Event::SupersededBy) else { continue };

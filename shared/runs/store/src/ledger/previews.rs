@@ -54,14 +54,16 @@ impl Previews {
     pub fn add(&mut self, commit: &str, paths: UsedPaths) {
         let previews = self.previews.get_or_insert_default();
         previews.paths.merge(paths);
-        let proposal = self.proposal.take_if(|it| it.commit == commit);
-        previews.covers_branch |= proposal.is_some_and(|it| !previews.paths.has_any(&it.changed));
+        let proposal = self.proposal.take_if(|proposal| proposal.commit == commit);
+        previews.covers_branch |=
+            proposal.is_some_and(|proposal| !previews.paths.has_any(&proposal.changed));
     }
 
     /// Whether a change of these files needs no run in this mode.
     pub fn spare(&self, mode: Mode, changed: &ChangedPaths) -> bool {
-        let known = self.previews.as_ref().filter(|it| mode == Mode::Plan || it.covers_branch);
-        known.is_some_and(|it| !it.paths.has_any(changed))
+        let known =
+            self.previews.as_ref().filter(|previews| mode == Mode::Plan || previews.covers_branch);
+        known.is_some_and(|previews| !previews.paths.has_any(changed))
     }
 }
 

@@ -54,7 +54,7 @@ impl RunStates {
     ) -> Result<Ledger, RunStateError> {
         let mut related = Related::default();
         let origins =
-            Vec::from_iter(ledger.named_runs().into_iter().map(|it| self.origin(estate, it)));
+            Vec::from_iter(ledger.named_runs().into_iter().map(|run| self.origin(estate, run)));
         let origins = try_join_all(origins).await?.into_iter().flatten();
         related.origins = origins.map(|origin| (origin.run.clone(), origin)).collect();
         let order: Option<Value> = self.read_unless_damaged(&keys::estate_order(estate)?).await?;
@@ -66,8 +66,8 @@ impl RunStates {
         match usage {
             Some(Usage::OfPlans { newest, earlier }) => {
                 related.used = earlier;
-                related.is_complete = newest.as_ref().map(|it| it.is_complete);
-                related.used.merge(newest.map(|it| it.paths).unwrap_or_default());
+                related.is_complete = newest.as_ref().map(|newest| newest.is_complete);
+                related.used.merge(newest.map(|newest| newest.paths).unwrap_or_default());
             }
             Some(Usage::OfConfiguration(paths)) => related.used = paths.into_keys().collect(),
             None => {}
@@ -76,7 +76,7 @@ impl RunStates {
             let key = keys::compared_estates(Branch::from_commit(commit).id().as_str())?;
             let all: Option<BTreeMap<String, Compared>> = self.read_unless_damaged(&key).await?;
             let own = all.and_then(|mut all| all.remove(estate.0.as_str()));
-            related.unaffected = own.and_then(|it| Some((it.base?, it.until)));
+            related.unaffected = own.and_then(|own| Some((own.base?, own.until)));
         }
         related.current_plans = self.current_plans_from_runs(estate, ledger).await?;
         Ok(ledger.upgrade(&related))
@@ -99,6 +99,10 @@ impl RunStates {
         &self,
         key: &records::Key,
     ) -> Result<Option<T>, RunStateError> {
-        Ok(self.store().get(key).await?.and_then(|it| serde_json::from_slice(&it.body).ok()))
+        Ok(self
+            .store()
+            .get(key)
+            .await?
+            .and_then(|record| serde_json::from_slice(&record.body).ok()))
     }
 }

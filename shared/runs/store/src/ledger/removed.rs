@@ -19,7 +19,9 @@ impl RunStates {
         deployment: &Deployment,
         mut estates: Vec<EstateReference>,
     ) -> Result<Vec<Effect>, RunStateError> {
-        estates.retain(|it| !deployment.estates.contains_key(it.0.as_str()) && !is_trial(&it.0));
+        estates.retain(|estate| {
+            !deployment.estates.contains_key(estate.0.as_str()) && !is_trial(&estate.0)
+        });
         let event = Event::CancelledBy(Principal::from_stored(CANCELLED_BY));
         let mut effects = Vec::new();
         if estates.is_empty() {

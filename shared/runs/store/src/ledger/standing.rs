@@ -69,9 +69,10 @@ impl RunStates {
         commit: &str,
     ) -> Result<Option<Title>, RunStateError> {
         let ledger = self.shown_ledger(estate).await?;
-        let applied = ledger.applied().filter(|it| it.commit == commit).map(|it| &it.run);
+        let applied =
+            ledger.applied().filter(|applied| applied.commit == commit).map(|applied| &applied.run);
         let Some(run) = applied.or(ledger.run_of(commit)) else { return Ok(None) };
-        Ok(self.origin(estate, run).await.ok().flatten().and_then(|it| it.title))
+        Ok(self.origin(estate, run).await.ok().flatten().and_then(|origin| origin.title))
     }
 
     pub async fn standing(&self, estate: &EstateReference) -> Result<Standing, RunStateError> {
@@ -79,9 +80,11 @@ impl RunStates {
         let rolled_back_commits = ledger.rolled_back().map(str::to_owned).collect();
         let behind = ledger.behind();
         let (applied_commit, applied_run) =
-            ledger.applied().cloned().map(|it| (it.commit, it.run)).unzip();
+            ledger.applied().cloned().map(|applied| (applied.commit, applied.run)).unzip();
         let applied_title = match &applied_run {
-            Some(run) => self.origin(estate, run).await.ok().flatten().and_then(|it| it.title),
+            Some(run) => {
+                self.origin(estate, run).await.ok().flatten().and_then(|origin| origin.title)
+            }
             None => None,
         };
         Ok(Standing { applied_commit, applied_title, applied_run, behind, rolled_back_commits })

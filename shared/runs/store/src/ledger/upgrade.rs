@@ -86,14 +86,15 @@ impl RunStates {
         };
         let changed = runs.pop_if(|run| overtakes(run)).map(|run| run.progress.updated);
         runs.retain(|run| changed <= Some(time_of_plan(run)));
-        let planners = runs.iter().filter(|it| it.unverified_request().kind().plans_and_applies());
+        let planners =
+            runs.iter().filter(|run| run.unverified_request().kind().plans_and_applies());
         let plans = Vec::from_iter(planners.filter_map(|run| run.progress.plan.as_ref()));
         let is_current = |request: &&Origin| match &request.plan {
             Some(saved) => plans.contains(&saved),
             None => request.kind().plans_and_applies(),
         };
         let usable =
-            runs.iter().rev().filter(|it| it.progress.plan.is_some() || ledger.is_open(&it.id));
+            runs.iter().rev().filter(|run| run.progress.plan.is_some() || ledger.is_open(&run.id));
         Ok(usable
             .map(StoredRun::unverified_request)
             .filter(is_current)

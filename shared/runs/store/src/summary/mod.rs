@@ -248,8 +248,12 @@ impl EstateSummary {
             ended.push(run);
             ended.sort_by(|a, b| a.recency().cmp(&b.recency()));
             self.finished = ended.pop();
-            self.earlier =
-                ended.into_iter().rev().filter(|it| it.mode != Mode::Plan).take(EARLIER).collect();
+            self.earlier = ended
+                .into_iter()
+                .rev()
+                .filter(|run| run.mode != Mode::Plan)
+                .take(EARLIER)
+                .collect();
         }
     }
 

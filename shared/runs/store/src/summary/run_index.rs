@@ -23,8 +23,8 @@ impl RunStates {
     pub async fn runs_starting_with(&self, prefix: &str) -> Result<Vec<RunId>, RunStateError> {
         let index = keys::estates_of_runs();
         let entries = self.store().list(&format!("{index}{prefix}")).await?;
-        let names = entries.iter().filter_map(|it| it.key.as_str().strip_prefix(&index));
-        Ok(names.filter_map(|it| it.strip_suffix(".json")).map(RunId::from_stored).collect())
+        let names = entries.iter().filter_map(|entry| entry.key.as_str().strip_prefix(&index));
+        Ok(names.filter_map(|name| name.strip_suffix(".json")).map(RunId::from_stored).collect())
     }
 
     /// The estate of a run, if the index has it.

@@ -76,7 +76,9 @@ pub struct Event {
 impl Event {
     pub fn from_run(state: &Run<impl AnyRequest>, kind: EventKind) -> Event {
         let detail = match kind {
-            EventKind::Held => state.progress.waiting_for.as_ref().map(|it| short(it.run.as_str())),
+            EventKind::Held => {
+                state.progress.waiting_for.as_ref().map(|upstream| short(upstream.run.as_str()))
+            }
             EventKind::Waiting => state.progress.plan.as_ref().map(|plan| short(&plan.plan_digest)),
             _ => None,
         };

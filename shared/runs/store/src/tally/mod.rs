@@ -59,7 +59,8 @@ impl TallyId {
         match (request.mode, &request.source) {
             (Mode::Plan, RunSource::Commit(commit)) if is_whole => vec![TallyId::previews(commit)],
             (Mode::Deploy | Mode::Apply, _) if is_whole => {
-                let cause = request.cause.as_ref().map(|it| TallyId::rollout(&it.after.rollout));
+                let cause =
+                    request.cause.as_ref().map(|cause| TallyId::rollout(&cause.after.rollout));
                 let own =
                     request.commit.as_ref().map(|commit| TallyId::of_commit(commit, request.mode));
                 let mut all: Vec<TallyId> = cause.into_iter().chain(own).collect();
@@ -203,7 +204,7 @@ impl RunStates {
             let estates = &mut members.get_or_insert_with(|| Members::new(commit)).estates;
             for (estate, run) in runs {
                 let known = estates.entry(estate.0.to_string()).or_default();
-                let is_new = |run: &&RunId| known.as_ref().is_none_or(|it| it.run != **run);
+                let is_new = |run: &&RunId| known.as_ref().is_none_or(|known| known.run != **run);
                 if let Some(run) = run.as_ref().filter(is_new) {
                     *known = Some(Expected { run: run.clone(), since });
                 }

@@ -62,7 +62,7 @@ pub(super) fn of_estates(
         // that was declined, cancelled or superseded (unless it is a follow-up run). Neither shows
         // how far the estate has come.
         let is_withdrawn =
-            !first.is_follow_up && events.iter().any(|it| it.kind == EventKind::Stopped);
+            !first.is_follow_up && events.iter().any(|event| event.kind == EventKind::Stopped);
         let weight = match phase {
             _ if is_preview => Weight::Full,
             Phase::Untouched => Weight::None,
@@ -100,7 +100,7 @@ pub(super) fn of_estates(
 fn of_run(events: &[&Event], ended: &BTreeSet<String>, is_preview: bool) -> Phase {
     let has = |kind| events.iter().any(|event| event.kind == kind);
     let is_closed = is_preview || has(EventKind::Closed);
-    let is_held = |it: &&Event| it.kind == EventKind::Held && !ended.contains(&it.detail);
+    let is_held = |event: &&Event| event.kind == EventKind::Held && !ended.contains(&event.detail);
     if has(EventKind::Failed) || has(EventKind::Stopped) {
         Phase::Failed
     } else if has(EventKind::Untouched) {

@@ -147,15 +147,17 @@ impl ChatMessage {
 }
 
 fn list(findings: &[Finding], label: &str, describe: fn(&Finding) -> String) -> Vec<String> {
-    let lines = findings.iter().take(LISTED).map(|it| format!("{label}: {}", describe(it)));
+    let lines =
+        findings.iter().take(LISTED).map(|finding| format!("{label}: {}", describe(finding)));
     let more = findings.len().saturating_sub(LISTED);
     lines.chain((more > 0).then(|| format!("{label}: {more} more"))).collect()
 }
 
 fn with_cause_and_action(finding: &Finding) -> String {
-    let cause = finding.attribution.as_ref().map(|it| format!(" {}", it.description()));
+    let cause =
+        finding.attribution.as_ref().map(|attribution| format!(" {}", attribution.description()));
     let revert = finding.automatic_revert.as_ref().map(AutomaticRevert::description);
-    let action = revert.as_deref().or(finding.advice()).map(|it| format!(". {it}"));
+    let action = revert.as_deref().or(finding.advice()).map(|action| format!(". {action}"));
     let cause = cause.unwrap_or_default();
     let action = action.unwrap_or_default();
     format!("{}, {}{cause}{action}", finding.title(), finding.label())

@@ -46,7 +46,7 @@ impl Outbox {
         }
         let stores = environment.stores_for_notes(&estate.0).await?;
         let part = artifact::get(&*stores.artifacts, &rendering.part).await.ok();
-        let Some(part) = part.and_then(|it| serde_json::from_slice(&it).ok()) else {
+        let Some(part) = part.and_then(|bytes| serde_json::from_slice(&bytes).ok()) else {
             return Ok(None);
         };
         let mut details = Box::new(RunReport { messages, ..RunReport::default() });

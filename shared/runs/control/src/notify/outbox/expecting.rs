@@ -73,7 +73,7 @@ pub(crate) async fn pass_unaffected(
         return Ok(None);
     }
     states.record_unaffected(commit, &estates).await?;
-    if deployment.repositories.get(&commit.repository).is_some_and(|it| it.combined_status) {
+    if deployment.repositories.get(&commit.repository).is_some_and(|table| table.combined_status) {
         return Ok(None);
     }
     let now = states.clock().seconds();

@@ -79,7 +79,7 @@ pub(super) async fn is_attempted_by_other(
     holder: &RunId,
 ) -> Result<bool, RunStateError> {
     let (last, _) = Last::<IgnoredAny>::read(states, key).await?;
-    Ok(last.lease.is_some_and(|it| it.holder != *holder))
+    Ok(last.lease.is_some_and(|lease| lease.holder != *holder))
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -99,7 +99,7 @@ pub(super) async fn refresh<S: Shared>(
     for _ in 0..ROUNDS {
         let (last, version) = Last::<S::Sent>::read(states, key).await?;
         let now = states.clock().seconds();
-        if last.lease.as_ref().is_some_and(|it| it.holder != *holder && it.expires > now) {
+        if last.lease.as_ref().is_some_and(|lease| lease.holder != *holder && lease.expires > now) {
             return Ok(Refreshed::LeftToOther);
         }
         let Some(update) = shared.update(&last, is_recheck).await? else {

@@ -139,8 +139,10 @@ impl Message {
                 // Include the time in the ID, because a run can have the same event twice. The ID
                 // also names the execution that sends the message, and an execution's name cannot
                 // be used again.
-                let event =
-                    progress.event.as_ref().map(|it| format!("{} {}", it.name(), self.created));
+                let event = progress
+                    .event
+                    .as_ref()
+                    .map(|event| format!("{} {}", event.name(), self.created));
                 format!("progress {} {}", progress.holder, event.unwrap_or_default())
             }
             Body::Refresh { tally, .. } => format!("refresh {} {}", tally.as_str(), self.created),

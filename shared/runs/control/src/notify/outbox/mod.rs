@@ -388,7 +388,11 @@ impl Outbox {
     }
 
     fn has_combined_status(&self, repository: &str) -> bool {
-        self.hosts.deployment.repositories.get(repository).is_some_and(|it| it.combined_status)
+        self.hosts
+            .deployment
+            .repositories
+            .get(repository)
+            .is_some_and(|table| table.combined_status)
     }
 
     /// The address of the page with all runs of a commit.
@@ -457,8 +461,12 @@ impl Outbox {
         let sender = Sender {
             outbox: self,
             https: &client,
-            pace: if progress.is_some_and(|it| it.is_overdue) { Pace::Overdue } else { self.pace },
-            repository: progress.and_then(|it| it.repository.as_deref()),
+            pace: if progress.is_some_and(|progress| progress.is_overdue) {
+                Pace::Overdue
+            } else {
+                self.pace
+            },
+            repository: progress.and_then(|progress| progress.repository.as_deref()),
         };
         let attempts = async {
             let mut attempt = 0;

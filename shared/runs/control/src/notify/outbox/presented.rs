@@ -49,7 +49,9 @@ pub async fn presented_plans(
             Progress::Pending | Progress::Overwritten => Visibility::Unconfirmed,
         };
         plans.extend(
-            content.waiting_plan.map(|it| (content.estate, (position.run, it, false, visibility))),
+            content
+                .waiting_plan
+                .map(|plan| (content.estate, (position.run, plan, false, visibility))),
         );
     }
     let pull_request = PullRequest { states, repository, number };

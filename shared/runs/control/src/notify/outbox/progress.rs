@@ -77,7 +77,7 @@ impl Progress {
     ) -> Result<(), DeliveryError> {
         let deployment = &sender.outbox.hosts.deployment;
         // The repository's token may have been removed after the message was stored.
-        let estate = estate.filter(|it| can_write(deployment, &it.commit.repository));
+        let estate = estate.filter(|estate| can_write(deployment, &estate.commit.repository));
         // Store the estate's section of the pull request comment before recording the run's event.
         // Otherwise another run could see this run as ended, and post the comment without its
         // result.
@@ -157,7 +157,9 @@ impl Progress {
         sender: Sender<'_>,
         tally: &Tally,
     ) -> Result<(), DeliveryError> {
-        let Some(commit) = tally.members.as_ref().map(|it| &it.commit) else { return Ok(()) };
+        let Some(commit) = tally.members.as_ref().map(|members| &members.commit) else {
+            return Ok(());
+        };
         let outbox = sender.outbox;
         let repository = &commit.repository;
         if !outbox.has_combined_status(repository)
@@ -180,9 +182,10 @@ impl Progress {
         let count = tally.commented();
         let published = tally.published();
         let own = self.repository.as_ref().filter(|_| self.tallies.last() == Some(&tally.id));
-        let repository = tally.members.as_ref().map(|it| &it.commit.repository).or(own);
+        let repository = tally.members.as_ref().map(|members| &members.commit.repository).or(own);
         let deployment = &sender.outbox.hosts.deployment;
-        let Some(repository) = repository.filter(|it| count.all > 0 && can_write(deployment, it))
+        let Some(repository) =
+            repository.filter(|name| count.all > 0 && can_write(deployment, name))
         else {
             return Ok(());
         };

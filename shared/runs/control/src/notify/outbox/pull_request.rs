@@ -170,9 +170,11 @@ impl PullRequest<'_> {
         comment: &SharedComment<'_>,
         sections: &[Section],
     ) -> Result<(), StoreError> {
-        let shown =
-            sections.iter().filter(|it| it.is_reviewable && comment.included.contains(&*it.estate));
-        let runs: BTreeMap<&str, &RunId> = shown.map(|it| (&*it.estate, &it.run)).collect();
+        let shown = sections
+            .iter()
+            .filter(|section| section.is_reviewable && comment.included.contains(&*section.estate));
+        let runs: BTreeMap<&str, &RunId> =
+            shown.map(|section| (&*section.estate, &section.run)).collect();
         // Strings always have a JSON form.
         let body = serde_json::to_vec(&runs).unwrap_or_default();
         match self.states.store().put_if_absent(&self.text_key(&comment.text)?, body.into()).await {
@@ -189,16 +191,18 @@ impl PullRequest<'_> {
         is_preview: bool,
     ) -> Result<Option<(Section, Vec<Section>)>, RunStateError> {
         let records = self.states.store().get_all(&self.sections_prefix(is_preview)).await?;
-        let stored = records.iter().filter_map(|(_, it)| serde_json::from_slice(&it.body).ok());
+        let stored =
+            records.iter().filter_map(|(_, record)| serde_json::from_slice(&record.body).ok());
         let stored: Vec<StoredSection> = stored.collect();
         let pushes = self.pushes(is_preview).await?;
-        let Some(newest) = stored.iter().max_by_key(|it| it.rank(&pushes)) else {
+        let Some(newest) = stored.iter().max_by_key(|stored| stored.rank(&pushes)) else {
             return Ok(None);
         };
         let newest = newest.section.clone();
-        let sections = stored.into_iter().map(|it| it.section);
-        let sections =
-            sections.filter(|it| !is_preview || it.commit.sha == newest.commit.sha).collect();
+        let sections = stored.into_iter().map(|stored| stored.section);
+        let sections = sections
+            .filter(|section| !is_preview || section.commit.sha == newest.commit.sha)
+            .collect();
         Ok(Some((newest, sections)))
     }
 }
@@ -265,7 +269,8 @@ impl Shared for Comment<'_> {
         if is_preview {
             entries = states.store().list(&self.pull_request.sections_prefix(true)).await?;
         }
-        let versions: Vec<_> = entries.iter().map(|it| (it.key.as_str(), &it.version)).collect();
+        let versions: Vec<_> =
+            entries.iter().map(|entry| (entry.key.as_str(), &entry.version)).collect();
         let digest = digest(format!("{versions:?} {:?}", unfinished(tally)).as_bytes());
         let is_outdated = last.is_in_doubt() || last.sent.inputs != digest;
         Ok(is_outdated.then_some(Inputs { digest, is_preview }))
@@ -278,7 +283,7 @@ impl Shared for Comment<'_> {
         };
         let mode = if inputs.is_preview { Mode::Plan } else { Mode::Deploy };
         let tally = states.tally(&TallyId::of_commit(&newest.commit, mode)).await?;
-        let described: BTreeSet<&str> = sections.iter().map(|it| &*it.estate).collect();
+        let described: BTreeSet<&str> = sections.iter().map(|section| &*section.estate).collect();
         let mut missing = unfinished(&tally);
         missing.retain(|estate| !described.contains(estate));
         let unaffected = tally.estates.iter().filter(|(estate, standing)| {
@@ -344,9 +349,10 @@ fn waiting_plans(
     let waiting = |section: &Section| {
         let run = section.run.clone();
         let plan_digest = section.waiting_plan.clone()?;
-        let is_same = |it: &&WaitingPlan| it.run == run && it.plan_digest == plan_digest;
-        let before = shown_before.and_then(|it| it.waiting.get(&section.estate)).filter(is_same);
-        let since = before.and_then(|it| it.shown).unwrap_or(now);
+        let is_same = |plan: &&WaitingPlan| plan.run == run && plan.plan_digest == plan_digest;
+        let before =
+            shown_before.and_then(|shown| shown.waiting.get(&section.estate)).filter(is_same);
+        let since = before.and_then(|plan| plan.shown).unwrap_or(now);
         let is_whole = comment.included.contains(&*section.estate) && !section.is_shortened;
         let is_early = section.is_early;
         let shown = is_whole.then_some(since);

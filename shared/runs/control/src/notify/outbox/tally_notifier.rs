@@ -57,7 +57,7 @@ pub(super) async fn publish(
     let chats = outbox.hosts.deployment.notifications.chat.iter();
     let has_rollout = progress.tallies.iter().any(|id| !id.is_preview);
     let secrets: BTreeSet<&String> =
-        chats.filter(|_| has_rollout).map(|it| &it.url_secret).collect();
+        chats.filter(|_| has_rollout).map(|chat| &chat.url_secret).collect();
     let announcement = |secret: &String| Message {
         destination: secret.clone(),
         created,
@@ -67,7 +67,7 @@ pub(super) async fn publish(
     let destination = progress.repository.clone().unwrap_or_else(|| "the repository".to_owned());
     let update = Message { destination, created, body: Body::Progress { progress, estate } };
     let mut results = vec![outbox.send(&update, retry).await];
-    results.extend(join_all(announcements.iter().map(|it| outbox.send(it, retry))).await);
+    results.extend(join_all(announcements.iter().map(|message| outbox.send(message, retry))).await);
     combined(results).map_or(Ok(()), Err)
 }
 

@@ -46,7 +46,7 @@ pub(crate) async fn keep_outputs(
     let key =
         keys::planned_outputs(&step.run.estate, &step.run.run).map_err(RunStateError::from)?;
     let offered = Offered { outputs, is_by_commit: step.origin()?.unrelated_files.is_none() };
-    step.states.change_document(&key, |it| *it = Some(offered.clone())).await?;
+    step.states.change_document(&key, |stored| *stored = Some(offered.clone())).await?;
     Ok(())
 }
 
@@ -79,7 +79,7 @@ impl Reader<'_> {
         }
         if let PlannedOutputs::Changed { outputs, .. } = &mut planned {
             for (name, output) in
-                outputs.iter_mut().filter(|(_, it)| **it == PlannedOutput::Sensitive)
+                outputs.iter_mut().filter(|(_, output)| **output == PlannedOutput::Sensitive)
             {
                 *output =
                     PlannedOutput::from_value(&placeholder(upstream.as_str(), name, &Type::String));
@@ -109,11 +109,14 @@ impl Handover {
     ) -> Result<Handover, RunStateError> {
         let mut upstream = graph.upstream(reader.estate);
         upstream.extend(graph.predecessors(reader.estate));
-        let reads: Vec<_> = upstream.iter().map(|it| standing(states, rollout, it)).collect();
+        let reads: Vec<_> =
+            upstream.iter().map(|estate| standing(states, rollout, estate)).collect();
         let found: Vec<Standing> = iter(reads).buffered(PARALLELISM).try_collect().await?;
-        let is_by_commit =
-            found.iter().filter_map(|it| it.offered.as_ref()).any(|it| it.is_by_commit);
-        let is_incomplete = found.iter().any(|it| it.is_open);
+        let is_by_commit = found
+            .iter()
+            .filter_map(|standing| standing.offered.as_ref())
+            .any(|offered| offered.is_by_commit);
+        let is_incomplete = found.iter().any(|standing| standing.is_open);
         let outputs = upstream.iter().zip(found).filter_map(|(estate, found)| {
             Some((estate.clone(), reader.visible(estate, found.offered?.outputs)?))
         });
@@ -125,7 +128,7 @@ impl Handover {
     pub(super) async fn give_to(&self, states: &RunStates, run: &Run) -> Result<(), RunStateError> {
         if self.outputs != GivenOutputs::read(states, run).await? {
             let key = keys::given_outputs(&run.estate, &run.id)?;
-            states.change_document(&key, |it| *it = Some(self.outputs.clone())).await?;
+            states.change_document(&key, |stored| *stored = Some(self.outputs.clone())).await?;
         }
         Ok(())
     }
@@ -162,7 +165,9 @@ pub(crate) async fn was_premature(
     };
     let deployment = step.environment.deployment().await?;
     let mut unexpected = read - awaited;
-    unexpected.retain(|it| *it != run.estate && deployment.estates.contains_key(it.0.as_str()));
+    unexpected.retain(|estate| {
+        *estate != run.estate && deployment.estates.contains_key(estate.0.as_str())
+    });
     if unexpected.is_empty() {
         return Ok(false);
     }
@@ -174,7 +179,7 @@ pub(crate) async fn was_premature(
         }
     };
     Entry::change(states, &rollout, &run.estate, withdraw).await?;
-    let learn = |it: &mut ProposedOrder| it.dependencies.add_reads(&run.estate, &unexpected);
+    let learn = |order: &mut ProposedOrder| order.dependencies.add_reads(&run.estate, &unexpected);
     let graph =
         ProposedOrder::change(states, commit, learn).await?.graph(states, &deployment).await?;
     let protected = &step.environment.protected_estates();
@@ -182,7 +187,8 @@ pub(crate) async fn was_premature(
     let now = Handover::collect(states, &rollout, &graph, &reader).await?;
     if unexpected.iter().any(|estate| now.outputs.0.contains_key(estate)) {
         // That estate's preview did not know of this reader.
-        ProposedOrder::change(states, commit, |it| it.reached.extend([run.estate.clone()])).await?;
+        ProposedOrder::change(states, commit, |order| order.reached.extend([run.estate.clone()]))
+            .await?;
     }
     Ok(now.is_incomplete || now.outputs != GivenOutputs::read(states, run).await?)
 }

@@ -99,7 +99,9 @@ impl Coordinator<'_> {
             && run.request.unrelated_files.is_some()
             && ProposedOrder::read(states, commit).await?.reached.contains(&run.estate)
         {
-            states.change_origin(&run.estate, &run.id, |it| it.unrelated_files = None).await?;
+            states
+                .change_origin(&run.estate, &run.id, |origin| origin.unrelated_files = None)
+                .await?;
         }
         Ok(handover.upstream)
     }
@@ -126,7 +128,7 @@ impl Coordinator<'_> {
         let ended = Ended { run, commit, rollout: Rollout::of_previews(commit), now: self.now() };
         let entry = Entry::read(&self.states, &ended.rollout, &run.estate).await?;
         let mut started = Vec::new();
-        let is_own = entry.is_some_and(|it| it.run == run.id && it.ending().is_none());
+        let is_own = entry.is_some_and(|entry| entry.run == run.id && entry.ending().is_none());
         if is_own && run.progress.awaited.is_some() {
             started = self.begin_readers(&ended).await?;
             let starts: Vec<_> = started.iter().map(|state| self.execute(state)).collect();
@@ -143,7 +145,8 @@ impl Coordinator<'_> {
     async fn begin_readers(&self, ended: &Ended<'_>) -> Result<Vec<StoredRun>, RunStateError> {
         let states = &self.states;
         let Ended { run, commit, .. } = ended;
-        let outputs = outputs_of(states, &run.estate, &run.id).await?.map(|it| it.outputs);
+        let outputs =
+            outputs_of(states, &run.estate, &run.id).await?.map(|offered| offered.outputs);
         let proposal = ProposedOrder::read(states, commit).await?;
         if (outputs.is_none() && proposal.reached.is_empty()) || self.is_replaced(ended).await? {
             return Ok(Vec::new());
@@ -154,20 +157,25 @@ impl Coordinator<'_> {
             .filter_map(|(name, _)| EstateReference::try_from(name.to_owned()).ok())
             .filter(|estate| graph.depends_on(estate, &run.estate))
             .collect();
-        let checks: Vec<_> =
-            readers.iter().map(|it| self.uses(ended, &graph, it, outputs.as_ref())).collect();
+        let checks: Vec<_> = readers
+            .iter()
+            .map(|reader| self.uses(ended, &graph, reader, outputs.as_ref()))
+            .collect();
         let uses: Vec<bool> = iter(checks).buffered(PARALLELISM).try_collect().await?;
         // An estate that was reached before may have used an earlier plan of these outputs.
         let reached = readers
             .into_iter()
             .zip(uses)
-            .filter(|(it, uses)| *uses || proposal.reached.contains(it));
+            .filter(|(reader, uses)| *uses || proposal.reached.contains(reader));
         let reached: BTreeSet<EstateReference> = reached.map(|(estate, _)| estate).collect();
         if !reached.is_subset(&proposal.reached) {
-            ProposedOrder::change(states, commit, |it| it.reached.extend(reached.iter().cloned()))
-                .await?;
+            ProposedOrder::change(states, commit, |order| {
+                order.reached.extend(reached.iter().cloned())
+            })
+            .await?;
         }
-        let begins: Vec<_> = reached.iter().map(|it| self.notify_reader(ended, it)).collect();
+        let begins: Vec<_> =
+            reached.iter().map(|reader| self.notify_reader(ended, reader)).collect();
         let begun: Vec<Option<StoredRun>> =
             iter(begins).buffered(PARALLELISM).try_collect().await?;
         Ok(begun.into_iter().flatten().collect())
@@ -216,7 +224,8 @@ impl Coordinator<'_> {
         reader: &EstateReference,
     ) -> Result<Option<StoredRun>, RunStateError> {
         let Ended { run, rollout, now, .. } = ended;
-        let mut chain = run.request.cause.as_ref().map(|it| it.chain.clone()).unwrap_or_default();
+        let mut chain =
+            run.request.cause.as_ref().map(|cause| cause.chain.clone()).unwrap_or_default();
         if !chain.insert(reader.clone()) {
             return Ok(None);
         }
@@ -241,7 +250,7 @@ impl Coordinator<'_> {
         let ending = Ending { status, code, at: *now, successor: None, is_behind: false };
         let may_repeat = status.is_success() && !self.is_replaced(ended).await?;
         let settle = |entry: &mut Option<Entry>| {
-            let is_own = |it: &&mut Entry| it.run == run.id && it.ending().is_none();
+            let is_own = |entry: &&mut Entry| entry.run == run.id && entry.ending().is_none();
             let Some(entry) = entry.as_mut().filter(is_own) else { return };
             match entry.owed.as_ref().map(|cause| follow_up_id(&run.estate, cause)) {
                 Some(next) if may_repeat && next != run.id => entry.pass_to(&next, *now),

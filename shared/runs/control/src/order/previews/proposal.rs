@@ -61,8 +61,8 @@ impl ProposedOrder {
         let mut graph = Graph::read(states, deployment).await?;
         let changed = graph.propose(deployment, commit, tables);
         if changed != Graph::default() {
-            let add = |it: &mut ProposedOrder| {
-                it.dependencies = it.dependencies.clone().with_proposed(&changed, deployment);
+            let add = |order: &mut ProposedOrder| {
+                order.dependencies = order.dependencies.clone().with_proposed(&changed, deployment);
             };
             ProposedOrder::change(states, commit, add).await?;
         }

@@ -135,5 +135,5 @@ impl Shared for CombinedStatus<'_> {
 }
 
 fn shows_conflict(last: &Last<Option<Written>>) -> bool {
-    last.sent.as_ref().is_some_and(|it| it.is_conflict)
+    last.sent.as_ref().is_some_and(|sent| sent.is_conflict)
 }

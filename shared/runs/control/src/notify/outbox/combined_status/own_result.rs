@@ -41,7 +41,7 @@ impl CommitRuns<'_> {
     /// results are not enough to know that: if a later commit's webhook arrived first, this
     /// commit's run ends as "estate not affected" although its changes are not applied yet.
     async fn is_unapplied_in(&self, estates: Vec<String>) -> Result<bool, DeliveryError> {
-        let estates: Vec<_> = estates.into_iter().filter_map(|it| it.try_into().ok()).collect();
+        let estates: Vec<_> = estates.into_iter().filter_map(|name| name.try_into().ok()).collect();
         if estates.is_empty() {
             return Ok(false);
         }
@@ -57,8 +57,8 @@ impl CommitRuns<'_> {
         let deployment = &self.sender.outbox.hosts.deployment;
         let mut skipped: BTreeSet<String> = events
             .iter()
-            .filter(|it| matches!(it.kind, EventKind::Failed | EventKind::Stopped))
-            .map(|it| it.estate.clone())
+            .filter(|event| matches!(event.kind, EventKind::Failed | EventKind::Stopped))
+            .map(|event| event.estate.clone())
             .collect();
         if skipped.is_empty() {
             return Ok(skipped);
@@ -78,9 +78,10 @@ impl CommitRuns<'_> {
             {
                 let ledger = states.stored_ledger(&estate).await?.unwrap_or_default();
                 let estate = follower(deployment, &estate);
-                let moves = log.as_ref().and_then(|it| it.between(&self.commit.sha, &applied.sha));
+                let moves =
+                    log.as_ref().and_then(|log| log.between(&self.commit.sha, &applied.sha));
                 is_same = moves.is_some_and(|moves| {
-                    moves.iter().all(|it| ledger.impact_of(estate, it) != Impact::Affected)
+                    moves.iter().all(|moved| ledger.impact_of(estate, moved) != Impact::Affected)
                 });
             }
             if is_same {

@@ -59,7 +59,7 @@ impl<'a> Comments<'a> {
     /// This deployment's comment with a marker.
     pub(super) async fn own(&self, marker: &str) -> Result<Option<&MarkedComment>, RunStateError> {
         let prefix = self.signature.prefix(marker);
-        if let Some(signed) = self.all.iter().find(|it| it.body.starts_with(&prefix)) {
+        if let Some(signed) = self.all.iter().find(|comment| comment.body.starts_with(&prefix)) {
             return Ok(Some(signed));
         }
         for comment in &self.all {
@@ -75,7 +75,8 @@ impl<'a> Comments<'a> {
     async fn show_namesake(&self) -> Result<bool, RunStateError> {
         let Signature { id, name } = self.signature;
         for MarkedComment { body, .. } in &self.all {
-            let Some(marker) = [PLANS, MERGED].into_iter().find(|it| has_marker(body, it)) else {
+            let Some(marker) = [PLANS, MERGED].into_iter().find(|marker| has_marker(body, marker))
+            else {
                 continue;
             };
             let is_namesake = match Signature::from_comment(body) {
