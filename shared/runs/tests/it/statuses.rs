@@ -48,11 +48,18 @@ fn the_generated_reference_has_every_status() {
     shown.push((undone, "`applied`, and `rolled_back` is true".to_owned()));
     let mut page = INTRODUCTION.to_owned();
     let mut listed = BTreeSet::<StatusLabel>::new();
-    for label in shown.iter().map(|row| row.0.label).filter(|label| listed.insert(*label)) {
-        let own = || shown.iter().filter(|row| row.0.label == label);
-        let cell = |texts: BTreeSet<&str>| Vec::from_iter(texts).join(", ");
-        let reasons = cell(own().filter_map(|row| row.0.reason.as_deref()).collect());
-        let names = cell(own().map(|row| row.1.as_str()).collect());
+    for label in shown.iter().map(|(status, _)| status.label) {
+        if !listed.insert(label) {
+            continue;
+        }
+        let mut reasons = BTreeSet::new();
+        let mut names = BTreeSet::new();
+        for (status, name) in shown.iter().filter(|(status, _)| status.label == label) {
+            reasons.extend(status.reason.as_deref());
+            names.insert(name.as_str());
+        }
+        let reasons = Vec::from_iter(reasons).join(", ");
+        let names = Vec::from_iter(names).join(", ");
         page += &format!("| {} | {} | {reasons} | {names} |\n", label.text(), label.meaning());
     }
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/statuses.md");

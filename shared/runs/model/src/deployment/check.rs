@@ -8,6 +8,10 @@ use project_settings::PolicyTable;
 /// The most characters of a deployment's name. Hosts limit the names of statuses.
 const LONGEST_NAME: usize = 40;
 
+fn leaves_repository(path: &str) -> bool {
+    path.starts_with('/') || path.split('/').any(|segment| segment == "..")
+}
+
 impl Deployment {
     pub(super) fn check(&self) -> Result<(), DeploymentError> {
         self.check_name()?;
@@ -93,9 +97,7 @@ impl Deployment {
                     "repository {repository:?} is not defined; add [repositories.{repository:?}]"
                 )));
             }
-            let outside =
-                |path: &&String| path.starts_with('/') || path.split('/').any(|p| p == "..");
-            if let Some(path) = estate.paths.iter().find(outside) {
+            if let Some(path) = estate.paths.iter().find(|path| leaves_repository(path)) {
                 return Err(wrong(format!(
                     "path {path:?} must be relative to the repository root and stay inside it"
                 )));

@@ -100,34 +100,42 @@ impl Ledger {
 
     fn reason_to_skip(&self, open: &OpenRun, place: &CommitPosition) -> Option<Skip> {
         let commit = open.commit.as_deref()?;
-        if open.trigger.is_move() {
-            let contained = || self.changes.iter().filter(|change| open.reach.contains(change));
-            let is_needed = self.owes_run || contained().any(|change| change.state == State::New);
-            if is_needed && !open.is_behind {
-                return None;
-            }
-            if self.commits.iter().any(|known| known.commit == commit) {
-                return Some(Skip::Duplicate);
-            }
-            // The push of the commit at which the ledger begins was never judged.
-            let is_start =
-                |change: &Change| change.push.is_none() && change.state != State::Applied;
-            let mut changes = self
-                .changes
-                .iter()
-                .filter(|change| change.impact != Impact::Unaffected || is_start(change));
-            let may_affect = changes.any(|change| {
-                // The host has not listed the commits of a move that may rewind.
-                change.has(commit) || change.push == open.commit || change.may_rewind
-            }) || place.within.is_some()
-                || contained().next().is_none();
-            return Some(match (may_affect, open.is_behind) {
-                (false, _) => Skip::Untouched,
-                (true, false) => Skip::Duplicate,
-                (true, true) => Skip::Outdated,
-            });
+        if !open.trigger.is_move() {
+            return (open.is_behind && open.trigger.follows_branch()).then_some(Skip::Outdated);
         }
-        (open.is_behind && open.trigger.follows_branch()).then_some(Skip::Outdated)
+        if self.needs_run(open.reach) && !open.is_behind {
+            return None;
+        }
+        if self.commits.iter().any(|known| known.commit == commit) {
+            return Some(Skip::Duplicate);
+        }
+        let may_affect = self.may_be_affected_by(commit)
+            || place.within.is_some()
+            || open.reach.contained(&self.changes).next().is_none();
+        if !may_affect {
+            Some(Skip::Untouched)
+        } else if open.is_behind {
+            Some(Skip::Outdated)
+        } else {
+            Some(Skip::Duplicate)
+        }
+    }
+
+    /// Whether a run is owed, or a commit contains a change that no run has included.
+    fn needs_run(&self, reach: Reach) -> bool {
+        self.owes_run || reach.contained(&self.changes).any(|change| change.state == State::New)
+    }
+
+    /// Whether a commit may belong to a change that is not known to be unrelated.
+    fn may_be_affected_by(&self, commit: &str) -> bool {
+        self.changes.iter().any(|change| {
+            // The push of the commit at which the ledger begins was never judged.
+            let is_start = change.push.is_none() && change.state != State::Applied;
+            // The host has not listed the commits of a move that may rewind.
+            let may_have_commit =
+                change.has(commit) || change.push.as_deref() == Some(commit) || change.may_rewind;
+            may_have_commit && (change.impact != Impact::Unaffected || is_start)
+        })
     }
 
     /// The commit that a run rolls back, even if the ledger has not seen it applied.
@@ -144,34 +152,44 @@ impl Ledger {
 
     /// The commit whose changes would be undone by applying another one now.
     pub(super) fn undone_by(&self, reach: Reach) -> Option<&str> {
-        let contained = || self.changes.iter().filter(|change| reach.contains(change));
-        // A branch that is restored after a force push has the removed commits again.
-        let is_restored = |change: &Change| {
-            reach.has_lost(change) && contained().any(|own| own.has(&change.commit))
-        };
-        let lacked =
-            || self.changes.iter().filter(|change| !reach.contains(change) && !is_restored(change));
-        let goes_back = lacked().any(|change| change.state == State::Applied)
-            || contained().any(|change| change.may_rewind && change.state != State::Applied);
-        // Until the estate has applied a commit, any may have been applied from the CLI.
-        let is_forced_out = |change: &Change| {
-            contained().any(|by| Some(by.number) == change.removed_by && by.is_confirmed())
-        };
-        let may_be_applied = |change: &&Change| match self.applied {
-            None if reach.has_lost(change) && is_forced_out(change) => true,
-            _ => change.is_in_place() && !reach.touches(change),
-        };
+        let lacked: Vec<_> =
+            self.changes.iter().filter(|change| self.is_lacked(change, reach)).collect();
+        let goes_back = lacked.iter().any(|change| change.state == State::Applied)
+            || reach
+                .contained(&self.changes)
+                .any(|change| change.may_rewind && change.state != State::Applied);
         if goes_back && let Some(applied) = self.applied_commit() {
             return Some(applied);
         }
-        Some(&lacked().rfind(may_be_applied)?.commit)
+        for change in lacked.into_iter().rev() {
+            // Until the estate has applied a commit, any may have been applied from the CLI.
+            let may_be_applied = self.applied.is_none() && self.is_forced_out(change, reach);
+            if may_be_applied || (change.is_in_place() && !reach.touches(change)) {
+                return Some(&change.commit);
+            }
+        }
+        None
+    }
+
+    fn is_lacked(&self, change: &Change, reach: Reach) -> bool {
+        // A branch that is restored after a force push has the removed commits again.
+        let is_restored = reach.has_lost(change)
+            && reach.contained(&self.changes).any(|own| own.has(&change.commit));
+        !reach.contains(change) && !is_restored
+    }
+
+    /// Whether a commit contains a confirmed force push that has removed the change.
+    fn is_forced_out(&self, change: &Change, reach: Reach) -> bool {
+        reach.has_lost(change)
+            && reach
+                .contained(&self.changes)
+                .any(|by| Some(by.number) == change.removed_by && by.is_confirmed())
     }
 
     fn supersede_older(&mut self, newer: &OpenRun) {
         let is_automatic = newer.trigger.is_move() || newer.trigger == Trigger::Upstream;
         // If another run reaches a new head first, that of the push will be skipped as a duplicate.
-        let mut contained = self.changes.iter().filter(|change| newer.reach.contains(change));
-        let is_first = self.owes_run || contained.any(|change| change.state == State::New);
+        let is_first = self.needs_run(newer.reach);
         if !newer.applies_branch() || !(is_automatic || is_first) {
             return;
         }
@@ -227,10 +245,10 @@ impl Ledger {
     /// A move that is not known to affect the estate takes over the work of the last one that does,
     /// unless that has ended.
     fn last_edit(&self, run: &RunFacts) -> Option<String> {
-        let is_live = |change: &&Change| {
+        let pushed: Vec<_> = self.included(run).filter(|change| change.push.is_some()).collect();
+        let live = pushed.iter().rfind(|change| {
             change.impact == Impact::Affected && matches!(change.state, State::New | State::Tried)
-        };
-        let pushed = || self.included(run).filter(|change| change.push.is_some());
-        pushed().rfind(is_live).or_else(|| pushed().next_back()).map(|change| change.commit.clone())
+        });
+        live.or(pushed.last()).map(|change| change.commit.clone())
     }
 }

@@ -168,6 +168,11 @@ impl Reach {
         change.number <= self.last && !self.has_lost(change)
     }
 
+    /// Those of `changes` that it contains.
+    pub(super) fn contained(self, changes: &[Change]) -> impl Iterator<Item = &Change> {
+        changes.iter().filter(move |change| self.contains(change))
+    }
+
     /// Whether it has the change or a part of it.
     pub(super) fn touches(self, change: &Change) -> bool {
         self.contains(change) || self.part_of == Some(change.number)

@@ -106,8 +106,10 @@ impl Ledger {
             |change: &Change| change.removed_by.is_none() && step.removes(&change.commit);
         let Some(mut change) = change else {
             // The estate's files are as before, so what it has stays on the branch.
-            let removed = self.changes.iter_mut().filter(|change| is_removed(change));
-            return removed.for_each(|change| change.commit.clone_from(&step.after));
+            for removed in self.changes.iter_mut().filter(|change| is_removed(change)) {
+                removed.commit.clone_from(&step.after);
+            }
+            return;
         };
         let number = Number(self.last.0 + 1);
         let mut lost = None;
@@ -238,10 +240,8 @@ impl Ledger {
             .iter()
             .rfind(|change| reach.contains(change))
             .and_then(|change| change.push.clone());
-        for change in
-            self.changes.iter_mut().filter(|change| usage.is_complete && change.push == push)
-        {
-            if reach.contains(change) {
+        for change in &mut self.changes {
+            if usage.is_complete && change.push == push && reach.contains(change) {
                 change.files = change.files.without(&self.uses.dropped_by(&files, &change.files));
             }
         }

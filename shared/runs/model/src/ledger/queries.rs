@@ -267,8 +267,10 @@ impl Ledger {
         }
         let known =
             self.commits.iter().find(|known| known.commit == commit).map(|known| known.reach);
-        let change = || self.changes.iter().rposition(|change| change.commit == commit);
-        known.or_else(|| Some(self.reach_after(change()?)))
+        known.or_else(|| {
+            let index = self.changes.iter().rposition(|change| change.commit == commit)?;
+            Some(self.reach_after(index))
+        })
     }
 
     /// It extends to the next change, past the numbers of moves that have proved unrelated.

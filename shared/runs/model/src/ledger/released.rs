@@ -117,6 +117,13 @@ struct ReleasedRun {
     overtaken_by: Option<Applied>,
 }
 
+impl Related {
+    /// Whether a run was checked against the earlier stages.
+    fn is_judged(&self, run: &RunId) -> bool {
+        self.origins.get(run).is_some_and(|origin| origin.promotion.is_some())
+    }
+}
+
 impl ReleasedChange {
     fn commit(&self) -> Option<&String> {
         match &self.source {
@@ -218,17 +225,12 @@ impl ReleasedLedger {
         if let Some(commit) = start {
             ledger.append(Change { commit, state: State::Applied, ..Change::default() });
         }
-        let is_judged = |old: &ReleasedChange| {
-            related.origins.get(&old.run).is_some_and(|origin| origin.promotion.is_some())
-        };
-        let has_passed = |open: &ReleasedRun| {
-            open.commit == self.head
-                && related.origins.get(&open.run).is_some_and(|origin| origin.promotion.is_some())
-        };
-        let judged = if self.runs.iter().any(has_passed) {
+        let is_head_judged =
+            self.runs.iter().any(|open| open.commit == self.head && related.is_judged(&open.run));
+        let judged = if is_head_judged {
             Some(usize::MAX)
         } else {
-            self.unapplied.iter().rposition(is_judged)
+            self.unapplied.iter().rposition(|old| related.is_judged(&old.run))
         };
         let planned = self.unapplied.iter().rposition(|old| old.commit() == self.planned.as_ref());
         for (index, old) in self.unapplied.iter().enumerate() {
@@ -268,9 +270,8 @@ impl ReleasedLedger {
 
     fn add_outcomes(&self, ledger: &mut Ledger) {
         let reverted = self.reverted.iter().map(|commit| (commit, CommitOutcome::Reverted));
-        for (commit, outcome) in
-            self.outcomes.iter().map(|listed| (&listed.0, listed.1)).chain(reverted)
-        {
+        let listed = self.outcomes.iter().map(|(commit, outcome)| (commit, *outcome));
+        for (commit, outcome) in listed.chain(reverted) {
             let reach = ledger.reach_of_commit(commit).unwrap_or(Reach::NOTHING);
             let known = |state| KnownCommit { commit: commit.clone(), run: None, reach, state };
             match outcome {
@@ -305,8 +306,8 @@ impl ReleasedLedger {
             let is_unknown =
                 old.commit.as_ref().is_some_and(|commit| ledger.reach_of_commit(commit).is_none());
             let is_older = is_unknown && old.scope.is_full();
-            let mut open =
-                OpenRun::new(&run, if is_older { Reach::NOTHING } else { ledger.reach_of(&run) });
+            let reach = if is_older { Reach::NOTHING } else { ledger.reach_of(&run) };
+            let mut open = OpenRun::new(&run, reach);
             open.is_behind = is_older || ledger.later_commit(&run).is_some();
             let overtaker = old.overtaken_by.as_ref().map(|overtaker| overtaker.run.clone());
             open.superseded_by = old.superseded_by.clone().or(overtaker);

@@ -60,6 +60,18 @@ fn fixes_of(files: &ChangedPaths, pushes: &[(&str, ChangedPaths)]) -> Vec<(Strin
     fixes.filter(|(_, fixed)| !fixed.is_empty()).collect()
 }
 
+/// Replaces the note about a push with `new`.
+fn note_push(missed: &mut Vec<MissedPush>, push: &str, files: &ChangedPaths, new: MissedPush) {
+    let old = missed.extract_if(.., |old| old.push == push).last();
+    // A push that passes is listed only to correct an earlier note.
+    if old.is_some() || new.is_dropped || !new.fixes.is_empty() {
+        let push = push.to_owned();
+        let files = files.clone().shortened(MAX_PATHS);
+        let rollbacks = old.map_or(0, |old| old.rollbacks);
+        missed.push(MissedPush { push, files, rollbacks, ..new });
+    }
+}
+
 impl MissedPush {
     /// Whether a later stage continues, whose plan has these pushes.
     fn passes(&self, plan: &BTreeMap<&str, ChangedPaths>) -> bool {
@@ -79,7 +91,6 @@ impl Ledger {
     /// Notes the missed pushes whose files the estate may have lost again, because a run's commit
     /// lacks a push that was in place. Call it before the states of the changes are updated.
     pub(super) fn note_undone_pushes(&mut self, open: &OpenRun) {
-        let contained = || self.changes.iter().filter(|change| open.reach.contains(change));
         let lacked = self.changes.iter().filter(|change| !open.reach.contains(change));
         let undone = pushes(lacked.filter(|change| change.is_in_place()));
         for old in &mut self.missed {
@@ -88,7 +99,9 @@ impl Ledger {
             let is_unused = !old.unused.is_empty() || (open.has_complete_plan && is_dropped);
             if undone.iter().any(|(_, files)| is_unused || files.overlaps(&old.files)) {
                 old.rollbacks += 1;
-                old.retried_at.retain(|commit| contained().any(|change| change.has(commit)));
+                old.retried_at.retain(|commit| {
+                    open.reach.contained(&self.changes).any(|change| change.has(commit))
+                });
             }
         }
     }
@@ -96,11 +109,7 @@ impl Ledger {
     /// Call it before the changes of a successful run are marked as applied.
     pub(super) fn note_missed_pushes(&mut self, open: &OpenRun, is_empty: bool) {
         let reach = open.reach;
-        let contained = || self.changes.iter().filter(|change| reach.contains(change));
-        let unused = |files: &ChangedPaths| {
-            let unused = open.has_complete_plan.then(|| self.uses.dropped_by(&open.files, files));
-            unused.unwrap_or_default()
-        };
+
         // A part of a merge may already have changed an earlier push's files.
         let touched = self.changes.iter().filter(|change| reach.touches(change));
         let brought = pushes(touched.filter(|change| change.state != State::Applied));
@@ -108,54 +117,63 @@ impl Ledger {
         missed.drain(..missed.len().saturating_sub(MAX_MISSED));
         if !is_empty {
             for old in &mut missed {
-                let used_again = self.uses.used_by(&open.files, &old.unused);
-                old.unused = old.unused.without(&used_again);
-                old.unused.add(&unused(&old.files));
-                let is_changed = brought.iter().any(|(_, files)| files.overlaps(&old.files));
-                if old.unused.is_empty() && (is_changed || !used_again.is_empty()) {
-                    old.retried_at.extend(open.commit.clone());
-                    old.retried_at.drain(..old.retried_at.len().saturating_sub(MAX_RETRIES));
-                }
+                self.update_missed_push(old, open, &brought);
             }
         }
-        let mut note = |push: &str, files: &ChangedPaths, new: MissedPush| {
-            let old = missed.extract_if(.., |old| old.push == push).last();
-            // A push that passes is listed only to correct an earlier note.
-            if old.is_some() || new.is_dropped || !new.fixes.is_empty() {
-                let push = push.to_owned();
-                let files = files.clone().shortened(MAX_PATHS);
-                let rollbacks = old.map_or(0, |old| old.rollbacks);
-                missed.push(MissedPush { push, files, rollbacks, ..new });
-            }
-        };
         for (push, files) in pushes(self.changes.iter().filter(|change| reach.has_lost(change))) {
-            if !contained().any(|change| change.has(push)) {
+            if !reach.contained(&self.changes).any(|change| change.has(push)) {
                 // An amended commit is a fix like any other.
                 let fixes = fixes_of(&files, &brought);
-                let is_dropped = is_empty || fixes.is_empty() || !unused(&files).is_empty();
-                note(push, &files, MissedPush { is_dropped, fixes, ..MissedPush::default() });
+                let is_dropped =
+                    is_empty || fixes.is_empty() || !self.unused_by(open, &files).is_empty();
+                let note = MissedPush { is_dropped, fixes, ..MissedPush::default() };
+                note_push(&mut missed, push, &files, note);
             }
         }
         for (index, (push, files)) in brought.iter().enumerate().rev().skip(1).rev() {
             let fixes = fixes_of(files, &brought[index + 1..]);
-            let unused = unused(files);
+            let unused = self.unused_by(open, files);
             let is_dropped = is_empty || !unused.is_empty();
             // The fixes may have changed a file and restored it.
             let may_be_restored = !is_dropped && !fixes.is_empty();
             let retried_at =
                 if may_be_restored { Vec::from_iter(open.commit.clone()) } else { Vec::new() };
-            note(
-                push,
-                files,
-                MissedPush { is_dropped, fixes, unused, retried_at, ..MissedPush::default() },
-            );
+            let note =
+                MissedPush { is_dropped, fixes, unused, retried_at, ..MissedPush::default() };
+            note_push(&mut missed, push, files, note);
         }
         if reach.part_of.is_none()
-            && let Some((push, files)) = pushes(contained()).last()
+            && let Some((push, files)) = pushes(reach.contained(&self.changes)).last()
         {
-            note(push, files, MissedPush::default());
+            note_push(&mut missed, push, files, MissedPush::default());
         }
         self.missed = missed;
+    }
+
+    /// Updates an earlier note after an apply that has `brought` these pushes.
+    fn update_missed_push(
+        &self,
+        old: &mut MissedPush,
+        open: &OpenRun,
+        brought: &[(&str, ChangedPaths)],
+    ) {
+        let used_again = self.uses.used_by(&open.files, &old.unused);
+        old.unused = old.unused.without(&used_again);
+        old.unused.add(&self.unused_by(open, &old.files));
+        let is_changed = brought.iter().any(|(_, files)| files.overlaps(&old.files));
+        if old.unused.is_empty() && (is_changed || !used_again.is_empty()) {
+            old.retried_at.extend(open.commit.clone());
+            old.retried_at.drain(..old.retried_at.len().saturating_sub(MAX_RETRIES));
+        }
+    }
+
+    /// Those of `files` that a run's complete plan shows to be no longer used.
+    fn unused_by(&self, open: &OpenRun, files: &ChangedPaths) -> ChangedPaths {
+        if open.has_complete_plan {
+            self.uses.dropped_by(&open.files, files)
+        } else {
+            ChangedPaths::default()
+        }
     }
 
     pub(super) fn judge_stages(
@@ -241,9 +259,11 @@ impl Ledger {
             {
                 // A push that seems to revert it may only have moved its content to another file.
                 let mut files = ChangedPaths::default();
-                since
-                    .filter(|(_, later)| later.overlaps(own))
-                    .for_each(|(_, fixed)| files.add(fixed));
+                for (_, later) in since {
+                    if later.overlaps(own) {
+                        files.add(later);
+                    }
+                }
                 if own.within(&files) == *own {
                     let verdict = StageVerdict::Reverted { at: self.reach_of(run).last };
                     files.add(own);
@@ -282,18 +302,18 @@ impl Ledger {
         let reach = last.map_or(Reach::NOTHING, |change| Reach::until(change.number));
         let known = later.unlogged.as_ref().and_then(|commit| self.reach_of_commit(commit));
         let reach = known.unwrap_or(reach);
-        let lacked = || {
-            self.changes_if_enabled().filter(|change| reach.contains(change) && change.is_pending())
-        };
-        if self.is_not_enabled() && lacked().next().is_none() {
+        let lacked: Vec<_> = self
+            .changes_if_enabled()
+            .filter(|change| reach.contains(change) && change.is_pending())
+            .collect();
+        if self.is_not_enabled() && lacked.is_empty() {
             return None;
         }
         let is_rolled_back = matches!(self.hold(), Some(HoldReason::RolledBack { .. }));
-        let is_undone = |change: &&Change| {
+        let undone = lacked.iter().filter(|change| {
             change.state == State::Undone || (is_rolled_back && change.is_in_place())
-        };
-        let mut commits: Vec<_> =
-            lacked().filter(is_undone).map(|change| change.commit.clone()).collect();
+        });
+        let mut commits: Vec<_> = undone.map(|change| change.commit.clone()).collect();
         let reason = if commits.is_empty() { GapReason::Behind } else { GapReason::RolledBack };
         if commits.is_empty() {
             let Some(applied) = self.applied_commit() else {
@@ -305,11 +325,14 @@ impl Ledger {
                 .filter(|input| input.is_upstream)
                 .flat_map(|input| &input.commit);
             let inputs = inputs.filter(|commit| !later.contains(commit));
-            commits.extend(lacked().map(|change| &change.commit).chain(inputs).cloned());
+            commits.extend(lacked.iter().map(|change| &change.commit).chain(inputs).cloned());
             // If the branch was reset to this ledger's position, the ledger never sees that commit.
-            commits.extend(
-                later.removed.clone().filter(|removed| commits.is_empty() && removed != applied),
-            );
+            if commits.is_empty()
+                && let Some(removed) = &later.removed
+                && removed != applied
+            {
+                commits.push(removed.clone());
+            }
         }
         commits.dedup();
         (!commits.is_empty()).then_some((reason, commits))

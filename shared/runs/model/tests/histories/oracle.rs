@@ -172,22 +172,15 @@ impl Oracle {
         let wanted = self.wanted(stage, run);
         let mut files = Vec::new();
         for ((file, old), new) in stage.sources().into_iter().zip(estate.objects).zip(wanted) {
-            files.extend((old != new && new.is_some()).then_some(file));
-            files.extend((file == File::Data && old.xor(new).is_some()).then_some(stage.switch()));
+            if old != new && new.is_some() {
+                files.push(file);
+            }
+            if file == File::Data && old.xor(new).is_some() {
+                files.push(stage.switch());
+            }
         }
         let is_missing = files.into_iter().any(|file| {
-            let editor = added.iter().rfind(|commit| git.changed_by(**commit).contains(&file));
-            // An edit is unrelated if the estate only later begins to use the file.
-            let editor = editor.filter(|commit| git.uses(stage, **commit, file));
-            let content = git.content(run.commit, file);
-            // An amended commit has the content of its original, so either may be named.
-            let wrote = |commit: &Commit| {
-                git.content(*commit, file) == content && git.changed_by(*commit).contains(&file)
-            };
-            let is_rewound = !git.contains(run.commit, estate.commit)
-                && git.line(estate.commit).any(|commit| git.content(commit, file) == content);
-            let is_new = content != git.content(estate.commit, file) && !is_rewound;
-            editor.is_some() && is_new && !authors.iter().any(wrote)
+            self.is_newly_edited(stage, run, &added, file) && !self.names_writer(run, authors, file)
         });
         let is_bystander = |commit: &Commit| {
             !git.changed_by(*commit).iter().any(|file| stage.may_use(*file))
@@ -197,6 +190,28 @@ impl Oracle {
         let has_bystander = git.lost.is_none() && authors.iter().any(is_bystander);
         self.forbid(Violation::MissingAuthor, is_missing);
         self.forbid(Violation::BystanderIsAuthor, has_bystander);
+    }
+
+    /// Whether one of the `added` commits gives a file of the estate its new content in a run.
+    fn is_newly_edited(&self, stage: Stage, run: &Shown, added: &[Commit], file: File) -> bool {
+        let git = &self.git;
+        let applied = self.estates[stage as usize].commit;
+        let editor = added.iter().rfind(|commit| git.changed_by(**commit).contains(&file));
+        // An edit is unrelated if the estate only later begins to use the file.
+        let is_related = editor.is_some_and(|commit| git.uses(stage, *commit, file));
+        let content = git.content(run.commit, file);
+        let is_rewound = !git.contains(run.commit, applied)
+            && git.line(applied).any(|commit| git.content(commit, file) == content);
+        is_related && content != git.content(applied, file) && !is_rewound
+    }
+
+    /// An amended commit has the content of its original, so either may be named.
+    fn names_writer(&self, run: &Shown, authors: &[Commit], file: File) -> bool {
+        let git = &self.git;
+        let content = git.content(run.commit, file);
+        authors.iter().any(|commit| {
+            git.content(*commit, file) == content && git.changed_by(*commit).contains(&file)
+        })
     }
 
     fn need(&self, stage: Stage, run: &Shown) -> Need {
@@ -253,7 +268,9 @@ impl Oracle {
                     || git.contains(run.commit, objection.commit)
                     || git.objects(stage, objection.commit) == wanted
             };
-            estate.objection.take_if(|objection| is_current && knows(objection));
+            if is_current && estate.objection.as_ref().is_some_and(knows) {
+                estate.objection = None;
+            }
             estate.disturbed.take_if(|time| run.commit == git.head && run.started >= *time);
         }
         if !is_empty || run.destroys {

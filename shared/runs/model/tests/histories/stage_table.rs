@@ -50,8 +50,61 @@ impl Push {
     }
 }
 
+impl Success {
+    /// Whether staging then used these files of a push, as the push has left them.
+    fn has_files(self, git: &Repository, push: Push, files: &[File]) -> bool {
+        staging_uses_all(git, self.commit, files)
+            && !overlap(&git.diff(push.after, self.commit), files)
+    }
+
+    /// Whether a later success has applied a force push that removes one of staging's changes.
+    fn is_rewound_by(self, git: &Repository, later: Success) -> bool {
+        let removed = git.added(later.commit, self.commit).into_iter();
+        let mut files = removed.flat_map(|commit| git.changed_by(commit));
+        self.commit < later.commit && files.any(|file| Staging.may_use(file))
+    }
+}
+
 fn overlap(some: &[File], others: &[File]) -> bool {
     some.iter().any(|file| others.contains(file))
+}
+
+fn staging_uses_all(git: &Repository, commit: Commit, files: &[File]) -> bool {
+    files.iter().all(|file| git.uses(Staging, commit, *file))
+}
+
+/// A commit that was rewritten counts as the one that has the same files for the estate.
+fn rewritten(git: &Repository, stage: Stage, commit: Commit, planned: Commit) -> Commit {
+    if git.contains(planned, commit) {
+        return commit;
+    }
+    let is_same =
+        |other: &Commit| !git.diff(commit, *other).iter().any(|file| stage.may_use(*file));
+    git.added(commit, planned).into_iter().find(is_same).unwrap_or(commit)
+}
+
+/// What production needs if staging has applied a push only together with these fixes of it. `own`
+/// has production's files of that push.
+fn need_after_fixes(git: &Repository, fixes: &[Push], own: &[File], planned: Commit) -> Need {
+    let mut are_all_for_both = true;
+    let mut is_any_for_production = false;
+    for fix in fixes {
+        let reaches_production =
+            git.contains(planned, fix.after) && overlap(&fix.touched(git, Production), own);
+        let changed = git.diff(fix.before, fix.after);
+        let is_even = changed.contains(&File::StagingVars)
+            == changed.contains(&File::ProductionVars)
+            || !own.contains(&File::ProductionVars);
+        are_all_for_both &= reaches_production && is_even;
+        is_any_for_production |= reaches_production;
+    }
+    if are_all_for_both {
+        Need::Continues
+    } else if is_any_for_production {
+        Need::Either
+    } else {
+        Need::Override
+    }
 }
 
 impl StageTable {
@@ -79,21 +132,11 @@ impl StageTable {
 
     /// What production needs to go from the commit `applied` to `planned`.
     pub(crate) fn need(&self, git: &Repository, applied: Commit, planned: Commit) -> Need {
-        // A commit that was rewritten counts as the one that has the same files for the estate.
-        let rewritten = |stage: Stage, commit| {
-            let is_same =
-                |other: &Commit| !git.diff(commit, *other).iter().any(|file| stage.may_use(*file));
-            if git.contains(planned, commit) {
-                return commit;
-            }
-            git.added(commit, planned).into_iter().find(is_same).unwrap_or(commit)
-        };
         let mut table = self.clone();
-        table
-            .successes
-            .iter_mut()
-            .for_each(|success| success.commit = rewritten(Staging, success.commit));
-        table.need_of_all(git, rewritten(Production, applied), planned)
+        for success in &mut table.successes {
+            success.commit = rewritten(git, Staging, success.commit, planned);
+        }
+        table.need_of_all(git, rewritten(git, Production, applied, planned), planned)
     }
 
     fn need_of_all(&self, git: &Repository, applied: Commit, planned: Commit) -> Need {
@@ -147,46 +190,26 @@ impl StageTable {
         if !overlap(&left, &own) {
             return Need::Either;
         }
-        let uses_all = |commit| files.iter().all(|file| git.uses(Staging, commit, *file));
+        let is_used = staging_uses_all(git, first.commit, &files);
+        let previous = self.successes[lacking.unwrap_or(0)];
         // No plan may ever have shown that staging used the files.
-        if !uses_all(first.commit) && !uses_all(self.successes[lacking.unwrap_or(0)].commit) {
+        if !is_used && !staging_uses_all(git, previous.commit, &files) {
             return Need::Either;
         }
-        let has_files = |success: &Success| {
-            uses_all(success.commit) && !overlap(&git.diff(push.after, success.commit), &files)
-        };
-        // An apply no longer counts after staging has applied a force push that undoes it.
-        let last = since.last().unwrap_or(first);
-        let is_undone = |success: &Success| {
-            let mut removed = git.added(last.commit, success.commit).into_iter();
-            let concerns_staging =
-                |commit| git.changed_by(commit).iter().any(|file| Staging.may_use(*file));
-            success.commit < last.commit && removed.any(concerns_staging) && !has_files(last)
-        };
-        if let Some(found) = since.iter().find(|success| has_files(success) && !is_undone(success))
-        {
-            let is_kept = !found.is_empty && since.is_sorted_by_key(|success| success.commit);
+        let last = *since.last().unwrap_or(first);
+        for success in since.iter().filter(|success| success.has_files(git, push, &files)) {
+            // An apply no longer counts after staging has applied a force push that undoes it.
+            if success.is_rewound_by(git, last) && !last.has_files(git, push, &files) {
+                continue;
+            }
+            let is_kept = !success.is_empty && since.is_sorted_by_key(|success| success.commit);
             return if is_kept { Need::Continues } else { Need::Either };
         }
-        if first.is_empty || !uses_all(first.commit) {
+        if first.is_empty || !is_used {
             return Need::Override;
         }
-        let fixes: Vec<_> =
-            later.iter().filter(|fix| overlap(&fix.touched(git, Staging), &files)).collect();
-        let reaches_production = |fix: &&Push| {
-            git.contains(planned, fix.after) && overlap(&fix.touched(git, Production), &own)
-        };
-        let is_even = |fix: &&Push| {
-            let changed = git.diff(fix.before, fix.after);
-            changed.contains(&File::StagingVars) == changed.contains(&File::ProductionVars)
-                || !own.contains(&File::ProductionVars)
-        };
-        if fixes.iter().all(|fix| reaches_production(fix) && is_even(fix)) {
-            Need::Continues
-        } else if fixes.iter().any(reaches_production) {
-            Need::Either
-        } else {
-            Need::Override
-        }
+        let mut fixes = later;
+        fixes.retain(|fix| overlap(&fix.touched(git, Staging), &files));
+        need_after_fixes(git, &fixes, &own, planned)
     }
 }

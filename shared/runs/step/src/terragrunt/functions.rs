@@ -119,11 +119,19 @@ impl Caller<'_> {
     fn find_above(&self, name: &str) -> Option<PathBuf> {
         let folders =
             self.directory.ancestors().skip(1).take_while(|folder| folder.starts_with(self.root));
-        let exists = |path: &Path| self.files.kind(path).is_ok();
-        let as_json = |path: &Path| (name == FILE).then(|| path.with_extension("hcl.json"));
-        folders.map(|folder| normalize(&folder.join(name))).find_map(|path| {
-            as_json(&path).filter(|json| exists(json)).or_else(|| exists(&path).then_some(path))
-        })
+        for folder in folders {
+            let path = normalize(&folder.join(name));
+            if name == FILE {
+                let json = path.with_extension("hcl.json");
+                if self.files.kind(&json).is_ok() {
+                    return Some(json);
+                }
+            }
+            if self.files.kind(&path).is_ok() {
+                return Some(path);
+            }
+        }
+        None
     }
 
     fn variables_as_json(&self, path: &Path) -> Option<String> {

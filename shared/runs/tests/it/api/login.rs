@@ -288,17 +288,23 @@ async fn invalid_id_tokens_start_no_session() {
     ] {
         refused(site.log_in_at("/login", changes.clone()).await, &changes.to_string());
     }
-    let other_key: fn(Value) -> String = |claims| signed(&claims, &new_key());
-    let shared_secret: fn(Value) -> String = |claims| {
-        jsonwebtoken::encode(&Header::default(), &claims, &EncodingKey::from_secret(b"x")).unwrap()
-    };
-    let unsigned: fn(Value) -> String = |claims| {
-        let parts = [json!({"alg": "none"}), claims];
-        parts.map(|part| URL_SAFE_NO_PAD.encode(part.to_string()) + ".").concat()
-    };
-    for (case, token) in [("key", other_key), ("secret", shared_secret), ("none", unsigned)] {
+    let forgeries: [(_, fn(Value) -> String); 3] = [
+        ("key", |claims| signed(&claims, &new_key())),
+        ("secret", |claims| signed_with_shared_secret(&claims)),
+        ("none", unsigned),
+    ];
+    for (case, token) in forgeries {
         refused(site.respond(site.start("/login", token).await).await, case);
     }
+}
+
+fn signed_with_shared_secret(claims: &Value) -> String {
+    jsonwebtoken::encode(&Header::default(), claims, &EncodingKey::from_secret(b"x")).unwrap()
+}
+
+fn unsigned(claims: Value) -> String {
+    let parts = [json!({"alg": "none"}), claims];
+    parts.map(|part| URL_SAFE_NO_PAD.encode(part.to_string()) + ".").concat()
 }
 
 #[tokio::test]

@@ -28,12 +28,12 @@ impl Secrets for SecretFiles {
         let key = Key::new(name).map_err(|error| refused(error.to_string()))?;
         let path = self.folder.join(key.as_str());
         let text = owner_file::read(&path).map_err(|error| refused(error.to_string()))?;
-        let missing = || {
+        let Some(text) = text else {
             let path = path.display();
-            refused(format!(
+            return Err(refused(format!(
                 "{path} does not exist; create it with the secret as its content and mode 600"
-            ))
+            )));
         };
-        text.map(Secret::new).ok_or_else(missing)
+        Ok(Secret::new(text))
     }
 }

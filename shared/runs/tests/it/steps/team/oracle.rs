@@ -13,7 +13,7 @@ mod unrelated;
 pub(super) use contents::Upstream;
 
 use super::files::estate_named;
-use super::git::{ESTATES, Person, REVIEWED, sha};
+use super::git::{ESTATES, Git, Person, REVIEWED, sha};
 use super::host::{Command, Host, Hosted, Review, Verdict};
 use super::{APPROVER, MERGER, PLANNER, Setup};
 use contents::Contents;
@@ -263,16 +263,17 @@ impl Oracle {
         let applied = git.history(self.estates[run.estate].applied);
         let commits = git.edits(run.estate, base, run.commit);
         let inputs = |commit: usize| git.tree(commit)[run.estate];
-        let is_cancelled = |index: usize| {
-            let before = &commits[..=index];
-            let after = &commits[index..];
-            before
-                .iter()
-                .any(|first| after.iter().any(|last| inputs(git.parent(*first)) == inputs(*last)))
-        };
-        let kept =
-            (0..commits.len()).filter(|index| !is_cancelled(*index)).map(|index| commits[index]);
-        kept.filter(|commit| !applied.contains(commit)).collect()
+        let mut planned = Vec::new();
+        for (index, commit) in commits.iter().enumerate() {
+            let is_cancelled = commits[..=index].iter().any(|first| {
+                let original = inputs(git.parent(*first));
+                commits[index..].iter().any(|last| inputs(*last) == original)
+            });
+            if !is_cancelled && !applied.contains(commit) {
+                planned.push(*commit);
+            }
+        }
+        planned
     }
 
     /// Why a person may not approve a run.
@@ -393,25 +394,23 @@ impl Oracle {
     /// someone other than its authors has reviewed it.
     fn is_reviewed(&self, run: &Run) -> bool {
         let hosted = self.host.lock();
+        !self.valid_reviews(&hosted, self.last_merge(&hosted, run)).is_empty()
+            && (0..2).all(|resource| self.is_unchanged_or_reviewed(&hosted, run, resource))
+    }
+
+    fn is_unchanged_or_reviewed(&self, hosted: &Hosted, run: &Run, resource: usize) -> bool {
         let git = &hosted.git;
         let base = self.runs[&run.id].base;
+        let input = |commit: usize| git.tree(commit)[REVIEWED][resource];
+        if input(base) == input(run.commit) {
+            return true;
+        }
         let commits = git.added(base, run.commit);
-        let input = |commit: usize, resource: usize| git.tree(commit)[REVIEWED][resource];
-        let is_covered = |resource: usize| {
-            let edit = commits
-                .iter()
-                .rfind(|commit| input(**commit, resource) != input(git.parent(**commit), resource));
-            let authors = edit.map(|commit| self.authors_of(&hosted, *commit)).unwrap_or_default();
-            let mut reviews = commits.iter().flat_map(|merge| self.valid_reviews(&hosted, *merge));
-            reviews.any(|review| {
-                input(review.commit, resource) == input(run.commit, resource)
-                    && !authors.contains(review.by)
-            })
-        };
-        !self.valid_reviews(&hosted, self.last_merge(&hosted, run)).is_empty()
-            && (0..2).all(|resource| {
-                input(base, resource) == input(run.commit, resource) || is_covered(resource)
-            })
+        let edit = commits.iter().rfind(|commit| input(**commit) != input(git.parent(**commit)));
+        let authors = edit.map(|commit| self.authors_of(hosted, *commit)).unwrap_or_default();
+        let mut reviews = commits.iter().flat_map(|merge| self.valid_reviews(hosted, *merge));
+        reviews
+            .any(|review| input(review.commit) == input(run.commit) && !authors.contains(review.by))
     }
 
     /// The reviews that count for the pull request whose merge has produced a commit.
@@ -655,18 +654,19 @@ impl Oracle {
         }
     }
 
+    /// Whether a commit leaves an estate's inputs as they were, or as a settled commit has them.
+    fn has_arrived(&self, git: &Git, commit: usize, estate: usize) -> bool {
+        let mut others = self.estates[estate].settled.iter().copied().chain([git.parent(commit)]);
+        others.any(|other| git.tree(other)[estate] == git.tree(commit)[estate])
+    }
+
     /// Asserts that no commit of the branch gets a successful status unless it was applied.
     pub(super) fn check_statuses(&self) {
         let mut hosted = self.host.lock();
         for (commit, context) in std::mem::take(&mut hosted.green) {
             let is_proposed =
                 hosted.pull_requests.iter().any(|request| request.commits.contains(&commit));
-            let inputs = |commit: usize, estate: usize| hosted.git.tree(commit)[estate];
-            let has_arrived = |estate: usize| {
-                let mut others =
-                    self.estates[estate].settled.iter().copied().chain([hosted.git.parent(commit)]);
-                others.any(|other| inputs(other, estate) == inputs(commit, estate))
-            };
+
             let is_applied = match context.strip_prefix("plumbline/").map(estate_named) {
                 _ if context.ends_with("/operation") => true,
                 Some(estate) => {
@@ -674,7 +674,9 @@ impl Oracle {
                         || !hosted.git.changes(commit, estate)
                 }
                 // The combined status stands for every estate that the commit changes.
-                None => (0..ESTATES.len()).all(has_arrived),
+                None => {
+                    (0..ESTATES.len()).all(|estate| self.has_arrived(&hosted.git, commit, estate))
+                }
             };
             assert!(
                 is_proposed || is_applied,

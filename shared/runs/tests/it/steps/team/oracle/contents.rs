@@ -41,6 +41,11 @@ pub(super) fn inputs(git: &Git, commit: usize, estate: usize) -> BTreeSet<Input>
     git.tree(commit)[estate].into_iter().enumerate().collect()
 }
 
+/// An estate's inputs at the commit that the API names, if it names one.
+fn shown_inputs(git: &Git, sha: &Value, estate: usize) -> Option<Inputs> {
+    sha.as_str().map(|sha| git.tree(position(sha))[estate])
+}
+
 impl Contents {
     pub(super) fn renamed(&mut self) {
         self.is_renamed = true;
@@ -115,55 +120,28 @@ impl Oracle {
         let git = &hosted.git;
         let history = &self.estates[estate];
         let inputs = |commit: usize| git.tree(commit)[estate];
-        let shown = |sha: &Value| sha.as_str().map(|sha| inputs(position(sha)));
         let name = ESTATES[estate];
         let wanted = inputs(git.head);
         if let Some(real) = real {
             // A stopped apply may have changed either resource.
             let possible = history.stopped.iter().map(|run| run.commit).chain([history.applied]);
-            let is_possible = |resource: usize| {
-                possible.clone().any(|commit| inputs(commit)[resource] == real[resource])
-            };
-            assert!(
-                (0..2).all(is_possible),
-                "{name} is not as its last apply has left it: {real:?}"
-            );
+            for (resource, input) in real.into_iter().enumerate() {
+                let is_possible = possible.clone().any(|commit| inputs(commit)[resource] == input);
+                assert!(is_possible, "{name} is not as its last apply has left it: {real:?}");
+            }
         }
         assert_eq!(
-            shown(&list["applied_commit"]),
+            shown_inputs(git, &list["applied_commit"], estate),
             real.map(|_| inputs(history.applied)),
             "{name} shows a wrong applied commit"
         );
-        let explanation = |run: &Value| {
-            let is_of_head =
-                shown(&run["commit"]["sha"]) == Some(wanted) && run["mode"] == "deploy";
-            let is_among = |runs: &[Run]| runs.iter().any(|other| run["run"] == *other.id);
-            let (explains, situation) = match run["status"].as_str().unwrap() {
-                "applied" if !run["rollback_of"].is_null() => {
-                    (history.contents.rolled_back_from == Some(wanted), "behind: rolled back")
-                }
-                _ if !is_of_head => return None,
-                _ if is_among(&history.stopped) => (true, "behind: stopped"),
-                "waiting_for_approval" => (true, "behind: waits for an approval"),
-                "fetched" => (upstream.may_wait, "behind: waits for another estate"),
-                "failed" if run["code"] == "blocked" => {
-                    (upstream.may_be_blocked, "behind: blocked")
-                }
-                "failed" => (wanted.contains(&BROKEN), "behind: broken"),
-                "cancelled" => (is_among(&history.rejected), "behind: cancelled"),
-                "declined" => (is_among(&history.rejected), "behind: rejected"),
-                // A stale plan is repeated once, unless a person has applied another commit
-                // meanwhile.
-                "rejected" => (history.is_submitted || !run["cause"].is_null(), "behind: stale"),
-                _ => return None,
-            };
-            explains.then_some(situation)
-        };
+
         if real == Some(wanted) {
             return;
         }
         let runs = list["runs"].as_array().unwrap();
-        let Some(situation) = runs.iter().find_map(explanation) else {
+        let situation = runs.iter().find_map(|run| self.why_behind(git, estate, run, upstream));
+        let Some(situation) = situation else {
             panic!(
                 "an estate is behind its branch, and no run says why: {name} has {real:?}, not {wanted:?}"
             )
@@ -171,5 +149,37 @@ impl Oracle {
         assert_ne!(list["behind"], 0, "an estate is not shown as behind: {name} has {real:?}");
         drop(hosted);
         self.count(situation);
+    }
+
+    /// The situation by which a run of the API's list explains that its estate is behind.
+    fn why_behind(
+        &self,
+        git: &Git,
+        estate: usize,
+        run: &Value,
+        upstream: Upstream,
+    ) -> Option<&'static str> {
+        let history = &self.estates[estate];
+        let wanted = git.tree(git.head)[estate];
+        let is_of_head = shown_inputs(git, &run["commit"]["sha"], estate) == Some(wanted)
+            && run["mode"] == "deploy";
+        let is_among = |runs: &[Run]| runs.iter().any(|other| run["run"] == *other.id);
+        let (explains, situation) = match run["status"].as_str().unwrap() {
+            "applied" if !run["rollback_of"].is_null() => {
+                (history.contents.rolled_back_from == Some(wanted), "behind: rolled back")
+            }
+            _ if !is_of_head => return None,
+            _ if is_among(&history.stopped) => (true, "behind: stopped"),
+            "waiting_for_approval" => (true, "behind: waits for an approval"),
+            "fetched" => (upstream.may_wait, "behind: waits for another estate"),
+            "failed" if run["code"] == "blocked" => (upstream.may_be_blocked, "behind: blocked"),
+            "failed" => (wanted.contains(&BROKEN), "behind: broken"),
+            "cancelled" => (is_among(&history.rejected), "behind: cancelled"),
+            "declined" => (is_among(&history.rejected), "behind: rejected"),
+            // A stale plan is repeated once, unless a person has applied another commit meanwhile.
+            "rejected" => (history.is_submitted || !run["cause"].is_null(), "behind: stale"),
+            _ => return None,
+        };
+        explains.then_some(situation)
     }
 }

@@ -4,7 +4,7 @@
 //! A rule therefore applies only if it holds for every possible grouping.
 
 use super::super::git::{ESTATES, Git};
-use super::contents::inputs;
+use super::contents::{Input, inputs};
 use super::{Oracle, Run};
 use std::collections::BTreeSet;
 
@@ -19,6 +19,11 @@ impl Span {
     fn files(self, git: &Git, estates: &[usize]) -> BTreeSet<String> {
         git.changed_files(estates, self.before, self.after)
     }
+
+    /// The inputs of an estate that it sets.
+    fn inputs(self, git: &Git, estate: usize) -> BTreeSet<Input> {
+        &inputs(git, self.after, estate) - &inputs(git, self.before, estate)
+    }
 }
 
 fn files_of_commit(git: &Git, estates: &[usize], commit: usize) -> BTreeSet<String> {
@@ -28,19 +33,27 @@ fn files_of_commit(git: &Git, estates: &[usize], commit: usize) -> BTreeSet<Stri
 impl Oracle {
     /// Each span that may be the push of a commit in a run's history.
     fn spans(&self, git: &Git, run: &Run, commit: usize) -> Vec<Span> {
-        let ends = |mut commits: Vec<usize>| {
-            let last = commits.iter().position(|commit| self.examined.contains(commit));
-            commits.truncate(last.map_or(commits.len(), |index| index + 1));
-            let is_end = |commit: usize| self.moves.iter().any(|step| step.after == commit);
-            commits.retain(|end| *end == 0 || *end == run.commit || is_end(*end));
-            commits
-        };
         let head = if git.contains(git.head, run.commit) { git.head } else { run.commit };
         let parent = git.parent(commit);
-        let befores = ends(git.history(parent));
-        let afters = ends(git.added(parent, head));
-        let from = |before: usize| afters.iter().map(move |after| Span { before, after: *after });
-        befores.into_iter().flat_map(from).collect()
+        let afters = self.possible_ends(run, git.added(parent, head));
+        let mut spans = Vec::new();
+        for before in self.possible_ends(run, git.history(parent)) {
+            spans.extend(afters.iter().map(|&after| Span { before, after }));
+        }
+        spans
+    }
+
+    /// Those of `commits` at which a push may end, up to the first one that was examined.
+    fn possible_ends(&self, run: &Run, mut commits: Vec<usize>) -> Vec<usize> {
+        if let Some(last) = commits.iter().position(|commit| self.examined.contains(commit)) {
+            commits.truncate(last + 1);
+        }
+        commits.retain(|&commit| {
+            commit == 0
+                || commit == run.commit
+                || self.moves.iter().any(|step| step.after == commit)
+        });
+        commits
     }
 
     /// The estates in the stages after an estate's.
@@ -69,15 +82,14 @@ impl Oracle {
     pub(super) fn skipped_change(&self, run: &Run) -> Option<(usize, usize)> {
         let git = &self.host.lock().git;
         let own = &self.estates[run.estate];
-        let own_inputs = |commit: usize| inputs(git, commit, run.estate);
-        let new = &own_inputs(run.commit) - &own.contents.applied_inputs;
-        let is_new =
-            |span: Span| !(&own_inputs(span.after) - &own_inputs(span.before)).is_disjoint(&new);
+        let new = &inputs(git, run.commit, run.estate) - &own.contents.applied_inputs;
         for earlier in self.setup.earlier(run.estate) {
             for commit in git.edits(run.estate, own.applied, run.commit) {
-                let is_skipped =
-                    |span: Span| is_new(span) && !self.may_have_passed(git, span, earlier);
-                if self.spans(git, run, commit).into_iter().all(is_skipped) {
+                let is_skipped = self.spans(git, run, commit).into_iter().all(|span| {
+                    !span.inputs(git, run.estate).is_disjoint(&new)
+                        && !self.may_have_passed(git, span, earlier)
+                });
+                if is_skipped {
                     return Some((commit, earlier));
                 }
             }
@@ -90,13 +102,13 @@ impl Oracle {
     fn may_have_passed(&self, git: &Git, push: Span, estate: usize) -> bool {
         let contents = &self.estates[estate].contents;
         let later = self.later(estate);
-        let pushed = &inputs(git, push.after, estate) - &inputs(git, push.before, estate);
+        let pushed = push.inputs(git, estate);
         let later_files = push.files(git, &later);
-        let is_fix =
-            |commit: usize| !files_of_commit(git, &later, commit).is_disjoint(&later_files);
         let has_fix = |applied: &usize| {
+            let mut commits = git.added(push.after, *applied).into_iter();
             git.contains(*applied, push.after)
-                && git.added(push.after, *applied).into_iter().any(is_fix)
+                && commits
+                    .any(|commit| !files_of_commit(git, &later, commit).is_disjoint(&later_files))
         };
         contents.is_renamed
             || git.contains(contents.recreated_at, push.after)

@@ -1,6 +1,7 @@
 //! A commit that is known to be unrelated to an estate is not planned there, and adds no author.
 
 use super::super::git::{GUARDED, Git, Person};
+use super::super::host::Hosted;
 use super::{Oracle, Run};
 use std::collections::BTreeSet;
 
@@ -82,24 +83,34 @@ impl Oracle {
         assert!(!is_unrelated, "an unrelated push is planned: {run:?}");
     }
 
+    /// Whether a person has written or pushed a commit.
+    fn has_part_in(&self, hosted: &Hosted, who: Person, commit: usize) -> bool {
+        let git = &hosted.git;
+        let mut pushes = self.moves.iter().filter(|push| push.pusher == who);
+        self.authors_of(hosted, commit).contains(who)
+            || pushes
+                .any(|push| git.contains(push.after, commit) && !git.contains(push.before, commit))
+    }
+
+    /// The commits from `base` to `head` that the deployment may take as related to an estate.
+    fn related_commits(&self, git: &Git, estate: usize, base: usize, head: usize) -> Vec<usize> {
+        let mut distinct = git.history(git.head);
+        distinct.truncate(MAX_DISTINCT_COMMITS);
+        let knowledge = &self.estates[estate].knowledge;
+        let mut commits = git.added(base, head);
+        commits.retain(|commit| {
+            !distinct.contains(commit) || knowledge.may_affect(git, estate, *commit)
+        });
+        commits
+    }
+
     /// Asserts that a person who is refused as an author has had a part in a related commit.
     pub(super) fn check_involved(&self, run: &Run, who: Person) {
         let hosted = self.host.lock();
         let git = &hosted.git;
-        let has_part = |commit: usize| {
-            let mut own = self.moves.iter().filter(|step| step.pusher == who);
-            self.authors_of(&hosted, commit).contains(who)
-                || own.any(|step| {
-                    git.contains(step.after, commit) && !git.contains(step.before, commit)
-                })
-        };
-        let distinct = Vec::from_iter(git.history(git.head).into_iter().take(MAX_DISTINCT_COMMITS));
         let is_involved = |estate: usize, base: usize| {
-            let knowledge = &self.estates[estate].knowledge;
-            let counts = |commit: &usize| {
-                !distinct.contains(commit) || knowledge.may_affect(git, estate, *commit)
-            };
-            git.added(base, run.commit).into_iter().filter(counts).any(has_part)
+            let commits = self.related_commits(git, estate, base, run.commit);
+            commits.into_iter().any(|commit| self.has_part_in(&hosted, who, commit))
         };
         // The run may have replaced one that the estate upstream has caused.
         let may_be_author = !self.is_ordinary(run)

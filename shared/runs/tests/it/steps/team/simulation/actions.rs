@@ -172,11 +172,8 @@ impl Team {
     pub(super) fn push_directly(&mut self, tree: Tree) {
         let before = self.tree();
         let places = self.layout().places;
-        let is_outside = |estate: usize| {
-            !matches!(places[estate], InputLocation::MainFile | InputLocation::SecondFile)
-        };
         let changes_only_outside = |estate: usize| {
-            is_outside(estate)
+            !matches!(places[estate], InputLocation::MainFile | InputLocation::SecondFile)
                 && before[estate][0] == tree[estate][0]
                 && before[estate][1] != tree[estate][1]
         };
