@@ -151,9 +151,8 @@ impl Execution {
     }
 
     /// Enters a state, and follows transitions until a state takes time or ends the execution.
-    fn enter(&mut self, step: &Step<'_>, name: &str, data: Value) {
+    fn enter(&mut self, step: &Step<'_>, name: &str, mut data: Value) {
         let mut name = name.to_owned();
-        let mut data = data;
         for _ in 0..MAX_TRANSITIONS {
             (step.entered)(&name);
             self.state.clone_from(&name);
@@ -194,7 +193,10 @@ impl Execution {
                 None => Err(name.clone()),
             };
             match next {
-                Ok(next) if next.is_empty() => return self.data = data,
+                Ok(next) if next.is_empty() => {
+                    self.data = data;
+                    return;
+                }
                 Ok(next) => name = next,
                 Err(_) => break,
             }

@@ -70,7 +70,8 @@ pub trait Https: Send + Sync {
 pub fn shown(url: &Url) -> String {
     let mut url = url.clone();
     // This fails only for URLs that cannot have credentials.
-    let _ = (url.set_username(""), url.set_password(None));
+    let _ = url.set_username("");
+    let _ = url.set_password(None);
     url.set_query(None);
     url.to_string()
 }

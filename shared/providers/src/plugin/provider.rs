@@ -612,14 +612,13 @@ impl Provider for PluginProvider {
         let answer: wire::stop_provider::Response =
             self.client.call(call, wire::stop_provider::Request {}).await?;
         if answer.error.is_empty() {
-            Ok(())
-        } else {
-            Err(ProviderError::Transport {
-                provider: self.client.address.clone(),
-                call: call.name,
-                detail: answer.error,
-            })
+            return Ok(());
         }
+        Err(ProviderError::Transport {
+            provider: self.client.address.clone(),
+            call: call.name,
+            detail: answer.error,
+        })
     }
 
     async fn close(&self) {

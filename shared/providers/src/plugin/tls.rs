@@ -89,13 +89,11 @@ impl ServerCertVerifier for PinnedCertificate {
         _ocsp_response: &[u8],
         _now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        if *end_entity == self.pinned {
-            Ok(ServerCertVerified::assertion())
-        } else {
-            Err(Error::InvalidCertificate(CertificateError::Other(OtherError(Arc::new(
-                NotThePlugin,
-            )))))
+        if *end_entity != self.pinned {
+            let cause = OtherError(Arc::new(NotThePlugin));
+            return Err(Error::InvalidCertificate(CertificateError::Other(cause)));
         }
+        Ok(ServerCertVerified::assertion())
     }
     fn verify_tls12_signature(
         &self,

@@ -107,6 +107,7 @@ fn answer<B>(url: &Url, response: Response<B>) -> Answer<B> {
 fn without_user(url: &Url) -> Url {
     let mut url = url.clone();
     // This cannot fail for a URL with a host.
-    let _ = (url.set_username(""), url.set_password(None));
+    let _ = url.set_username("");
+    let _ = url.set_password(None);
     url
 }

@@ -74,12 +74,11 @@ impl Tree {
     /// Returns the keys that start with `prefix` and the paths of their files, sorted by key.
     pub(super) fn list(&self, prefix: &str) -> Result<Vec<(Key, PathBuf)>, StoreError> {
         let mut found = Vec::new();
-        if let Some((folder, above, start)) = names::folder_of(prefix, self.kind) {
+        if let Some((folder, above, mut start)) = names::folder_of(prefix, self.kind) {
             // Some file systems can miss a name that is replaced while its folder is read.
             let _lock =
                 NamesLock::shared(&self.root.names_lock())?.ok_or_else(|| self.root.missing())?;
             let mut pending = vec![(self.folder.join(folder), above.to_owned())];
-            let mut start = start;
             while let Some((folder, above)) = pending.pop() {
                 self.list_folder(&folder, &above, start, &mut pending, &mut found)?;
                 start = "";

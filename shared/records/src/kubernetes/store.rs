@@ -151,12 +151,11 @@ impl KubernetesStore {
         spread: Option<PartsOf>,
         parts: Vec<Vec<u8>>,
     ) -> Result<Record, StoreError> {
-        let data = secret.data.take().unwrap_or_default();
+        let mut data = secret.data.take().unwrap_or_default();
         let values = data.iter().map(|(name, value)| (name.as_str(), value.0.as_slice()));
         let Some((name, _)) = stored_value(values) else {
             return Err(self.corrupt(&secret, "it does not have exactly one body"));
         };
-        let mut data = data;
         let mut content = data.remove(name).unwrap_or_default().0;
         if let Some(spread) = &spread {
             content.extend(parts.into_iter().flatten());

@@ -69,9 +69,8 @@ impl Lambda {
 
     fn response(&self, state: &str) -> Value {
         let mut responses = self.responses.lock().unwrap();
-        let own = responses
-            .iter()
-            .position(|response| response.0 == state.trim_start_matches("Protected"));
+        let own =
+            responses.iter().position(|(name, _)| name == state.trim_start_matches("Protected"));
         own.map_or(json!({"answer": "success"}), |position| responses.remove(position).1)
     }
 }

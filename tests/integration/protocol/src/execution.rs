@@ -59,12 +59,10 @@ impl Model {
                     self.send_record(state, index, Purpose::Result, member.record, known, result);
                 } else {
                     let creates = member.action.calls()[claim.step as usize] == Call::Create;
-                    let mark = if creates && self.take_name_as_key(state, claim.plan, member.record)
-                    {
-                        ClaimState::ApplyingWithKey
-                    } else {
-                        ClaimState::Applying
-                    };
+                    let has_key =
+                        creates && self.take_name_as_key(state, claim.plan, member.record);
+                    let mark =
+                        if has_key { ClaimState::ApplyingWithKey } else { ClaimState::Applying };
                     let marked = Claim { state: mark, attempt, ..claim };
                     let marked = Record { claim: Some(marked), ..known };
                     self.send_record(state, index, Purpose::Mark, member.record, known, marked);

@@ -396,7 +396,7 @@ impl Scene {
         let faults = {
             let mut inner = self.scheduler.lock();
             let none = crate::faults::Faults::none(inner.faults.breakage());
-            if dice.happens(800) { Some(std::mem::replace(&mut inner.faults, none)) } else { None }
+            dice.happens(800).then(|| std::mem::replace(&mut inner.faults, none))
         };
         if let Some(faults) = faults {
             if let Some(made) = self.plan(&base, false).await {
@@ -431,10 +431,9 @@ pub(crate) fn read_source(context: &handlers::OperationContext) -> Result<Source
     let (source, diagnostics) = source::from_directory(&*context.environment.files, Modules::All);
     if diagnostics.has_errors() {
         let errors: Vec<String> = diagnostics.iter().map(|d| d.summary.clone()).collect();
-        Err(errors.join("; "))
-    } else {
-        Ok(source)
+        return Err(errors.join("; "));
     }
+    Ok(source)
 }
 
 pub(crate) fn summary(saved: &SavedPlan) -> String {

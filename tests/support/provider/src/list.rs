@@ -41,14 +41,13 @@ pub(crate) fn generates() -> bool {
 }
 
 pub(crate) fn validate(config: &Value) -> Vec<wire::Diagnostic> {
-    if fails(config, "validate") {
-        vec![wire::Diagnostic {
-            attribute: Some(path_to_wire(&Path::attribute("fail_on"))),
-            ..error("The world refuses to be searched so")
-        }]
-    } else {
-        Vec::new()
+    if !fails(config, "validate") {
+        return Vec::new();
     }
+    vec![wire::Diagnostic {
+        attribute: Some(path_to_wire(&Path::attribute("fail_on"))),
+        ..error("The world refuses to be searched so")
+    }]
 }
 
 /// The results to send. They may exceed the requested limit, which the client has to enforce.

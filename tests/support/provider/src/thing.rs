@@ -274,10 +274,9 @@ async fn settle(world: &World, object: &Value, call: &str, stop: &Stop) -> Resul
         return Err(Failure::with(&words, object.clone()));
     }
     if fails(object, call) {
-        Err(Failure::with("The object is there, but not as it should be", object.clone()))
-    } else {
-        Ok(object.clone())
+        return Err(Failure::with("The object is there, but not as it should be", object.clone()));
     }
+    Ok(object.clone())
 }
 
 pub(crate) async fn delete(world: &World, prior: &Value, stop: &Stop) -> Result<(), Failure> {

@@ -41,9 +41,8 @@ fn state() -> State {
 #[test]
 fn what_is_read_is_written_again() {
     let written = state_file::write(&state(), "1.11.4").unwrap();
-    let before: serde_json::Value = serde_json::from_str(FILE).unwrap();
+    let mut before: serde_json::Value = serde_json::from_str(FILE).unwrap();
     let after: serde_json::Value = serde_json::from_slice(&written).unwrap();
-    let mut before = before;
     // The writer includes the fields that are optional in a state file.
     for resource in before["resources"].as_array_mut().unwrap() {
         for instance in resource["instances"].as_array_mut().unwrap() {

@@ -112,11 +112,10 @@ async fn send(
 async fn read_part(source: &dyn ArchiveSource, range: Range<u64>) -> Result<Bytes, UnpackError> {
     let length = range.end - range.start;
     let part = source.read(range).await?;
-    if part.len() as u64 == length {
-        Ok(part)
-    } else {
-        Err(invalid("its size changed while it was being read"))
+    if part.len() as u64 != length {
+        return Err(invalid("its size changed while it was being read"));
     }
+    Ok(part)
 }
 
 /// The bytes of an archive from its start, hashed as they arrive. Reading blocks the thread.

@@ -49,10 +49,9 @@ impl Certificate {
         policy::check_key(&self.primary)?;
         let mut revocations = self.signatures(SignatureType::KeyRevocation);
         if revocations.any(|revocation| revocation.verify_key(&self.primary).is_ok()) {
-            Err(SignatureError::Revoked)
-        } else {
-            Ok(())
+            return Err(SignatureError::Revoked);
         }
+        Ok(())
     }
 
     /// Checks that `subkey` is strong enough, not revoked, and bound for signing. The binding needs

@@ -116,8 +116,7 @@ fn verify(
     let lifetime = signature.signature_expiration_time().and_then(|lifetime| lifetime.as_secs());
     let created = signature.created().map(|created| i64::from(created.as_secs()));
     if lifetime.is_some_and(|seconds| created.is_none_or(|at| at + i64::from(seconds) <= now)) {
-        Err(SignatureError::Expired)
-    } else {
-        Ok(())
+        return Err(SignatureError::Expired);
     }
+    Ok(())
 }

@@ -54,7 +54,10 @@ pub(super) fn check_key(key: &impl KeyDetails) -> Result<(), SignatureError> {
         | PublicParams::EdDSALegacy(EddsaLegacyPublicParams::Ed25519 { .. }) => return Ok(()),
         _ => return unsupported(format!("the public key algorithm {:?}", key.algorithm())),
     };
-    if bits < MIN_MODULUS_BITS { unsupported(format!("{name} key of {bits} bits")) } else { Ok(()) }
+    if bits < MIN_MODULUS_BITS {
+        return unsupported(format!("{name} key of {bits} bits"));
+    }
+    Ok(())
 }
 
 /// Checks any signature that grants trust. SHA-1 passes, because older keys bind their subkeys with

@@ -112,7 +112,8 @@ async fn get_json<T: DeserializeOwned>(
             if from.origin() == url.origin() {
                 // Credentials in the mirror's URL apply to all its files. Setting them cannot fail
                 // on a URL with a host.
-                let _ = (from.set_username(url.username()), from.set_password(url.password()));
+                let _ = from.set_username(url.username());
+                let _ = from.set_password(url.password());
             }
             Ok(Some((content, from)))
         }

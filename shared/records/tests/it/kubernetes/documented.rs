@@ -30,10 +30,9 @@ fn pods(command: Value) -> Value {
 async fn unreachable(server: &str) -> Vec<Finding> {
     let strict = StrictServer::start().await;
     let path = strict.kubeconfig();
-    let content = std::fs::read_to_string(&path).unwrap();
+    let mut content = std::fs::read_to_string(&path).unwrap();
     let start = content.find("http://").unwrap();
     let end = start + content[start..].find('\n').unwrap();
-    let mut content = content;
     content.replace_range(start..end, server);
     std::fs::write(&path, content).unwrap();
     let access = ClusterAccess::Kubeconfig { path, context: None };

@@ -52,7 +52,7 @@ impl Snapshot {
         let managed = state
             .instances
             .iter()
-            .filter(|instance| instance.0.resource.mode == ResourceMode::Managed);
+            .filter(|(address, _)| address.resource.mode == ResourceMode::Managed);
         let records = managed.map(|(address, instance)| {
             let stored = &instance.current.as_ref().unwrap().attributes;
             let json: serde_json::Value = serde_json::from_str(stored).unwrap();

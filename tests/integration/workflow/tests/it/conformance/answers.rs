@@ -162,12 +162,10 @@ fn output(name: &str, change: &Value) -> String {
         ("after_sensitive", change["after_sensitive"].clone()),
     ]);
     if change["before"] == change["after"] {
-        told.extend([("both".into(), change["after"].clone())]);
+        told.insert("both".into(), change["after"].clone());
     } else {
-        told.extend([
-            ("before".into(), change["before"].clone()),
-            ("after".into(), change["after"].clone()),
-        ]);
+        told.insert("before".into(), change["before"].clone());
+        told.insert("after".into(), change["after"].clone());
     }
     format!("output {} {name} {}", actions(change), compact(&told.into()))
 }
