@@ -32,7 +32,7 @@ use values::{Extent, Value};
 
 /// The maximum nesting depth of a stored value. It is far more than any schema needs, and small
 /// enough that recursing over a value cannot overflow the stack.
-const DEEPEST_STORED: u32 = 256;
+const MAX_STORED_DEPTH: u32 = 256;
 
 /// The kind of walk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -168,8 +168,11 @@ impl EvalContext {
     /// Whether a value can be stored in a record and read back. Reports an error if not.
     pub fn can_be_stored(&self, value: &Value, place: Span) -> bool {
         let extent = value.extent();
-        let (summary, what) = if extent.depth > DEEPEST_STORED {
-            ("Value nested too deeply", format!("is nested more than {DEEPEST_STORED} levels deep"))
+        let (summary, what) = if extent.depth > MAX_STORED_DEPTH {
+            (
+                "Value nested too deeply",
+                format!("is nested more than {MAX_STORED_DEPTH} levels deep"),
+            )
         } else if extent.bytes > Extent::MOST_WRITTEN {
             let bytes = Extent::MOST_WRITTEN;
             let digits = values::Number::MOST_DIGITS;

@@ -12,7 +12,7 @@ use values::quote::quoted;
 /// The number of trailing output bytes that the error of a failed command includes.
 const TAIL: usize = 8 * 1024;
 /// The bytes that are also dropped if the output has to be cut within a long line.
-const LONGEST_SECRET: usize = 1024;
+const MAX_SECRET_BYTES: usize = 1024;
 
 /// The default interpreter.
 const SHELL: [&str; 2] = ["/bin/sh", "-c"];
@@ -165,7 +165,7 @@ fn remember(tail: &Mutex<VecDeque<u8>>, line: &str) {
         // The rest of a secret that is cut would not be recognised, so the cut is at the end of a
         // line if there is one nearby.
         let end = tail.range(surplus - 1..).take(TAIL / 2).position(|byte| *byte == b'\n');
-        tail.drain(..surplus + end.unwrap_or(LONGEST_SECRET));
+        tail.drain(..surplus + end.unwrap_or(MAX_SECRET_BYTES));
     }
 }
 

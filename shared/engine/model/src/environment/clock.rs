@@ -28,14 +28,14 @@ pub fn moment(seconds: i64) -> String {
 
 /// The longest sleep before the wall clock is read again, since it may have been set or the machine
 /// suspended.
-const LONGEST_SLEEP: Duration = Duration::from_secs(1);
+const MAX_SLEEP: Duration = Duration::from_secs(1);
 
 /// Returns when the wall clock has reached a moment.
 pub async fn sleep_until(clock: &dyn Clock, moment: Timestamp) {
     loop {
         let left = moment.duration_since(clock.now());
         match Duration::try_from(left) {
-            Ok(left) if !left.is_zero() => clock.sleep(left.min(LONGEST_SLEEP)).await,
+            Ok(left) if !left.is_zero() => clock.sleep(left.min(MAX_SLEEP)).await,
             _ => return,
         }
     }

@@ -13,7 +13,7 @@ use values::{Marks, Path, PathStep, Value};
 pub(crate) const CONCEALED_STEP: &str = "(concealed)";
 /// A shorter secret is recognized only as a whole string, because it would be found inside
 /// unrelated words.
-const SHORTEST_PART: usize = 6;
+const MIN_SUBSTRING_LENGTH: usize = 6;
 
 /// Encodes a value's marked paths as one list, for stored objects and saved plans.
 pub fn stored_paths(marked: impl IntoIterator<Item = (Path, Marks)>) -> Vec<Path> {
@@ -150,7 +150,7 @@ impl SecretTexts {
     }
 
     fn occurs_in(&self, text: &str) -> bool {
-        let mut long = self.0.iter().filter(|secret| secret.len() >= SHORTEST_PART);
+        let mut long = self.0.iter().filter(|secret| secret.len() >= MIN_SUBSTRING_LENGTH);
         self.0.contains(text) || long.any(|secret| text.contains(secret))
     }
 }

@@ -77,9 +77,9 @@ pub fn recorded_behind(
 }
 
 /// Instances that are deleted or moved away, by resource.
-pub struct Leaving<'a>(HashMap<ConfigResource, Places<'a>>);
+pub struct Leaving<'a>(HashMap<ConfigResource, VacatedModules<'a>>);
 
-struct Places<'a> {
+struct VacatedModules<'a> {
     /// The number of leading modules on the resource's path whose instances cannot reference each
     /// other.
     isolated: usize,
@@ -92,12 +92,13 @@ impl<'a> Leaving<'a> {
         addresses: impl Iterator<Item = &'a ResourceInstance>,
         self_referring: &SelfReferringModules,
     ) -> Leaving<'a> {
-        let mut all = HashMap::<ConfigResource, Places<'a>>::default();
+        let mut all = HashMap::<ConfigResource, VacatedModules<'a>>::default();
         for address in addresses {
-            let places = all.entry(address.config()).or_insert_with_key(|resource| Places {
-                isolated: self_referring.depth_of_first(&resource.module),
-                modules: HashSet::default(),
-            });
+            let places =
+                all.entry(address.config()).or_insert_with_key(|resource| VacatedModules {
+                    isolated: self_referring.depth_of_first(&resource.module),
+                    modules: HashSet::default(),
+                });
             places.modules.extend((0..=places.isolated).map(|depth| &address.module.0[..depth]));
         }
         Leaving(all)

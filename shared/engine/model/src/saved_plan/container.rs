@@ -23,13 +23,13 @@ use std::io::{Read, Write};
 
 const MAGIC: &[u8; 8] = b"PLUMBPLN";
 const PREFIX: usize = MAGIC.len() + 2 + 4;
-const MAX_HEADER: usize = 64 * 1024;
+const MAX_HEADER_BYTES: usize = 64 * 1024;
 /// Content up to this size is unpacked whatever its compression ratio.
 const ALWAYS_UNPACKED: u64 = 64 << 20;
 /// The highest compression ratio that is accepted for larger content, as a guard against
 /// decompression bombs.
-const MAX_RATIO: u64 = 200;
-const MAX_CONTENT: u64 = 2 << 30;
+const MAX_COMPRESSION_RATIO: u64 = 200;
+const MAX_CONTENT_BYTES: u64 = 2 << 30;
 
 #[derive(Serialize, Deserialize)]
 struct Header {
@@ -110,7 +110,7 @@ impl UnsignedPlan {
         let header = serde_json::to_vec(&header)
             .map_err(|e| SavedPlanError::Unwritable { problem: e.to_string() })?;
         let length = match u32::try_from(header.len()) {
-            Ok(length) if header.len() <= MAX_HEADER => length,
+            Ok(length) if header.len() <= MAX_HEADER_BYTES => length,
             _ => return Err(SavedPlanError::Unwritable { problem: "its MAC is too long".into() }),
         };
         let mut bytes = Vec::with_capacity(PREFIX + header.len() + self.compressed.len());
@@ -136,7 +136,7 @@ fn digest(format: u16, engine: &str, content_length: u64, compressed: &[u8]) -> 
 }
 
 fn limit(compressed: u64) -> u64 {
-    compressed.saturating_mul(MAX_RATIO).clamp(ALWAYS_UNPACKED, MAX_CONTENT)
+    compressed.saturating_mul(MAX_COMPRESSION_RATIO).clamp(ALWAYS_UNPACKED, MAX_CONTENT_BYTES)
 }
 
 fn damaged(problem: &str) -> SavedPlanError {
@@ -161,7 +161,7 @@ pub(super) fn parse(bytes: &[u8]) -> Result<UnverifiedPlan, SavedPlanError> {
     }
     let (length, rest) = rest.split_first_chunk::<4>().ok_or_else(|| short(PREFIX))?;
     let length = u32::from_be_bytes(*length) as usize;
-    if length > MAX_HEADER {
+    if length > MAX_HEADER_BYTES {
         return Err(damaged("its header is too long"));
     }
     let (header, compressed) =

@@ -42,17 +42,17 @@ pub(crate) fn of_changes<'c>(
                 removed.before_destroy(&context.configuration, &change.address)
         {
             let data = &RepetitionData::of_key(&change.address.key);
-            let place = ExpressionSite {
+            let site = ExpressionSite {
                 this: Some(&change.before),
                 ..ExpressionSite::new(&module, data, None)
             };
-            parts.extend(provisioners(tracer, place, "destroy_provisioner", &all));
+            parts.extend(provisioners(tracer, site, "destroy_provisioner", &all));
         }
         (ChangeKey::from_change(change).to_string(), parts)
     });
-    let invocations = invocations
-        .iter()
-        .map(|one| (one.id(), of_invocation(tracer, plan, one).unwrap_or_default()));
+    let invocations = invocations.iter().map(|invocation| {
+        (invocation.id(), of_invocation(tracer, plan, invocation).unwrap_or_default())
+    });
     let parts = changes.chain(invocations).filter(|(_, parts)| !parts.is_empty()).collect();
     ChangeInputs { parts, reads_unknown_file: tracer.reads_unknown_file.get() }
 }
@@ -84,14 +84,14 @@ pub(super) fn provisioner_arguments(
         let address = &change.address;
         let Some(block) = context.configuration.resource(&address.config()) else { continue };
         let data = &data(context.working.expansion(&address.containing()), &address.key);
-        let place = ExpressionSite::new(&address.module, data, block.repetition.for_each());
-        let place = ExpressionSite { this: Some(&change.after), ..place };
+        let site = ExpressionSite::new(&address.module, data, block.repetition.for_each());
+        let site = ExpressionSite { this: Some(&change.after), ..site };
         for provisioner in &block.provisioners {
             if provisioner.when != ProvisionerWhen::Create {
                 continue;
             }
             let reduced =
-                tracer.reduce(place, |reducer| reducer.body(&provisioner.config, &|_| true));
+                tracer.reduce(site, |reducer| reducer.body(&provisioner.config, &|_| true));
             found
                 .entry(address.config())
                 .or_default()
@@ -111,15 +111,15 @@ fn of_block(tracer: &Tracer<'_>, plan: &Plan, change: &ResourceInstanceChange) -
     let resource = &address.resource;
     let schema = plan.schemas.get(&change.provider.provider, resource.mode, &resource.ty)?;
     let data = &data(context.working.expansion(&address.containing()), &address.key);
-    let place = ExpressionSite::new(&address.module, data, block.repetition.for_each());
-    let mut parts = arguments(tracer, place, &block.config, &schema.block, &change.after)?;
+    let site = ExpressionSite::new(&address.module, data, block.repetition.for_each());
+    let mut parts = arguments(tracer, site, &block.config, &schema.block, &change.after)?;
     if change.action.creates() {
         let created = block
             .provisioners
             .iter()
             .filter(|provisioner| provisioner.when == ProvisionerWhen::Create);
-        let place = ExpressionSite { this: Some(&change.after), ..place };
-        parts.extend(provisioners(tracer, place, "provisioner", created));
+        let site = ExpressionSite { this: Some(&change.after), ..site };
+        parts.extend(provisioners(tracer, site, "provisioner", created));
     }
     Some(parts)
 }
@@ -130,8 +130,8 @@ fn of_invocation(tracer: &Tracer<'_>, plan: &Plan, invocation: &ActionInvocation
     let block = context.configuration.action(&address.config())?;
     let schema = plan.changes.actions.schema(invocation)?;
     let data = &data(context.working.action_expansion(&address.containing()), &address.key);
-    let place = ExpressionSite::new(&address.module, data, block.repetition.for_each());
-    arguments(tracer, place, &block.config, &schema.block, &invocation.config)
+    let site = ExpressionSite::new(&address.module, data, block.repetition.for_each());
+    arguments(tracer, site, &block.config, &schema.block, &invocation.config)
 }
 
 fn data(expansion: Option<Arc<Expansion>>, key: &InstanceKey) -> RepetitionData {
@@ -141,7 +141,7 @@ fn data(expansion: Option<Arc<Expansion>>, key: &InstanceKey) -> RepetitionData 
 /// The arguments that the planned object does not show in full: unknown and write-only ones.
 fn arguments(
     tracer: &Tracer<'_>,
-    place: ExpressionSite<'_>,
+    site: ExpressionSite<'_>,
     body: &Body,
     schema: &Block,
     planned: &Value,
@@ -149,7 +149,7 @@ fn arguments(
     let unknown = |name: &str| planned.attribute(name).filter(|value| !value.is_wholly_known());
     let is_wanted = |name: &str| unknown(name).is_some() || is_write_only(schema, name);
     let all =
-        tracer.reduce(place, |reducer| reducer.body(&interpreted(body, schema), &is_wanted))?;
+        tracer.reduce(site, |reducer| reducer.body(&interpreted(body, schema), &is_wanted))?;
     let parts = all.members()?.into_iter().filter_map(|(name, argument)| {
         let planned = if is_write_only(schema, &name) { None } else { unknown(&name) };
         let digest = match planned {
@@ -182,13 +182,13 @@ fn is_write_only(schema: &Block, name: &str) -> bool {
 
 fn provisioners<'p>(
     tracer: &Tracer<'_>,
-    place: ExpressionSite<'_>,
+    site: ExpressionSite<'_>,
     name: &str,
     all: impl IntoIterator<Item = &'p Provisioner>,
 ) -> Parts {
     let parts = all.into_iter().enumerate().filter_map(|(at, provisioner)| {
         let arguments =
-            tracer.reduce(place, |reducer| reducer.body(&provisioner.config, &|_| true))?;
+            tracer.reduce(site, |reducer| reducer.body(&provisioner.config, &|_| true))?;
         let header = format!("{} {}", provisioner.kind, provisioner.on_failure as u8);
         let digest = Digest::new(&header, [tracer.digester.digest(&arguments)]);
         Some((format!("{name}[{at}]"), InputDigest::from(digest)))

@@ -64,9 +64,9 @@ fn credential_source(
     let names: BTreeSet<_> = names.collect();
     let module = &module_of_provider(address);
     let data = &RepetitionData::default();
-    let place = ExpressionSite::new(module, data, block.for_each.as_ref());
-    let credentials = source
-        .reduce(place, |reducer| reducer.body(&block.config, &|name| names.contains(name)))?;
+    let site = ExpressionSite::new(module, data, block.for_each.as_ref());
+    let credentials =
+        source.reduce(site, |reducer| reducer.body(&block.config, &|name| names.contains(name)))?;
     Some(source.digester.digest(&credentials).into())
 }
 
@@ -91,10 +91,10 @@ fn instances(
     let shape = listed(context, address).map_or(Shape::from_block(schema), Shape::Listed);
     let instance = |key: InstanceKey| {
         let data = &expansion.data(&key);
-        let place = ExpressionSite::new(module, data, block.for_each.as_ref());
+        let site = ExpressionSite::new(module, data, block.for_each.as_ref());
         let mut arguments = ProviderArguments::default();
         for (name, argument) in
-            tracer.reduce(place, |reducer| reducer.body(&body, &|_| true))?.members()?
+            tracer.reduce(site, |reducer| reducer.body(&body, &|_| true))?.members()?
         {
             add(&mut arguments, tracer, format!(".{name}"), &argument, shape.member(&name));
         }

@@ -108,13 +108,13 @@ impl<'a> Tracer<'a> {
     /// `None` if the module is not in the configuration.
     pub(super) fn reduce(
         &self,
-        place: ExpressionSite<'_>,
+        site: ExpressionSite<'_>,
         reduce: impl FnOnce(&mut Reducer<'_>) -> Residual,
     ) -> Option<Residual> {
-        let node = self.context.node(&place.module.path())?;
-        let inner = ModuleScope::new(self.context, node, place.module, place.data, None);
-        let scope = TracingScope { tracer: self, place, inner };
-        let cache = self.caches.borrow_mut().entry(place.module.clone()).or_default().clone();
+        let node = self.context.node(&site.module.path())?;
+        let inner = ModuleScope::new(self.context, node, site.module, site.data, None);
+        let scope = TracingScope { tracer: self, site, inner };
+        let cache = self.caches.borrow_mut().entry(site.module.clone()).or_default().clone();
         Some(with_stack(|| reduce(&mut Reducer::new(&scope, &self.digester, &cache))))
     }
 
@@ -215,9 +215,9 @@ impl<'a> Tracer<'a> {
         let calls = &self.context.node(&parent.path())?.module.module_calls;
         let call = calls.get(&module.0.last()?.name)?;
         let data = &self.context.working.call_data(module);
-        let place = ExpressionSite::new(&parent, data, call.repetition.for_each());
+        let site = ExpressionSite::new(&parent, data, call.repetition.for_each());
         let expression = &call.config.attribute(name)?.expression;
-        self.reduce(place, |reducer| reducer.expression(expression))
+        self.reduce(site, |reducer| reducer.expression(expression))
     }
 
     /// `None` if the constraint changes no value.
@@ -249,8 +249,8 @@ impl<'a> Tracer<'a> {
     fn follow_ephemeral(&self, module: &ModuleInstance, resource: &Resource) -> Option<Pending> {
         let block = self.context.node(&module.path())?.module.resources.get(resource)?;
         let data = &RepetitionData::default();
-        let place = ExpressionSite::new(module, data, block.repetition.for_each());
-        let arguments = self.reduce(place, |reducer| reducer.body(&block.config, &|_| true))?;
+        let site = ExpressionSite::new(module, data, block.repetition.for_each());
+        let arguments = self.reduce(site, |reducer| reducer.body(&block.config, &|_| true))?;
         Some(Pending::new(&resource.to_string(), [self.digester.digest(&arguments)]))
     }
 
@@ -320,18 +320,18 @@ fn without_ephemeral(value: &Value) -> Value {
 
 struct TracingScope<'s, 'a> {
     tracer: &'s Tracer<'a>,
-    place: ExpressionSite<'s>,
+    site: ExpressionSite<'s>,
     inner: ModuleScope<'s>,
 }
 
 impl TracingScope<'_, '_> {
     fn each_value(&self) -> Option<Pending> {
         let tracer = self.tracer;
-        let place = self.place;
-        let for_each = self.place.for_each?;
-        let outside = ExpressionSite { for_each: None, ..place };
+        let site = self.site;
+        let for_each = self.site.for_each?;
+        let outside = ExpressionSite { for_each: None, ..site };
         let all = tracer.reduce(outside, |reducer| reducer.expression(for_each))?;
-        match place.data.each_key.as_ref().and_then(Value::as_str) {
+        match site.data.each_key.as_ref().and_then(Value::as_str) {
             Some(key) if !tracer.is_source() => Some(all.member(key).pending),
             _ => Some(Pending::new("each", [tracer.digester.digest(&all)])),
         }
@@ -340,7 +340,7 @@ impl TracingScope<'_, '_> {
 
 impl Scope for TracingScope<'_, '_> {
     fn value(&self, reference: &Reference) -> Result<Value, Diagnostics> {
-        let named = |name: Named| self.tracer.named_value(self.place.module, &name);
+        let named = |name: Named| self.tracer.named_value(self.site.module, &name);
         Ok(match &reference.subject {
             Subject::Variable(name) => named(Named::Variable(name.clone())),
             Subject::Local(name) => named(Named::Local(name.clone())),
@@ -348,7 +348,7 @@ impl Scope for TracingScope<'_, '_> {
                 without_ephemeral(&self.inner.value(reference)?)
             }
             Subject::Resource(Resource { mode: ResourceMode::Ephemeral, .. }) => Value::dynamic(),
-            Subject::SelfObject => self.place.this.cloned().unwrap_or_else(Value::dynamic),
+            Subject::SelfObject => self.site.this.cloned().unwrap_or_else(Value::dynamic),
             _ if self.tracer.is_source() => Value::dynamic(),
             _ => without_ephemeral(&self.inner.value(reference)?),
         })
@@ -413,7 +413,7 @@ impl ResidualScope for TracingScope<'_, '_> {
 
     fn pending(&self, reference: &Reference) -> Pending {
         let tracer = self.tracer;
-        let module = self.place.module;
+        let module = self.site.module;
         let followed = match &reference.subject {
             Subject::Variable(name) => {
                 Some(tracer.named(module, Named::Variable(name.clone())).pending)

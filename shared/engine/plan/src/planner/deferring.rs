@@ -19,7 +19,7 @@ use values::remedy::PLUMB;
 
 /// Everything that the walk deferred, and everything that depends on it.
 #[derive(Default)]
-pub(super) struct Behind {
+pub(super) struct DeferredWork {
     deferred: DeferredChanges,
     /// The root outputs that depend on something deferred.
     outputs: BTreeSet<Arc<str>>,
@@ -27,9 +27,9 @@ pub(super) struct Behind {
     pub(super) vertices: Vec<Vertex>,
 }
 
-impl Behind {
-    pub(super) fn find(walk: &PlanWalk, graph: &Graph<Vertex>) -> Behind {
-        let mut behind = Behind::default();
+impl DeferredWork {
+    pub(super) fn find(walk: &PlanWalk, graph: &Graph<Vertex>) -> DeferredWork {
+        let mut behind = DeferredWork::default();
         let obstacles = walk.context.deferrals.take();
         if obstacles.is_empty() {
             return behind;
@@ -124,7 +124,7 @@ impl Behind {
     /// Removes everything deferred from the plan. Returns an error for each move that would have to
     /// be deferred.
     pub(super) fn leave_out(self, plan: &mut Plan) -> Vec<Diagnostic> {
-        let Behind { mut deferred, outputs, .. } = self;
+        let DeferredWork { mut deferred, outputs, .. } = self;
         if deferred.is_empty() {
             return Vec::new();
         }

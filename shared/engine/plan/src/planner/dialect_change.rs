@@ -10,12 +10,15 @@ use std::collections::BTreeSet;
 /// is read as Terraform's, a `removed` block without `destroy` is refused: it was probably written
 /// to keep its objects, and would destroy them.
 pub fn check(configuration: &Configuration, previous: &State) -> Diagnostics {
-    let objects =
-        previous.instances.values().flat_map(|one| one.current.iter().chain(one.deposed.values()));
+    let objects = previous
+        .instances
+        .values()
+        .flat_map(|instance| instance.current.iter().chain(instance.deposed.values()));
     let providers: BTreeSet<_> = objects.map(|object| &object.provider.provider).collect();
     let mut diagnostics = Diagnostics::new();
-    let Some(recorded) =
-        providers.into_iter().find(|one| configuration.current_provider(one) != **one)
+    let Some(recorded) = providers
+        .into_iter()
+        .find(|provider| configuration.current_provider(provider) != **provider)
     else {
         return diagnostics;
     };

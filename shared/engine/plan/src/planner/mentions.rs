@@ -12,7 +12,7 @@ use values::Value;
 use values::address::{ResourceInstance, ResourceMode};
 
 /// A shorter ID, such as a small number, would occur in unrelated values.
-const SHORTEST_ID: usize = 8;
+const MIN_ID_LENGTH: usize = 8;
 
 pub(super) struct Mentions<'a> {
     configuration: &'a Configuration,
@@ -50,7 +50,7 @@ impl<'a> Mentions<'a> {
             let Some(object) = &read.current else { continue };
             let arguments = self.arguments(address, &object.value);
             for id in ["id", "arn"].into_iter().filter_map(|name| object.value.attribute(name)) {
-                if let Some(id) = id.as_str().filter(|id| id.len() >= SHORTEST_ID)
+                if let Some(id) = id.as_str().filter(|id| id.len() >= MIN_ID_LENGTH)
                     && arguments.iter().all(|argument| argument.as_str() != Some(id))
                 {
                     let holder = holders.entry(id.into()).or_insert(Some(address));

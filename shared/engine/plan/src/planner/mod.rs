@@ -54,7 +54,7 @@ pub use self_references::leading_instance;
 pub use skipping::CleanTracker;
 
 use crate::planner::moves::Moves;
-use deferring::Behind;
+use deferring::DeferredWork;
 use early_reads::EarlyReads;
 use engine_evaluate::ephemeral;
 use engine_evaluate::evaluation::cycles::has_cycles;
@@ -264,30 +264,30 @@ pub async fn plan(
     if mode == PlanMode::Destroy {
         deletion::drop_data_sources(&walk_state);
     }
-    let mut found = walk_state.outcome.take();
+    let mut results = walk_state.outcome.take();
     if !walk_state.options.targets.is_empty() {
-        walk_state.rehearsed.add_survivors(&walk_state.options.targets, &mut found);
+        walk_state.rehearsed.add_survivors(&walk_state.options.targets, &mut results);
     }
     let mut plan = Plan {
         mode,
         timestamp: started.as_second(),
         variables,
         changes: Changes {
-            resources: found.changes,
+            resources: results.changes,
             outputs,
-            actions: found.actions,
+            actions: results.actions,
             ..Changes::default()
         },
-        drift: found.drift,
-        imports: found.imports,
+        drift: results.drift,
+        imports: results.imports,
         checks: planned_checks(context, mode),
         reads: Reads::default(),
         previous,
         targeted,
         moves: walk_state.moves.instances.clone(),
         prior,
-        refreshed: found.refreshed,
-        schemas: Schemas(found.schemas),
+        refreshed: results.refreshed,
+        schemas: Schemas(results.schemas),
         complete: false,
     };
     let unmovable = behind.leave_out(&mut plan);
@@ -316,7 +316,7 @@ struct Planning {
     walk: Arc<PlanWalk>,
     /// Whether an error, such as a cycle, kept the walk from starting.
     errored: bool,
-    behind: Behind,
+    behind: DeferredWork,
 }
 
 /// Walks the configuration and evaluates every named value. Diagnostics are left in the context.
@@ -376,7 +376,7 @@ async fn walked(
         walk(graph.clone(), &walk_state, width, visit_and_read_ahead, Vertex::role).await;
         walk_state.early.abandon();
     }
-    let mut behind = Behind::find(&walk_state, &graph);
+    let mut behind = DeferredWork::find(&walk_state, &graph);
     if walk_state.context.deferrals.upstream.is_some() {
         let walk = walk_state.clone();
         let deferred = std::mem::take(&mut behind.vertices);

@@ -71,10 +71,10 @@ impl Rehearsed {
     }
 
     /// Adds the refreshed dependencies of a destroy's targets, so that the apply records them.
-    pub(super) fn add_survivors(&self, targets: &[Target], found: &mut CollectedResults) {
+    pub(super) fn add_survivors(&self, targets: &[Target], results: &mut CollectedResults) {
         for (address, read) in &self.refreshed {
             if targets.iter().any(|target| target.contains(address))
-                || found.refreshed.contains_key(address)
+                || results.refreshed.contains_key(address)
             {
                 continue;
             }
@@ -85,9 +85,9 @@ impl Rehearsed {
             {
                 object.dependencies = self.deleted_after(address, &object.dependencies);
             }
-            found.refreshed.insert(address.clone(), read);
+            results.refreshed.insert(address.clone(), read);
         }
-        found.schemas.extend(self.schemas.0.clone());
+        results.schemas.extend(self.schemas.0.clone());
     }
 }
 
@@ -119,36 +119,36 @@ pub async fn rehearse(
         plan.changes.outputs.into_iter().filter(|(_, change)| {
             change.action != Action::Delete && change.after.is_wholly_known()
         });
-    let mut found = Rehearsed {
+    let mut rehearsed = Rehearsed {
         refreshed: plan.refreshed,
         outputs: outputs.map(|(name, change)| (name, change.after)).collect(),
         schemas: plan.schemas,
         ..Rehearsed::default()
     };
-    let gone = found
+    let gone = rehearsed
         .refreshed
         .iter()
         .filter(|(_, instance)| instance.current.is_none() && instance.deposed.is_empty());
-    found.absent = gone.map(|(address, _)| address.clone()).collect();
+    rehearsed.absent = gone.map(|(address, _)| address.clone()).collect();
     // The destroy plan reads the untargeted siblings of a target itself, if it deletes them.
-    found
+    rehearsed
         .refreshed
-        .retain(|at, instance| instance.seen == Seen::InTheWorld || found.absent.contains(at));
+        .retain(|at, instance| instance.seen == Seen::InTheWorld || rehearsed.absent.contains(at));
     for change in plan.changes.resources.into_iter().filter(|change| !change.after.is_null()) {
         if change.action == Action::NoOp {
-            found.unchanged.insert(change.address.clone());
+            rehearsed.unchanged.insert(change.address.clone());
         } else if change.action == Action::Read {
-            found.absent.insert(change.address.clone());
+            rehearsed.absent.insert(change.address.clone());
         }
         if plan.prior.instances.contains_key(&change.address) {
-            found.configured.insert(change.address, gaps.bridge(change.dependencies));
+            rehearsed.configured.insert(change.address, gaps.bridge(change.dependencies));
         }
     }
     let behind = recorded_behind(&plan.prior, |address, instance| {
-        !found.unchanged.contains(address) || !instance.deposed.is_empty()
+        !rehearsed.unchanged.contains(address) || !instance.deposed.is_empty()
     });
-    found.behind_changed = behind.into_iter().cloned().collect();
-    Ok(found)
+    rehearsed.behind_changed = behind.into_iter().cloned().collect();
+    Ok(rehearsed)
 }
 
 /// The blocks at which a destroy plan would lose a chain of dependencies, because neither a

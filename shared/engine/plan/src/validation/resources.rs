@@ -15,10 +15,10 @@ use values::remedy::Remedy;
 /// Whether the plan's changes are still right for the real infrastructure.
 pub fn check_resources(
     plan: &SavedPlan,
-    world: RemoteObjects<'_>,
+    remote: RemoteObjects<'_>,
     waivers: &[Waiver],
 ) -> Vec<Verdict> {
-    let Some(actual) = world.readings() else {
+    let Some(actual) = remote.readings() else {
         let message = "the remote objects were not read again";
         return vec![
             Verdict::new(Stage::Resources, Outcome::NotChecked, message).remedy(format!(
@@ -41,7 +41,7 @@ pub fn check_resources(
     let mut compared = 0;
     let mut unseen = 0;
     for subject in
-        members.filter_map(|address| Subject::prepare(plan, address, waivers, world.effects()))
+        members.filter_map(|address| Subject::prepare(plan, address, waivers, remote.effects()))
     {
         let address = subject.address;
         let planned = plan.plan.refreshed.get(address);
@@ -63,9 +63,9 @@ pub fn check_resources(
         let subject = Subject { is_deleted: deleted.contains(address), ..subject };
         verdicts.extend(subject.compare(planned, actual));
     }
-    if let RemoteObjects::Replanned(replanning) = world {
+    if let RemoteObjects::Replanned(replanning) = remote {
         verdicts.extend(replanning.findings.iter().cloned());
-        let upstream = check_upstream(plan, world, waivers);
+        let upstream = check_upstream(plan, remote, waivers);
         if !verdicts.iter().chain(&upstream).any(Verdict::is_reject) {
             verdicts.extend(replanning.fallback.iter().cloned());
         }

@@ -9,7 +9,7 @@ use values::remedy::Remedy;
 /// Checks whether the outputs that the plan read from other estates and states have changed.
 pub fn check_upstream(
     plan: &SavedPlan,
-    world: RemoteObjects<'_>,
+    remote: RemoteObjects<'_>,
     waivers: &[Waiver],
 ) -> Vec<Verdict> {
     let read = plan
@@ -21,7 +21,7 @@ pub fn check_upstream(
         let message = "the plan uses no outputs of other estates";
         return vec![Verdict::new(Stage::Upstream, Outcome::NotChecked, message)];
     }
-    let Some(actual) = world.readings() else {
+    let Some(actual) = remote.readings() else {
         let message = "the outputs of other estates were not read again";
         return vec![
             Verdict::new(Stage::Upstream, Outcome::NotChecked, message).remedy(format!(
@@ -32,7 +32,7 @@ pub fn check_upstream(
     };
     let mut verdicts = Vec::new();
     for (address, _) in &read {
-        let subject = Subject::prepare(plan, address, waivers, world.effects());
+        let subject = Subject::prepare(plan, address, waivers, remote.effects());
         let planned = plan.plan.refreshed.get(*address);
         let actual = actual.get(*address);
         verdicts.extend(subject.iter().flat_map(|subject| subject.compare(planned, actual)));

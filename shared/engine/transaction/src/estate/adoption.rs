@@ -168,19 +168,19 @@ impl Estate {
         run: Option<&RunId>,
         by: &Principal,
     ) -> Result<Adopted, AdoptionError> {
-        let found = self.found(address).await?;
+        let existing = self.instance_record(address).await?;
         let mut strays = self.strays_of(address, run).await?;
         let boxed = || Box::new(address.clone());
         let stray = match (strays.pop(), strays.is_empty()) {
             (Some(stray), true) => stray,
             (Some(last), false) => return Err(several(address, strays.iter().chain([&last]))),
-            (None, _) if found.body.as_ref().is_some_and(|body| body.doubt.is_some()) => {
+            (None, _) if existing.body.as_ref().is_some_and(|body| body.doubt.is_some()) => {
                 return Err(AdoptionError::IdentityNeeded { address: boxed() });
             }
             (None, _) => return Err(AdoptionError::NothingOpen { address: boxed() }),
         };
         let of = stray.body.written_by.run.clone();
-        let adopted = self.take(address, found, stray.body, Decided::AdoptStray(of), by).await?;
+        let adopted = self.take(address, existing, stray.body, Decided::AdoptStray(of), by).await?;
         self.store.delete(&stray.key, &stray.version).await?;
         Ok(adopted)
     }
@@ -201,7 +201,7 @@ impl Estate {
             file: file.to_owned(),
             problem,
         };
-        let found = self.found(address).await?;
+        let existing = self.instance_record(address).await?;
         let kept: InstanceBody = serde_json::from_slice(content)
             .map_err(|_| other("it is not a result file written by a run".into()))?;
         if kept.format != FORMAT {
@@ -213,7 +213,7 @@ impl Estate {
         if kept.address != address.to_string() {
             return Err(other(format!("it belongs to {}", kept.address)));
         }
-        self.take(address, found, kept, Decided::AdoptFile(file.to_owned()), by).await
+        self.take(address, existing, kept, Decided::AdoptFile(file.to_owned()), by).await
     }
 
     /// Records an object that a provider has found, for a create that is in doubt. It is never
@@ -229,10 +229,10 @@ impl Estate {
         object: &StoredObject,
         by: &Principal,
     ) -> Result<Adopted, AdoptionError> {
-        let found = self.doubtful(address).await?;
-        let mut object = ObjectBody::from_object(&found.key, object)?;
+        let existing = self.doubtful(address).await?;
+        let mut object = ObjectBody::from_object(&existing.key, object)?;
         let shell = || self.shell(address, self.by(RunId::new(&*self.random), by));
-        let before = found.body.clone().unwrap_or_else(shell);
+        let before = existing.body.clone().unwrap_or_else(shell);
         if before.deposed.values().any(|deposed| deposed.has_id_of(&object)) {
             return Err(AdoptionError::Deposed { address: Box::new(address.clone()) });
         }
@@ -240,7 +240,7 @@ impl Estate {
             doubt.complete(&mut object);
         }
         let body = InstanceBody { object: Some(object), ..before };
-        self.take(address, found, body, Decided::AdoptObject(id.to_owned()), by).await
+        self.take(address, existing, body, Decided::AdoptObject(id.to_owned()), by).await
     }
 
     /// Checks that an object may be adopted: a create of the instance is in doubt, and it has no
@@ -265,9 +265,9 @@ impl Estate {
         by: &Principal,
         config: &TransactionConfig,
     ) -> Result<usize, AdoptionError> {
-        let found = self.found(address).await?;
+        let existing = self.instance_record(address).await?;
         let strays = self.strays_of(address, run).await?;
-        let doubted = found.body.filter(|body| body.doubt.is_some() && run.is_none());
+        let doubted = existing.body.filter(|body| body.doubt.is_some() && run.is_none());
         if doubted.is_none() && strays.is_empty() {
             return Err(AdoptionError::NothingOpen { address: Box::new(address.clone()) });
         }
@@ -297,8 +297,8 @@ impl Estate {
                 body.written_at = self.clock.seconds();
             }
             body.write_id = WriteId::new(&*self.random);
-            let bytes = encode(&found.key, &body)?;
-            self.write_decided(&found.key, bytes, &found.version, &author).await?;
+            let bytes = encode(&existing.key, &body)?;
+            self.write_decided(&existing.key, bytes, &existing.version, &author).await?;
             dismissed += 1;
         }
         for stray in strays {
@@ -310,10 +310,10 @@ impl Estate {
     }
 
     async fn doubtful(&self, address: &ResourceInstance) -> Result<InstanceRecord, AdoptionError> {
-        let found = self.found(address).await?;
-        match &found.body {
+        let existing = self.instance_record(address).await?;
+        match &existing.body {
             Some(body) if body.doubt.is_some() => match body.object {
-                None => Ok(found),
+                None => Ok(existing),
                 Some(_) => Err(AdoptionError::Occupied { address: Box::new(address.clone()) }),
             },
             _ => Err(AdoptionError::NothingOpen { address: Box::new(address.clone()) }),
@@ -322,7 +322,10 @@ impl Estate {
 
     /// Reads the instance's record. Fails if a transaction has claimed it or a takeover has
     /// reserved it.
-    async fn found(&self, address: &ResourceInstance) -> Result<InstanceRecord, AdoptionError> {
+    async fn instance_record(
+        &self,
+        address: &ResourceInstance,
+    ) -> Result<InstanceRecord, AdoptionError> {
         // Fails if the estate is sealed.
         self.read_header().await?;
         let key = self.keys.instance(address)?;
@@ -422,21 +425,21 @@ impl Estate {
         }
     }
 
-    /// Journals the decision and replaces `found` with `body`.
+    /// Journals the decision and replaces `existing` with `body`.
     async fn take(
         &self,
         address: &ResourceInstance,
-        found: InstanceRecord,
+        existing: InstanceRecord,
         body: InstanceBody,
         decision: Decided,
         by: &Principal,
     ) -> Result<Adopted, AdoptionError> {
-        Box::pin(self.check_unrecorded(address, &found.key, &body)).await?;
+        Box::pin(self.check_unrecorded(address, &existing.key, &body)).await?;
         let settles = body.written_by.transaction.clone();
         let is_object = matches!(decision, Decided::AdoptObject(_));
         let run = self.note(address, decision, by).await?;
         let live = body.object.is_some() || !body.deposed.is_empty();
-        let before = found.body;
+        let before = existing.body;
         let replaced = before.as_ref().filter(|b| b.object.is_some()).map(|b| b.written_by.clone());
         // A result resolves the doubt of its own transaction, but not that of another.
         let doubt = before.as_ref().and_then(|b| b.doubt.clone());
@@ -455,8 +458,8 @@ impl Estate {
         if adopted.doubt.is_none() {
             DoubtDetails::remove(&mut adopted.unknown);
         }
-        let bytes = encode(&found.key, &adopted)?;
-        self.write_decided(&found.key, bytes, &found.version, &adopted.written_by).await?;
+        let bytes = encode(&existing.key, &adopted)?;
+        self.write_decided(&existing.key, bytes, &existing.version, &adopted.written_by).await?;
         Ok(Adopted { run, replaced })
     }
 

@@ -21,7 +21,7 @@ const FORMAT: u32 = 1;
 /// How many bodies are requested at once. A store also has its own limit.
 const AT_ONCE: usize = 64;
 /// The limit on a snapshot's unpacked size, so that a damaged one cannot exhaust memory.
-const LARGEST: u64 = 4 * 1024 * 1024 * 1024;
+const MAX_UNPACKED_BYTES: u64 = 4 * 1024 * 1024 * 1024;
 
 /// A part of an estate that has a snapshot of its own.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -208,7 +208,7 @@ fn packed(records: Vec<(Key, Record)>) -> io::Result<Vec<u8>> {
 /// Damaged content fails gzip's checksum.
 fn unpacked(content: &[u8]) -> io::Result<Vec<(Key, Record)>> {
     let mut plain = Vec::new();
-    GzDecoder::new(content).take(LARGEST).read_to_end(&mut plain)?;
+    GzDecoder::new(content).take(MAX_UNPACKED_BYTES).read_to_end(&mut plain)?;
     let snapshot: Snapshot = rmp_serde::from_slice(&plain).map_err(io::Error::other)?;
     if snapshot.format != FORMAT {
         return Err(io::Error::other(format!("its format is {}", snapshot.format)));

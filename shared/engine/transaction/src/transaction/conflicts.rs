@@ -130,10 +130,15 @@ pub(crate) fn doubtful(
     with_candidates(address, message, candidates)
 }
 
-fn with_candidates(address: &ResourceInstance, message: String, found: &[Candidate]) -> Verdict {
-    let findings: String = found.iter().map(|one| format!("; {}", one.finding())).collect();
+fn with_candidates(
+    address: &ResourceInstance,
+    message: String,
+    candidates: &[Candidate],
+) -> Verdict {
+    let findings: String =
+        candidates.iter().map(|candidate| format!("; {}", candidate.finding())).collect();
     let mut commands: Vec<_> =
-        found.iter().map(|one| format!("`{}`", one.command(address))).collect();
+        candidates.iter().map(|candidate| format!("`{}`", candidate.command(address))).collect();
     if commands.is_empty() {
         commands.push(format!("`{}`", Remedy::Adopt(address, Some("ID"))));
     }

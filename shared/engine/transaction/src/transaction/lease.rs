@@ -25,7 +25,7 @@ const LOCK_RETRY_DELAY: Duration = Duration::from_millis(50);
 /// A lease lasts until its invocation's deadline if that is at most this many seconds away, as in
 /// Lambda. A longer one is renewed by heartbeat, so that a crash does not block the transaction for
 /// hours.
-const LONGEST_FIXED: i64 = 15 * 60;
+const MAX_FIXED_LEASE_SECONDS: i64 = 15 * 60;
 
 /// The right to work on a transaction. Dropping it stops the heartbeat and releases the process's
 /// lock, as a crash would.
@@ -70,8 +70,8 @@ impl Lease {
         }
         let began = clocks(estate);
         let fixed_end = request.deadline.map(|deadline| deadline.end.as_second());
-        let fixed_end =
-            fixed_end.filter(|end| !estate.renews_leases && end - began.0 <= LONGEST_FIXED);
+        let fixed_end = fixed_end
+            .filter(|end| !estate.renews_leases && end - began.0 <= MAX_FIXED_LEASE_SECONDS);
         let mut body = TransactionBody {
             format: FORMAT,
             write_id: WriteId::new(&*estate.random),

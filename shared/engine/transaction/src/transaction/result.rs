@@ -15,7 +15,7 @@ use values::address::ResourceInstance;
 pub(super) const KEPT_FOR: i64 = 60 * 60;
 
 /// How many failed instances the record names.
-const MAX_NAMED: usize = 20;
+const MAX_NAMED_FAILURES: usize = 20;
 
 impl Executing {
     /// Sets the result that the commit stores.
@@ -25,7 +25,7 @@ impl Executing {
         let failed: std::collections::BTreeSet<String> = failed.collect();
         self.result = Some(StoredResult {
             succeeded: applied.ending == Ending::Done && !diagnostics.has_errors(),
-            failed: failed.into_iter().take(MAX_NAMED).collect(),
+            failed: failed.into_iter().take(MAX_NAMED_FAILURES).collect(),
             summary: applied.summary,
         });
     }

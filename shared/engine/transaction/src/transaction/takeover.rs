@@ -164,7 +164,9 @@ impl Transaction {
                     match release {
                         Release::Ended => {}
                         Release::Outdated => is_outdated = true,
-                        Release::NotNow(reason) => drop(reasons.insert(address, reason)),
+                        Release::NotNow(reason) => {
+                            reasons.insert(address, reason);
+                        }
                     }
                 }
                 // The source of a move must not be released before its target, so start over.

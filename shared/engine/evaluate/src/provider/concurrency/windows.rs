@@ -25,7 +25,7 @@ const LATE: Duration = Duration::from_millis(150);
 /// The total does not grow while more than one read in this many is late.
 const LATE_SHARE: usize = 8;
 /// After this many slow reads at the smallest window, concurrency is not what makes them slow.
-const MAX_UNEXPLAINED: usize = 2;
+const MAX_UNEXPLAINED_SLOW_READS: usize = 2;
 
 type Service = (ProviderConfigAddress, Arc<str>);
 
@@ -95,7 +95,7 @@ impl OwnWindow {
     fn after_slow_read(self, now: Duration) -> Window {
         let is_unexplained = self.size == MIN_WINDOW && self.reduced_at.is_some();
         match self.unexplained + usize::from(is_unexplained) {
-            MAX_UNEXPLAINED => Window::Fixed,
+            MAX_UNEXPLAINED_SLOW_READS => Window::Fixed,
             unexplained => Window::Own(OwnWindow {
                 size: (self.size / REDUCTION).max(MIN_WINDOW),
                 quick: 0,

@@ -11,7 +11,7 @@ use values::Value;
 const DIRECTORY_ARGUMENTS: [&str; 2] = ["working_dir", "working_directory"];
 /// The directories outside a checkout in which programs build files.
 const TEMPORARY_DIRECTORIES: [&str; 2] = ["/tmp", "/var/tmp"];
-const LONGEST_PATH: usize = 4096;
+const MAX_PATH_LENGTH: usize = 4096;
 
 /// A file or directory that a result names.
 pub(super) struct Named {
@@ -163,7 +163,7 @@ fn names_in(text: &str) -> BTreeSet<String> {
 }
 
 fn could_be_path(text: &str) -> bool {
-    (1..=LONGEST_PATH).contains(&text.len()) && !text.contains(['\0', '\n'])
+    (1..=MAX_PATH_LENGTH).contains(&text.len()) && !text.contains(['\0', '\n'])
 }
 
 fn normal(path: &Path) -> PathBuf {

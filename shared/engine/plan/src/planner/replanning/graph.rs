@@ -48,7 +48,7 @@ pub(super) fn restrict(
             .actions
             .all
             .iter()
-            .map(|one| Vertex::Action(one.address.config()))
+            .map(|invocation| Vertex::Action(invocation.address.config()))
             .collect(),
         Goal::Files => Vec::new(),
         Goal::Outputs => {

@@ -135,7 +135,7 @@ struct Walk {
     pass: Pass,
     plan: Arc<PlanWalk>,
     work: HashMap<ConfigResource, Work>,
-    found: RwLock<PassResults>,
+    results: RwLock<PassResults>,
 }
 
 #[derive(Default)]
@@ -190,7 +190,7 @@ impl Pass {
         let read = self.members.iter().filter(|address| self.reads(address));
         let refreshes = read.filter_map(|address| rereading::refresh_of(&saved.plan, address));
         plan.early.expect(&graph, refreshes.collect());
-        let state = Arc::new(Walk { pass: self, plan, work, found: RwLock::default() });
+        let state = Arc::new(Walk { pass: self, plan, work, results: RwLock::default() });
         walk(graph, &state, state.plan.context.width(), Walk::visit_and_read_ahead, Vertex::role)
             .await;
         state.plan.early.abandon();
@@ -240,7 +240,8 @@ fn options(saved: &SavedPlan) -> PlanOptions {
 
 /// What `-invoke` named: one instance, or all instances of an action.
 fn invoked(invocations: &[ActionInvocation]) -> Option<ActionInstance> {
-    let mut invoked = invocations.iter().filter(|one| one.trigger == InvocationTrigger::Command);
+    let mut invoked =
+        invocations.iter().filter(|invocation| invocation.trigger == InvocationTrigger::Command);
     let first = &invoked.next()?.address;
     Some(match invoked.next() {
         None => first.clone(),
@@ -274,21 +275,21 @@ impl Walk {
     fn finish(&self, used_ephemerals: bool) -> Replanned {
         let saved = &self.pass.saved;
         let context = &self.plan.context;
-        let found = std::mem::take(&mut *write(&self.found));
+        let results = std::mem::take(&mut *write(&self.results));
         let invocations = self.plan.outcome.take().actions.all;
-        let changes = found.changes.iter().chain(&found.additional);
+        let changes = results.changes.iter().chain(&results.additional);
         let has_provider = |address: &ResourceInstance| {
             let planned = saved.plan.refreshed.get(address);
             planned.is_none_or(|planned| self.pass.inputs.is_configured(&planned.provider))
         };
         let skipped = self.pass.members.iter().filter(|address| {
-            !found.readings.contains_key(*address)
-                && !found.unreadable.contains(*address)
+            !results.readings.contains_key(*address)
+                && !results.unreadable.contains(*address)
                 && has_provider(address)
         });
-        let mut changes = saved.canonicalize(changes, &found.imports, &invocations);
+        let mut changes = saved.canonicalize(changes, &results.imports, &invocations);
         if context.inputs.planned.is_some() {
-            let inputs = of_changes(context, &saved.plan, &found.changes, &invocations);
+            let inputs = of_changes(context, &saved.plan, &results.changes, &invocations);
             changes = with_inputs(changes, &inputs.parts);
         }
         Replanned {
@@ -298,11 +299,11 @@ impl Walk {
                 Goal::Outputs => of_outputs(context, &saved.plan),
             },
             skipped: skipped.cloned().collect(),
-            readings: found.readings,
+            readings: results.readings,
             // Keep only errors: the warnings were reported when the plan was made.
             errors: context.take_diagnostics().into_iter().filter(Diagnostic::is_error).collect(),
             used_ephemerals,
-            additional: found.additional,
+            additional: results.additional,
             walk: self.plan.clone(),
             logs: context.logs.take(),
         }

@@ -126,7 +126,7 @@ impl Walk {
             create_before_destroy: false,
         });
         let changes: Vec<_> = changes.collect();
-        write(&self.found).additional.extend(changes);
+        write(&self.results).additional.extend(changes);
     }
 
     async fn instances(&self, resource: &ConfigResource, work: &Work) -> bool {
@@ -134,7 +134,7 @@ impl Walk {
         if work.evaluates_arguments() {
             declared = Declared::look_up(&self.plan.context, resource).map(Arc::new);
             let Some(imports) = import::targets(&self.plan, resource).await else { return false };
-            write(&self.found).imports.extend(imports);
+            write(&self.results).imports.extend(imports);
             if declared.is_none() {
                 return false;
             }
@@ -203,7 +203,7 @@ impl Walk {
                 let block = self.plan.context.configuration.resource(&address.config());
                 let before = object.map_or(&change.before, |object| &object.value);
                 let before = with_saved_service_values(block, change, before);
-                write(&self.found)
+                write(&self.results)
                     .changes
                     .push(ResourceInstanceChange { before, ..change.clone() });
             } else if let Some((declared, data)) = &wanted {
@@ -240,7 +240,7 @@ impl Walk {
             // Moves follow from the configuration and the records, which are the plan's.
             let previous_address = saved.and_then(|saved| saved.previous_address.clone());
             let change = adjust(ResourceInstanceChange { previous_address, ..(*change).clone() });
-            write(&self.found).changes.push(change);
+            write(&self.results).changes.push(change);
         }
         succeeded
     }
@@ -333,10 +333,14 @@ impl Walk {
     }
 
     fn keep_reading(&self, address: &ResourceInstance, reading: Option<&RefreshedInstance>) {
-        let mut found = write(&self.found);
+        let mut results = write(&self.results);
         match reading {
-            Some(reading) => drop(found.readings.insert(address.clone(), reading.clone())),
-            None => drop(found.unreadable.insert(address.clone())),
+            Some(reading) => {
+                results.readings.insert(address.clone(), reading.clone());
+            }
+            None => {
+                results.unreadable.insert(address.clone());
+            }
         }
     }
 }

@@ -9,7 +9,8 @@ use values::address::{ConfigResource, ModuleInstance, ResourceInstance};
 /// All recorded instances but the excluded ones and those that they depend on.
 pub(super) fn deleted_except(excludes: &[Target], prior: &State) -> HashSet<ResourceInstance> {
     let mut by_resource = prior.by_resource();
-    let excluded = prior.instances.keys().filter(|a| excludes.iter().any(|one| one.contains(a)));
+    let excluded =
+        prior.instances.keys().filter(|a| excludes.iter().any(|target| target.contains(a)));
     let mut pending: Vec<&ResourceInstance> = excluded.collect();
     let mut kept = HashSet::default();
     while let Some(address) = pending.pop() {
@@ -64,7 +65,9 @@ pub(super) fn with_dependents<'s>(
         let Some(dependents) = by_dependency.get_mut(&next.config()) else { continue };
         let elsewhere = std::mem::take(&mut dependents.elsewhere);
         let beside = dependents.beside.remove(&next.module).unwrap_or_default();
-        pending.extend(elsewhere.into_iter().chain(beside).filter(|one| found.insert(one)));
+        pending.extend(
+            elsewhere.into_iter().chain(beside).filter(|dependent| found.insert(dependent)),
+        );
     }
     found.into_iter().cloned().collect()
 }

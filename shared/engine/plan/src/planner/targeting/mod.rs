@@ -195,13 +195,13 @@ impl Targeting {
             }
             None => {
                 let dependents = graph.dependents();
-                let concerned = resources
-                    .iter()
-                    .filter(|(_, resource)| excludes.iter().any(|one| one.concerns(resource)));
+                let concerned = resources.iter().filter(|(_, resource)| {
+                    excludes.iter().any(|target| target.concerns(resource))
+                });
                 let next = concerned.flat_map(|(id, _)| dependents[id.index()].iter().copied());
                 let behind = graph.depending(next.collect());
                 resources.into_iter().partition(|(id, resource)| {
-                    !behind[id.index()] && !excludes.iter().any(|one| one.covers(resource))
+                    !behind[id.index()] && !excludes.iter().any(|target| target.covers(resource))
                 })
             }
         };

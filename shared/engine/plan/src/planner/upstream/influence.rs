@@ -24,10 +24,10 @@ pub(super) struct Influence {
 }
 
 #[derive(Default)]
-pub(crate) struct Influences(RwLock<Noted>);
+pub(crate) struct Influences(RwLock<KnownInfluences>);
 
 #[derive(Default)]
-struct Noted {
+struct KnownInfluences {
     /// The data sources that have returned planned outputs.
     states: HashMap<ResourceInstance, Arc<UpstreamChange>>,
     resources: HashMap<ConfigResource, Influence>,
@@ -58,19 +58,19 @@ impl Influences {
     }
 
     pub(super) fn for_sources(&self, walk: &PlanWalk, sources: Sources) -> Influence {
-        let noted = read(&self.0);
+        let known = read(&self.0);
         let mut found = Influence::default();
         for (address, path) in sources.0 {
             let value = walk.context.working.instance(&address).and_then(|state| path.get(&state));
             let is_unknown = value.is_some_and(|value| !value.is_wholly_known());
-            if let Some(change) = noted.states.get(&address) {
+            if let Some(change) = known.states.get(&address) {
                 // The first step is `outputs`.
                 let named = name_at(&path, 1).zip(change.outputs.as_ref());
                 if named.is_none_or(|(name, changed)| changed.contains(name)) {
                     found.changed.insert(change.estate.clone());
                     found.awaited.extend(is_unknown.then(|| change.estate.clone()));
                 }
-            } else if let Some(earlier) = noted.resources.get(&address.config())
+            } else if let Some(earlier) = known.resources.get(&address.config())
                 && let Some(change) = walk.outcome.planned(&address)
                 && path.get(&change.before) != path.get(&change.after)
             {
@@ -85,10 +85,10 @@ impl Influences {
 
     /// Turns the errors of deferred providers and imports into warnings.
     pub(crate) fn soften(&self, diagnostics: Diagnostics) -> Diagnostics {
-        let noted = read(&self.0);
+        let known = read(&self.0);
         let softened = diagnostics.into_iter().map(|diagnostic| {
             let is_excused =
-                diagnostic.address.as_ref().is_some_and(|address| noted.excused.contains(address));
+                diagnostic.address.as_ref().is_some_and(|address| known.excused.contains(address));
             if is_excused { diagnostic.as_warning() } else { diagnostic }
         });
         softened.collect()
@@ -96,11 +96,11 @@ impl Influences {
 
     /// Reports the changes that follow from each upstream estate.
     pub(crate) fn report(&self, plan: &Plan, upstream: &PlannedUpstream) {
-        let noted = read(&self.0);
+        let known = read(&self.0);
         for change in plan.changes.resources.iter().filter(|change| change.action != Action::NoOp) {
             let resource = change.address.config();
             for estate in
-                noted.resources.get(&resource).into_iter().flat_map(|influence| &influence.changed)
+                known.resources.get(&resource).into_iter().flat_map(|influence| &influence.changed)
             {
                 upstream.note_following(estate, resource.clone());
             }

@@ -20,8 +20,8 @@ use std::time::Duration;
 use stored::StoredTurns;
 use tokio::sync::Mutex as AsyncMutex;
 
-const SHORTEST_PAUSE: Duration = Duration::from_millis(50);
-const LONGEST_PAUSE: Duration = Duration::from_millis(800);
+const MIN_PAUSE: Duration = Duration::from_millis(50);
+const MAX_PAUSE: Duration = Duration::from_millis(800);
 /// The seconds between two cleanups of an invocation that waits.
 const CLEANUP_INTERVAL: i64 = 30;
 
@@ -212,10 +212,10 @@ impl Turns {
             Owner::Other(taken) => taken.clone(),
             Owner::Unknown | Owner::This(_) => return,
         };
-        let mut pause = SHORTEST_PAUSE;
+        let mut pause = MIN_PAUSE;
         while self.lease.may_begin().is_ok() {
             clock.sleep(pause).await;
-            pause = (pause * 2).min(LONGEST_PAUSE);
+            pause = (pause * 2).min(MAX_PAUSE);
             // If an error persists, the next attempt to take the turn reports it.
             if !self.stored.is_still(&taken).await.unwrap_or(false) {
                 break;
