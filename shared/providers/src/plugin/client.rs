@@ -16,7 +16,7 @@ use tonic_prost::ProstCodec;
 use values::address::ProviderAddress;
 
 /// Schemas of large providers have tens of megabytes.
-const MAX_MESSAGE: usize = 256 << 20;
+const MAX_MESSAGE_BYTES: usize = 256 << 20;
 /// How long to wait for the process to exit after its connection breaks.
 const EXIT_WAIT: Duration = Duration::from_secs(2);
 
@@ -111,8 +111,8 @@ impl Client {
 
     async fn grpc(&self) -> Result<tonic::client::Grpc<Channel>, Status> {
         let mut grpc = tonic::client::Grpc::new(self.channel.clone())
-            .max_decoding_message_size(MAX_MESSAGE)
-            .max_encoding_message_size(MAX_MESSAGE);
+            .max_decoding_message_size(MAX_MESSAGE_BYTES)
+            .max_encoding_message_size(MAX_MESSAGE_BYTES);
         grpc.ready().await.map_err(|e| Status::unavailable(e.to_string()))?;
         Ok(grpc)
     }

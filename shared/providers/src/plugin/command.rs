@@ -16,7 +16,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::{ChildStdout, Command};
 
 /// Longer lines are cut into several.
-const MAX_LINE: usize = 64 * 1024;
+const MAX_LINE_BYTES: usize = 64 * 1024;
 
 /// An unfinished line, such as a prompt or progress dots, is shown after this delay.
 const PARTIAL_LINE: Duration = Duration::from_millis(100);
@@ -126,7 +126,7 @@ async fn follow(mut reader: impl AsyncRead + Unpin, output: ShowLine<'_>) {
                 }
                 byte => line.push(*byte),
             }
-            if line.len() >= MAX_LINE {
+            if line.len() >= MAX_LINE_BYTES {
                 emit_partial(&mut line, output);
             }
         }

@@ -5,7 +5,7 @@ use tokio::io::{AsyncBufRead, AsyncBufReadExt};
 use values::address::ProviderAddress;
 
 /// Longer lines are cut into several.
-const MAX_LINE: usize = 64 * 1024;
+const MAX_LINE_BYTES: usize = 64 * 1024;
 const TAIL_LINES: usize = 20;
 /// How the Go runtime starts the report of a crash.
 const CRASH_PREFIXES: [&str; 4] = ["panic: ", "fatal error: ", "SIGSEGV: ", "SIGABRT: "];
@@ -23,12 +23,12 @@ pub(super) async fn next_line(
             let rest = (!line.is_empty()).then(|| text(&line));
             return Ok(rest);
         }
-        let room = MAX_LINE - line.len();
+        let room = MAX_LINE_BYTES - line.len();
         let newline = buffer.iter().take(room).position(|b| *b == b'\n');
         let taken = newline.unwrap_or(buffer.len().min(room));
         line.extend_from_slice(&buffer[..taken]);
         reader.consume(taken + usize::from(newline.is_some()));
-        if newline.is_some() || line.len() >= MAX_LINE {
+        if newline.is_some() || line.len() >= MAX_LINE_BYTES {
             return Ok(Some(text(&line)));
         }
     }

@@ -141,28 +141,28 @@ async fn the_newest_version_of_a_program_counts() {
 
 /// An installer for the test registry that uses a credentials helper.
 fn installer(
-    scene: &crate::network::Scene,
+    fixture: &crate::network::Fixture,
     helper: CredentialsHelper,
     known: Credentials,
 ) -> Installer {
-    let services = Services::new(Arc::new(client(&scene.registry.site)), known);
+    let services = Services::new(Arc::new(client(&fixture.registry.site)), known);
     let services = services.with_pause(Duration::ZERO).with_helper(helper);
     let network = Some(Network { services: Arc::new(services), now: crate::network::NOW });
-    Installer { network, ..scene.installer.clone() }
+    Installer { network, ..fixture.installer.clone() }
 }
 
 #[tokio::test]
 async fn registries_get_the_token_that_the_helper_gives() {
-    let mut scene = crate::network::Scene::new();
-    scene.registry.publish(&release("x", "1.0.0"));
-    let host = host(&scene.registry.site.host());
+    let mut fixture = crate::network::Fixture::new();
+    fixture.registry.publish(&release("x", "1.0.0"));
+    let host = host(&fixture.registry.site.host());
     let helpers = Helpers::new();
     helpers.program("terraform-credentials-keeper", FILE_HELPER);
     helpers.find("keeper").store(&host, &Token::new("secret")).await.unwrap();
     helpers.asked();
-    scene.installer = installer(&scene, helpers.find("keeper"), Credentials::default());
-    scene.install(&[("x", "")], &Locks::default()).await.unwrap();
-    let visits = scene.registry.site.take_visits();
+    fixture.installer = installer(&fixture, helpers.find("keeper"), Credentials::default());
+    fixture.install(&[("x", "")], &Locks::default()).await.unwrap();
+    let visits = fixture.registry.site.take_visits();
     let with =
         visits.iter().filter(|visit| visit.authorization.as_deref() == Some("Bearer secret"));
     assert_eq!(with.count(), 3, "the document, the versions and the package: {visits:?}");
@@ -170,20 +170,20 @@ async fn registries_get_the_token_that_the_helper_gives() {
 
     let mut known = Credentials::default();
     known.insert(host, Token::new("known"));
-    scene.installer = installer(&scene, helpers.find("keeper"), known);
-    scene.installer.directory = scene.root.path().join("another");
-    scene.install(&[("x", "")], &Locks::default()).await.unwrap();
+    fixture.installer = installer(&fixture, helpers.find("keeper"), known);
+    fixture.installer.directory = fixture.root.path().join("another");
+    fixture.install(&[("x", "")], &Locks::default()).await.unwrap();
     assert_eq!(helpers.asked(), "");
 }
 
 #[tokio::test]
 async fn who_wants_a_token_and_who_did_not_give_it_are_named() {
-    let mut scene = crate::network::Scene::new();
+    let mut fixture = crate::network::Fixture::new();
     let x = release("x", "1.0.0");
-    scene.registry.publish(&x);
-    scene.registry.site.put(x.versions_path(), Page::status(401));
+    fixture.registry.publish(&x);
+    fixture.registry.site.put(x.versions_path(), Page::status(401));
     let helpers = Helpers::new();
-    let plain = scene.installer.clone();
+    let plain = fixture.installer.clone();
     for (name, script, words) in [
         ("none", None, "is not installed: there is no executable terraform-credentials-none in "),
         ("empty", Some("echo '{}'"), "the credentials helper \"empty\" has no credentials for it"),
@@ -196,9 +196,9 @@ async fn who_wants_a_token_and_who_did_not_give_it_are_named() {
         if let Some(script) = script {
             helpers.program(&format!("terraform-credentials-{name}"), script);
         }
-        scene.installer = plain.clone();
-        scene.installer = installer(&scene, helpers.find(name), Credentials::default());
-        let error = scene.refusal(&[("x", "")]).await.to_string();
+        fixture.installer = plain.clone();
+        fixture.installer = installer(&fixture, helpers.find(name), Credentials::default());
+        let error = fixture.refusal(&[("x", "")]).await.to_string();
         assert!(error.contains(words), "{error}");
     }
 }

@@ -1,6 +1,6 @@
 //! Downloads from hosts that are briefly unavailable.
 
-use crate::network::{NOW, Scene, client, release};
+use crate::network::{Fixture, NOW, client, release};
 use async_trait::async_trait;
 use bytes::Bytes;
 use http::{Request, Response};
@@ -45,14 +45,14 @@ async fn a_download_is_retried_after_throttling_and_server_errors() {
         (&[403], 1, false),
     ];
     for (statuses, downloads, installs) in cases {
-        let mut scene = Scene::new();
-        scene.registry.publish(&release("x", "1.0.0"));
-        let client = client(&scene.registry.site);
+        let mut fixture = Fixture::new();
+        fixture.registry.publish(&release("x", "1.0.0"));
+        let client = client(&fixture.registry.site);
         let flaky = Arc::new(Flaky { client, statuses, downloads: AtomicUsize::new(0) });
         let services = Services::new(flaky.clone(), Credentials::default());
         let services = Arc::new(services.with_pause(Duration::ZERO));
-        scene.installer.network = Some(Network { services, now: NOW });
-        let installed = scene.install(&[("x", "")], &Locks::default()).await;
+        fixture.installer.network = Some(Network { services, now: NOW });
+        let installed = fixture.install(&[("x", "")], &Locks::default()).await;
         assert_eq!(installed.is_ok(), installs, "{statuses:?}");
         assert_eq!(flaky.downloads.load(Ordering::SeqCst), downloads, "{statuses:?}");
     }

@@ -40,19 +40,19 @@ pub(crate) fn release<'a>(ty: &'a str, version: &'a str) -> Release<'a> {
 }
 
 /// A registry and a working directory that installs from it.
-pub(crate) struct Scene {
+pub(crate) struct Fixture {
     pub(crate) registry: ProviderRegistry,
     pub(crate) installer: Installer,
     pub(crate) events: Vec<String>,
     pub(crate) root: TempDir,
 }
 
-impl Scene {
-    pub(crate) fn new() -> Scene {
-        Scene::with_credentials(|_| Credentials::default())
+impl Fixture {
+    pub(crate) fn new() -> Fixture {
+        Fixture::with_credentials(|_| Credentials::default())
     }
 
-    pub(crate) fn with_credentials(credentials: impl FnOnce(&str) -> Credentials) -> Scene {
+    pub(crate) fn with_credentials(credentials: impl FnOnce(&str) -> Credentials) -> Fixture {
         let registry = ProviderRegistry::start();
         let root = tempfile::tempdir().unwrap();
         let credentials = credentials(&registry.site.host());
@@ -65,7 +65,7 @@ impl Scene {
             network: Some(Network { services, now: NOW }),
             limits: PackageLimits::default(),
         };
-        Scene { registry, installer, events: vec![], root }
+        Fixture { registry, installer, events: vec![], root }
     }
 
     pub(crate) fn provider(&self, ty: &str) -> ProviderAddress {

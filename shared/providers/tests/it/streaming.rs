@@ -81,14 +81,14 @@ impl ArchiveSource for Source<'_> {
     }
 }
 
-struct Scene {
+struct Fixture {
     root: tempfile::TempDir,
     installer: StreamingInstaller,
     provider: ProviderAddress,
 }
 
-impl Scene {
-    fn new() -> Scene {
+impl Fixture {
+    fn new() -> Fixture {
         let root = tempfile::tempdir().unwrap();
         let installer = StreamingInstaller {
             directory: root.path().join("packages"),
@@ -96,7 +96,7 @@ impl Scene {
             limits: PackageLimits::default(),
             checksums: Arc::new(CacheDirectory::new(root.path().join("cache"))),
         };
-        Scene { root, installer, provider: ProviderAddress::implied("x") }
+        Fixture { root, installer, provider: ProviderAddress::implied("x") }
     }
 
     fn hash(&self, archive: &[u8], scheme: fn(&Path) -> io::Result<PackageHash>) -> PackageHash {
@@ -158,40 +158,40 @@ fn is_executable(path: &Path) -> bool {
 async fn a_package_is_verified_by_either_checksum_and_gets_its_modes() {
     let archive = small_archive();
     for scheme in [PackageHash::of_archive, PackageHash::of_archive_bytes] {
-        let scene = Scene::new();
-        let lock = lock(scene.hash(&archive, scheme));
-        let hash = scene.install_from(Source(&archive, &|_| Ok(())), &lock).await.unwrap();
-        let package = scene.package();
+        let fixture = Fixture::new();
+        let lock = lock(fixture.hash(&archive, scheme));
+        let hash = fixture.install_from(Source(&archive, &|_| Ok(())), &lock).await.unwrap();
+        let package = fixture.package();
         assert_eq!(hash, PackageHash::of_directory(&package).unwrap());
         assert_eq!(std::fs::read(package.join(PROGRAM)).unwrap(), b"a program");
         assert!(is_executable(&package.join(PROGRAM)));
         assert!(!is_executable(&package.join("docs/LICENSE")));
-        assert_eq!(scene.files().len(), 2);
+        assert_eq!(fixture.files().len(), 2);
     }
 }
 
 #[tokio::test]
 async fn the_checksum_is_remembered_until_a_file_changes() {
-    let scene = Scene::new();
-    let lock = lock(scene.install(&small_archive()).await.unwrap());
-    assert!(scene.installer.is_installed(&scene.provider, &lock).await);
+    let fixture = Fixture::new();
+    let lock = lock(fixture.install(&small_archive()).await.unwrap());
+    assert!(fixture.installer.is_installed(&fixture.provider, &lock).await);
     let other = self::lock("h1:b3RoZXI=".parse().unwrap());
-    assert!(!scene.installer.is_installed(&scene.provider, &other).await);
-    std::fs::write(scene.package().join(PROGRAM), "b program").unwrap();
-    assert!(!scene.installer.is_installed(&scene.provider, &lock).await);
+    assert!(!fixture.installer.is_installed(&fixture.provider, &other).await);
+    std::fs::write(fixture.package().join(PROGRAM), "b program").unwrap();
+    assert!(!fixture.installer.is_installed(&fixture.provider, &lock).await);
 }
 
 #[tokio::test]
 async fn each_byte_is_read_once_and_in_parts() {
-    let scene = Scene::new();
+    let fixture = Fixture::new();
     let archive = large_archive();
     let reads = Mutex::new(Vec::new());
-    let lock = lock(scene.hash(&archive, PackageHash::of_archive_bytes));
+    let lock = lock(fixture.hash(&archive, PackageHash::of_archive_bytes));
     let record = |range| {
         reads.lock().unwrap().push(range);
         Ok(())
     };
-    scene.install_from(Source(&archive, &record), &lock).await.unwrap();
+    fixture.install_from(Source(&archive, &record), &lock).await.unwrap();
     let lengths: Vec<u64> = reads.lock().unwrap().iter().map(|r| r.end - r.start).collect();
     assert_eq!(lengths.iter().sum::<u64>(), archive.len() as u64);
     assert!(lengths.len() == 4 && lengths.iter().all(|length| *length <= 8 << 20), "{lengths:?}");
@@ -199,35 +199,35 @@ async fn each_byte_is_read_once_and_in_parts() {
 
 #[tokio::test]
 async fn a_package_that_is_not_the_locked_one_is_never_executable_and_leaves_nothing() {
-    let scene = Scene::new();
+    let fixture = Fixture::new();
     let executable = Mutex::new(Vec::new());
     let archive = go_archive(&[(PROGRAM, STORED, &vec![7; 25 << 20])]);
     // The fourth part is requested only after the first has been written.
     let inspect = |range: Range<u64>| {
         if range.start == 24 << 20 {
-            executable.lock().unwrap().extend(scene.files().iter().map(|f| is_executable(f)));
+            executable.lock().unwrap().extend(fixture.files().iter().map(|f| is_executable(f)));
         }
         Ok(())
     };
-    let lock = lock(scene.hash(&small_archive(), PackageHash::of_archive));
-    let error = scene.install_from(Source(&archive, &inspect), &lock).await.unwrap_err();
+    let lock = lock(fixture.hash(&small_archive(), PackageHash::of_archive));
+    let error = fixture.install_from(Source(&archive, &inspect), &lock).await.unwrap_err();
     assert!(matches!(error, InstallError::ChecksumMismatch { .. }), "{error}");
     assert_eq!(*executable.lock().unwrap(), [false]);
-    assert!(scene.files().is_empty());
+    assert!(fixture.files().is_empty());
 }
 
 #[tokio::test]
 async fn a_source_that_fails_is_reported_as_such_and_leaves_nothing() {
-    let scene = Scene::new();
+    let fixture = Fixture::new();
     let archive = large_archive();
-    let lock = lock(scene.hash(&archive, PackageHash::of_archive_bytes));
+    let lock = lock(fixture.hash(&archive, PackageHash::of_archive_bytes));
     let fail = |range: Range<u64>| {
         if range.start == 16 << 20 { Err(io::ErrorKind::ConnectionReset.into()) } else { Ok(()) }
     };
-    let error = scene.install_from(Source(&archive, &fail), &lock).await.unwrap_err();
+    let error = fixture.install_from(Source(&archive, &fail), &lock).await.unwrap_err();
     let InstallError::Files { source, .. } = error else { panic!("{error}") };
     assert_eq!(source.kind(), io::ErrorKind::ConnectionReset);
-    assert!(scene.files().is_empty());
+    assert!(fixture.files().is_empty());
 }
 
 /// An archive of one stored file, with the offsets of its content, its data descriptor and its
@@ -239,10 +239,10 @@ fn one_file() -> (Vec<u8>, [usize; 3]) {
 
 /// Installs an archive that must have the file of `one_file` and no other.
 async fn assert_only_the_program(archive: &[u8], what: &str) {
-    let scene = Scene::new();
-    scene.install(archive).await.unwrap_or_else(|error| panic!("{what}: {error}"));
-    assert_eq!(scene.files(), [scene.package().join(PROGRAM)], "{what}");
-    assert_eq!(std::fs::read(scene.package().join(PROGRAM)).unwrap(), b"a program", "{what}");
+    let fixture = Fixture::new();
+    fixture.install(archive).await.unwrap_or_else(|error| panic!("{what}: {error}"));
+    assert_eq!(fixture.files(), [fixture.package().join(PROGRAM)], "{what}");
+    assert_eq!(std::fs::read(fixture.package().join(PROGRAM)).unwrap(), b"a program", "{what}");
 }
 
 #[tokio::test]
@@ -261,7 +261,7 @@ async fn content_that_disagrees_with_the_central_directory_is_refused() {
     for (what, at) in changes {
         let mut changed = archive.clone();
         changed[at] ^= 1;
-        let reason = Scene::new().refusal(&changed).await;
+        let reason = Fixture::new().refusal(&changed).await;
         assert!(matches!(reason, UnpackError::Unreadable(_)), "{what}: {reason}");
     }
 }
@@ -325,7 +325,7 @@ async fn entries_that_share_their_content_are_refused() {
         go_archive(&[(PROGRAM, STORED, b"a program"), ("copy", STORED, b"a program")]);
     let offset = archive.len() - 22 - "copy".len() - 4;
     archive[offset] = 0;
-    let reason = Scene::new().refusal(&archive).await;
+    let reason = Fixture::new().refusal(&archive).await;
     assert!(reason.to_string().contains("overlap"), "{reason}");
 }
 
@@ -341,21 +341,21 @@ async fn a_name_in_undeclared_utf8_matches_the_checksums_of_both_readings() {
     };
     let entries: [(&str, u16, &[u8]); 3] =
         [(PROGRAM, STORED, b"a program"), ("docs/", STORED, b""), ("é", STORED, b"terms")];
-    let scene = Scene::new();
+    let fixture = Fixture::new();
     let archive = go_archive(&entries);
-    assert_eq!(scene.hash(&archive, PackageHash::of_archive_files), files("é"));
-    for locked in [files("é"), files("├⌐"), scene.hash(&archive, PackageHash::of_archive)] {
-        let hash = scene.install_from(Source(&archive, &|_| Ok(())), &lock(locked)).await;
+    assert_eq!(fixture.hash(&archive, PackageHash::of_archive_files), files("é"));
+    for locked in [files("é"), files("├⌐"), fixture.hash(&archive, PackageHash::of_archive)] {
+        let hash = fixture.install_from(Source(&archive, &|_| Ok(())), &lock(locked)).await;
         assert_eq!(hash.unwrap(), files("é"));
     }
 }
 
 #[tokio::test]
 async fn a_truncated_archive_is_refused() {
-    let scene = Scene::new();
+    let fixture = Fixture::new();
     let archive = small_archive();
     for length in 0..archive.len() {
-        assert!(matches!(scene.refusal(&archive[..length]).await, UnpackError::Unreadable(_)));
+        assert!(matches!(fixture.refusal(&archive[..length]).await, UnpackError::Unreadable(_)));
     }
 }
 
@@ -369,7 +369,7 @@ async fn the_last_entry_with_a_name_is_the_file() {
 async fn a_file_that_occurs_under_two_names_is_refused() {
     for again in [format!("./{PROGRAM}"), format!("a/../{PROGRAM}")] {
         let archive = go_archive(&[(PROGRAM, STORED, b"one"), (&again, STORED, b"two")]);
-        assert!(matches!(Scene::new().refusal(&archive).await, UnpackError::Duplicate(_)));
+        assert!(matches!(Fixture::new().refusal(&archive).await, UnpackError::Duplicate(_)));
     }
 }
 
@@ -384,13 +384,13 @@ async fn zip64_directory_entries_and_a_long_central_directory_are_read() {
         zip.start_file(name, options).unwrap();
         zip.write_all(b"text").unwrap();
     }
-    let scene = Scene::new();
+    let fixture = Fixture::new();
     let archive = zip.finish().unwrap().into_inner();
     // This checksum counts the entry of the directory.
-    let lock = lock(scene.hash(&archive, PackageHash::of_archive));
-    let hash = scene.install_from(Source(&archive, &|_| Ok(())), &lock).await.unwrap();
-    assert_eq!(hash, PackageHash::of_directory(&scene.package()).unwrap());
-    assert_eq!(scene.files().len(), 601);
+    let lock = lock(fixture.hash(&archive, PackageHash::of_archive));
+    let hash = fixture.install_from(Source(&archive, &|_| Ok(())), &lock).await.unwrap();
+    assert_eq!(hash, PackageHash::of_directory(&fixture.package()).unwrap());
+    assert_eq!(fixture.files().len(), 601);
 }
 
 /// Corrupts each byte of three kinds of archive in turn, by a pseudo-random amount.
@@ -413,7 +413,7 @@ async fn a_changed_archive_is_refused_or_has_the_files_that_the_zip_crate_finds(
 }
 
 async fn change_every_byte(archive: Vec<u8>) {
-    let scene = Scene::new();
+    let fixture = Fixture::new();
     let mut seed = 27_u32;
     let mut compared = 0;
     let mut refused = 0;
@@ -421,14 +421,14 @@ async fn change_every_byte(archive: Vec<u8>) {
         seed = seed.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
         let mut changed = archive.clone();
         changed[at] ^= ((seed >> 24) as u8).max(1);
-        let Ok(hash) = scene.install(&changed).await else {
+        let Ok(hash) = fixture.install(&changed).await else {
             refused += 1;
             continue;
         };
-        assert_eq!(hash, PackageHash::of_directory(&scene.package()).unwrap(), "byte {at}");
+        assert_eq!(hash, PackageHash::of_directory(&fixture.package()).unwrap(), "byte {at}");
         // The `zip` crate is stricter: it also rejects damage to fields that unpacking does not
         // use.
-        if let Ok(expected) = PackageHash::of_archive(&scene.root.path().join("archive.zip")) {
+        if let Ok(expected) = PackageHash::of_archive(&fixture.root.path().join("archive.zip")) {
             assert_eq!(hash, expected, "byte {at} of {}", archive.len());
             compared += 1;
         }
@@ -440,7 +440,7 @@ async fn change_every_byte(archive: Vec<u8>) {
 const RELEASED_LIST: &str = include_str!("released_parts/list.json");
 const RELEASED_FRAMES: &[u8] = include_bytes!("released_parts/frames.zst");
 
-impl Scene {
+impl Fixture {
     /// Installs `small_archive` from its parts, after checking that any changed byte is refused.
     async fn assert_parts_are_verified(&self, list: serde_json::Value, frames: &[u8]) {
         let hash = self.hash(&small_archive(), PackageHash::of_archive_files);
@@ -465,15 +465,15 @@ impl Scene {
 #[tokio::test]
 async fn parts_of_an_earlier_release_are_verified_and_installed() {
     let list = serde_json::from_str(RELEASED_LIST).unwrap();
-    Scene::new().assert_parts_are_verified(list, RELEASED_FRAMES).await;
+    Fixture::new().assert_parts_are_verified(list, RELEASED_FRAMES).await;
 }
 
 #[tokio::test]
 async fn new_parts_also_work_with_only_the_fields_that_an_earlier_release_reads() {
-    let scene = Scene::new();
+    let fixture = Fixture::new();
     let archive = small_archive();
-    let Scene { installer, provider, root } = &scene;
-    let lock = lock(scene.hash(&archive, PackageHash::of_archive_files));
+    let Fixture { installer, provider, root } = &fixture;
+    let lock = lock(fixture.hash(&archive, PackageHash::of_archive_files));
     let source = Source(&archive, &|_| Ok(()));
     let opened = installer.open(provider, &lock, source).await.unwrap();
     let path = root.path().join("frames");
@@ -481,12 +481,12 @@ async fn new_parts_also_work_with_only_the_fields_that_an_earlier_release_reads(
     let list = installer.split(provider, &lock, opened, file).await.unwrap();
     let mut list = serde_json::to_value(list).unwrap();
     let frames = std::fs::read(path).unwrap();
-    scene.assert_parts_are_verified(list.clone(), &frames).await;
+    fixture.assert_parts_are_verified(list.clone(), &frames).await;
 
     // That release ignores an unknown field of a part, but refuses one of the list.
     let released: serde_json::Value = serde_json::from_str(RELEASED_LIST).unwrap();
     assert!(list.as_object().unwrap().keys().all(|name| released.get(name).is_some()));
     let part = list["parts"][0].as_object_mut().unwrap();
     part.retain(|name, _| released["parts"][0].get(name).is_some());
-    scene.assert_parts_are_verified(list, &frames).await;
+    fixture.assert_parts_are_verified(list, &frames).await;
 }

@@ -11,7 +11,7 @@ use crate::key::segment_fault;
 use crate::{Key, KeyFault, StoreError};
 
 /// The maximum length of a file name on common file systems, in bytes.
-const MAX_FILE_NAME: usize = 255;
+const MAX_FILE_NAME_LENGTH: usize = 255;
 
 /// The kind of body that a tree holds, which determines its files' suffix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,11 +55,11 @@ pub(super) fn path_of(key: &Key, kind: Kind) -> Result<PathBuf, StoreError> {
             Some(_) => folder_name(segment, kind),
             None => file_name(segment, kind),
         };
-        if name.len() > MAX_FILE_NAME {
+        if name.len() > MAX_FILE_NAME_LENGTH {
             let fault = KeyFault::SegmentTooLong {
                 segment: segment.to_owned(),
                 length: name.len(),
-                limit: MAX_FILE_NAME,
+                limit: MAX_FILE_NAME_LENGTH,
             };
             return Err(StoreError::InvalidKey { key: key.to_string(), fault });
         }
@@ -71,11 +71,11 @@ pub(super) fn path_of(key: &Key, kind: Kind) -> Result<PathBuf, StoreError> {
 /// Encodes a whole key, including its slashes, as a single file name.
 pub(super) fn flat_name(key: &Key) -> Result<String, StoreError> {
     let name = encode(key.as_str());
-    if name.len() > MAX_FILE_NAME {
+    if name.len() > MAX_FILE_NAME_LENGTH {
         let fault = KeyFault::SegmentTooLong {
             segment: key.to_string(),
             length: name.len(),
-            limit: MAX_FILE_NAME,
+            limit: MAX_FILE_NAME_LENGTH,
         };
         return Err(StoreError::InvalidKey { key: key.to_string(), fault });
     }

@@ -9,8 +9,8 @@ use crate::StoreError;
 /// S3's limit on tags per object.
 const MAX_TAGS: usize = 10;
 /// S3's limits on a tag's key and value, in characters.
-const MAX_TAG_KEY: usize = 128;
-const MAX_TAG_VALUE: usize = 256;
+const MAX_TAG_KEY_LENGTH: usize = 128;
+const MAX_TAG_VALUE_LENGTH: usize = 256;
 
 /// A bucket, and how to reach it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -146,12 +146,12 @@ pub(super) fn tags_problem(tags: &BTreeMap<String, String>) -> Option<String> {
         let value_length = value.chars().count();
         (key.is_empty()
             || key.starts_with("aws:")
-            || key_length > MAX_TAG_KEY
-            || value_length > MAX_TAG_VALUE)
+            || key_length > MAX_TAG_KEY_LENGTH
+            || value_length > MAX_TAG_VALUE_LENGTH)
             .then(|| {
                 format!(
-                    "invalid tag {key:?}: a key must have 1 to {MAX_TAG_KEY} characters and must not start with \
-                     \"aws:\", and a value can have at most {MAX_TAG_VALUE} characters"
+                    "invalid tag {key:?}: a key must have 1 to {MAX_TAG_KEY_LENGTH} characters and must not start with \
+                     \"aws:\", and a value can have at most {MAX_TAG_VALUE_LENGTH} characters"
                 )
             })
     })

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use records::s3::{S3Artifacts, S3Settings, S3Store};
 use records::{ArtifactStore, Key, PutMode, RecordStore, StoreError, Version};
 
-use crate::proxy::{Fault, Proxy, Seen, error, slow_down};
+use crate::proxy::{Fault, ProxiedRequest, Proxy, error, slow_down};
 use crate::server::{Server, connection};
 
 fn key(text: &str) -> Key {
@@ -24,7 +24,7 @@ fn body(text: &'static str) -> Bytes {
 async fn behind(
     server: Server,
     change: impl FnOnce(&mut S3Settings),
-    choose: impl Fn(&Seen) -> Fault + Send + Sync + 'static,
+    choose: impl Fn(&ProxiedRequest) -> Fault + Send + Sync + 'static,
 ) -> (S3Store, Proxy) {
     let mut settings = server.bucket().await;
     let proxy = Proxy::before(&server.endpoint(), move |seen| {
@@ -50,7 +50,10 @@ fn methods(proxy: &Proxy) -> Vec<String> {
 }
 
 /// Injects a fault into the first write whose target contains `text`.
-fn first_write(text: &'static str, fate: Fault) -> impl Fn(&Seen) -> Fault + Send + Sync + 'static {
+fn first_write(
+    text: &'static str,
+    fate: Fault,
+) -> impl Fn(&ProxiedRequest) -> Fault + Send + Sync + 'static {
     let met = std::sync::atomic::AtomicBool::new(false);
     move |seen| {
         let is_it = seen.is_write() && seen.target.contains(text);
@@ -261,7 +264,7 @@ async fn many_bodies_are_read_in_parallel_and_within_the_bound() {
     assert_eq!(store.list("r/").await.unwrap().len(), BODIES);
     let pages = proxy.take_seen();
     assert_eq!(pages.len(), 2);
-    assert!(pages.iter().all(Seen::is_list));
+    assert!(pages.iter().all(ProxiedRequest::is_list));
     assert_eq!(store.get_all("r/").await.unwrap().len(), BODIES);
     let seen = proxy.take_seen();
     assert_eq!(seen.iter().filter(|seen| seen.is_list()).count(), 2);

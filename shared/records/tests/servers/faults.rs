@@ -8,7 +8,7 @@ use bytes::Bytes;
 use records::s3::S3Store;
 use records::{Key, RecordStore, Version};
 
-use crate::proxy::{Fault, Proxy, Seen, slow_down};
+use crate::proxy::{Fault, ProxiedRequest, Proxy, slow_down};
 use crate::server::{Server, connection, is_soak};
 
 const WRITERS: u64 = 4;
@@ -25,7 +25,7 @@ fn mixed(seed: u64, number: usize) -> u64 {
     state
 }
 
-fn fate_of(seed: u64, seen: &Seen) -> Fault {
+fn fate_of(seed: u64, seen: &ProxiedRequest) -> Fault {
     let chance = mixed(seed, seen.number);
     match chance % 100 {
         0..=5 => Fault::CutBefore,

@@ -12,7 +12,7 @@ use tokio::task::JoinHandle;
 
 /// A recorded request.
 #[derive(Clone, Debug)]
-pub(crate) struct Seen {
+pub(crate) struct ProxiedRequest {
     /// Its position in order of arrival, from 0.
     pub(crate) number: usize,
     pub(crate) method: String,
@@ -22,7 +22,7 @@ pub(crate) struct Seen {
     pub(crate) headers: BTreeMap<String, String>,
 }
 
-impl Seen {
+impl ProxiedRequest {
     pub(crate) fn is_list(&self) -> bool {
         self.method == "GET" && self.target.contains("list-type=2")
     }
@@ -74,7 +74,7 @@ pub(crate) fn slow_down() -> Fault {
     error("503 Slow Down", "SlowDown", "Please reduce your request rate.")
 }
 
-type Choose = dyn Fn(&Seen) -> Fault + Send + Sync;
+type Choose = dyn Fn(&ProxiedRequest) -> Fault + Send + Sync;
 
 /// The proxy, which stops when it is dropped.
 pub(crate) struct Proxy {
@@ -86,7 +86,7 @@ pub(crate) struct Proxy {
 struct Shared {
     upstream: String,
     choose: Box<Choose>,
-    seen: Mutex<Vec<Seen>>,
+    seen: Mutex<Vec<ProxiedRequest>>,
     under_way: AtomicUsize,
     most_under_way: AtomicUsize,
 }
@@ -95,7 +95,7 @@ impl Proxy {
     /// Starts a proxy for the server at `endpoint`. `choose` selects the fault for each request.
     pub(crate) async fn before(
         endpoint: &str,
-        choose: impl Fn(&Seen) -> Fault + Send + Sync + 'static,
+        choose: impl Fn(&ProxiedRequest) -> Fault + Send + Sync + 'static,
     ) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
@@ -123,7 +123,7 @@ impl Proxy {
     }
 
     /// Every request since the start or the last call.
-    pub(crate) fn take_seen(&self) -> Vec<Seen> {
+    pub(crate) fn take_seen(&self) -> Vec<ProxiedRequest> {
         std::mem::take(&mut *self.shared.seen.lock().unwrap())
     }
 
@@ -162,7 +162,7 @@ impl Shared {
         }
         let seen = {
             let mut all = self.seen.lock().unwrap();
-            let seen = Seen { number: all.len(), method, target, headers };
+            let seen = ProxiedRequest { number: all.len(), method, target, headers };
             all.push(seen.clone());
             seen
         };
@@ -175,7 +175,7 @@ impl Shared {
 
     async fn meet_fate(
         &self,
-        seen: &Seen,
+        seen: &ProxiedRequest,
         first: &str,
         body: &[u8],
         client: &mut TcpStream,
@@ -199,7 +199,7 @@ impl Shared {
 
     async fn forward(
         &self,
-        seen: &Seen,
+        seen: &ProxiedRequest,
         first: &str,
         body: &[u8],
         without: &str,

@@ -281,14 +281,14 @@ fn one_task() -> Definition {
 
 /// Resources that keep the first task waiting for capacity until the process stops.
 #[derive(Default)]
-struct Full {
+struct NoCapacity {
     times: AtomicUsize,
     asked: Notify,
     stops: Notify,
 }
 
 #[async_trait]
-impl Resources for Full {
+impl Resources for NoCapacity {
     async fn perform(&self, _request: TaskRequest, _time: Duration) -> Result<Value, TaskError> {
         if self.times.fetch_add(1, Ordering::SeqCst) == 0 {
             self.asked.notify_one();
@@ -306,7 +306,7 @@ impl Resources for Full {
 #[tokio::test]
 async fn what_waits_for_room_when_the_process_stops_is_not_tried_in_vain() {
     let store = store();
-    let full = Arc::new(Full::default());
+    let full = Arc::new(NoCapacity::default());
     let visited = Arc::new(Visited::default());
     let process = |first: u64| {
         let store = store.clone();

@@ -150,13 +150,13 @@ macro_rules! implementable {
     ($trait:path $(: $($supertrait:path),+)? { $($required:tt)* } provided { $($provided:tt)* }) => {
         $(implements!(for[T] T: $($supertrait),+ where T: $trait);)?
         const _: () = {
-            struct Least<T>(T);
+            struct Minimal<T>(T);
             #[async_trait::async_trait]
-            impl<T> $trait for Least<T> where $(Self: $($supertrait +)+)? { $($required)* }
+            impl<T> $trait for Minimal<T> where $(Self: $($supertrait +)+)? { $($required)* }
 
-            struct Most<T>(T);
+            struct Maximal<T>(T);
             #[async_trait::async_trait]
-            impl<T> $trait for Most<T> where $(Self: $($supertrait +)+)? { $($required)* $($provided)* }
+            impl<T> $trait for Maximal<T> where $(Self: $($supertrait +)+)? { $($required)* $($provided)* }
         };
     };
 }

@@ -2,7 +2,7 @@
 //! created them.
 
 use crate::ownership::{Ownership, Provenance};
-use crate::scenario::{MadePlan, Scene};
+use crate::scenario::{MadePlan, Scenario};
 use crate::situation::Situation;
 use crate::storage::Written;
 use crate::thing::PlanNumber;
@@ -29,9 +29,9 @@ struct History {
 }
 
 /// Returns the violations, and notes the situations that were reached.
-pub(crate) fn check(scene: &Scene) -> Vec<String> {
-    let plans = scene.plans();
-    let world = &mut scene.scheduler.lock().world;
+pub(crate) fn check(scenario: &Scenario) -> Vec<String> {
+    let plans = scenario.plans();
+    let world = &mut scenario.scheduler.lock().world;
     let ownership = &world.things.ownership;
     let reached = &mut world.things.reached;
     let found: Vec<_> = ownership.objects.iter().filter(|(_, object)| !object.reported).collect();

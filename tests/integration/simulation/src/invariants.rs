@@ -2,7 +2,7 @@
 
 use crate::adoptions::{self, objects_in};
 use crate::operator::recorded;
-use crate::scenario::Scene;
+use crate::scenario::Scenario;
 use crate::storage::Written;
 use engine_model::environment::identifiers::PlanId;
 use engine_model::plan::reads::LookedAt;
@@ -15,31 +15,31 @@ use std::collections::{BTreeMap, BTreeSet};
 use values::address::ResourceInstance;
 
 /// Describes every violated invariant.
-pub(crate) fn broken(scene: &Scene, reading: Option<&EstateReading>) -> Vec<String> {
-    let mut broken = scene.violations();
-    broken.extend(scene.scheduler.lock().world.things.violations.iter().cloned());
+pub(crate) fn broken(scenario: &Scenario, reading: Option<&EstateReading>) -> Vec<String> {
+    let mut broken = scenario.violations();
+    broken.extend(scenario.scheduler.lock().world.things.violations.iter().cloned());
     match reading {
-        Some(reading) => broken.extend(accounts(scene, reading)),
+        Some(reading) => broken.extend(accounts(scenario, reading)),
         None => broken.push("Unreadable: the records cannot be read in the end".to_owned()),
     }
-    broken.extend(unserializable(scene));
-    broken.extend(lost_claims(scene));
-    broken.extend(adoptions::check(scene));
-    if scene.answers_are_recorded {
-        broken.extend(forgotten(scene));
+    broken.extend(unserializable(scenario));
+    broken.extend(lost_claims(scenario));
+    broken.extend(adoptions::check(scenario));
+    if scenario.answers_are_recorded {
+        broken.extend(forgotten(scenario));
     }
     broken
 }
 
 /// Checks that each object that a plan created is in exactly one record, and that each recorded
 /// object exists.
-fn accounts(scene: &Scene, reading: &EstateReading) -> Vec<String> {
+fn accounts(scenario: &Scenario, reading: &EstateReading) -> Vec<String> {
     let mut broken = Vec::new();
     let mut places = BTreeMap::<String, Vec<String>>::new();
     for (id, address) in recorded(reading) {
         places.entry(id).or_default().push(address.to_string());
     }
-    let inner = scene.scheduler.lock();
+    let inner = scenario.scheduler.lock();
     for (id, thing) in &inner.world.things.all {
         match places.get(id).map(Vec::as_slice) {
             None if thing.made_by.is_none() => {}
@@ -59,8 +59,8 @@ fn accounts(scene: &Scene, reading: &EstateReading) -> Vec<String> {
 
 /// Finds claims that disappeared while their transaction was applying, before it ended or was taken
 /// over.
-fn lost_claims(scene: &Scene) -> Vec<String> {
-    let inner = scene.scheduler.lock();
+fn lost_claims(scenario: &Scenario) -> Vec<String> {
+    let inner = scenario.scheduler.lock();
     let mut executing = BTreeSet::<PlanId>::new();
     let mut claims = BTreeMap::<&Key, PlanId>::new();
     let mut broken = Vec::new();
@@ -89,15 +89,17 @@ fn lost_claims(scene: &Scene) -> Vec<String> {
 }
 
 /// Finds results that a provider returned to a surviving process, and that no record ever held.
-fn forgotten(scene: &Scene) -> Vec<String> {
-    let told = scene.scheduler.results_of_survivors();
-    let inner = scene.scheduler.lock();
+fn forgotten(scenario: &Scenario) -> Vec<String> {
+    let returned = scenario.scheduler.results_of_survivors();
+    let inner = scenario.scheduler.lock();
     let bodies = inner.world.storage.history.iter().filter_map(|written| written.body.as_deref());
     let bodies: Vec<serde_json::Value> =
         bodies.filter_map(|body| serde_json::from_slice(body).ok()).collect();
     let stamps: BTreeSet<&str> = bodies.iter().flat_map(stamps_in).collect();
-    let untold = told.iter().filter(|stamp| !stamps.contains(stamp.as_str()));
-    untold.map(|stamp| format!("ResultLost: {stamp} was answered, and no record says so")).collect()
+    let unrecorded = returned.iter().filter(|stamp| !stamps.contains(stamp.as_str()));
+    unrecorded
+        .map(|stamp| format!("ResultLost: {stamp} was answered, and no record says so"))
+        .collect()
 }
 
 /// The stamps of all objects in a record's body.
@@ -151,9 +153,9 @@ struct RecordHistory {
 
 /// Reports a violation if the transactions that changed something have no serial order that
 /// explains their reads.
-fn unserializable(scene: &Scene) -> Vec<String> {
-    let plans = scene.plans();
-    let histories = histories(scene);
+fn unserializable(scenario: &Scenario) -> Vec<String> {
+    let plans = scenario.plans();
+    let histories = histories(scenario);
     let changing: BTreeSet<&PlanId> = histories
         .values()
         .flat_map(|record_history| &record_history.epochs)
@@ -161,7 +163,7 @@ fn unserializable(scene: &Scene) -> Vec<String> {
         .collect();
     let mut before = BTreeMap::<PlanId, BTreeSet<PlanId>>::new();
     let Some(keys) = keys() else { return Vec::new() };
-    let decided = decided(scene);
+    let decided = decided(scenario);
     for made in plans.iter().filter(|made| changing.contains(&made.saved.id)) {
         let plan = &made.saved.id;
         for (address, member) in made.saved.recorded_members() {
@@ -210,8 +212,8 @@ fn unserializable(scene: &Scene) -> Vec<String> {
 }
 
 /// For each plan, the index in the store's history at which it decided to apply.
-fn decided(scene: &Scene) -> BTreeMap<PlanId, usize> {
-    let inner = scene.scheduler.lock();
+fn decided(scenario: &Scenario) -> BTreeMap<PlanId, usize> {
+    let inner = scenario.scheduler.lock();
     let mut decided = BTreeMap::new();
     for (place, written) in inner.world.storage.history.iter().enumerate() {
         if let Some(transaction) = transaction(written).filter(|t| t.phase == Phase::Executing) {
@@ -241,8 +243,8 @@ fn keys() -> Option<EstateKeys> {
     EstateKeys::new("", &EstateName::new("e").ok()?).ok()
 }
 
-fn histories(scene: &Scene) -> BTreeMap<Key, RecordHistory> {
-    let inner = scene.scheduler.lock();
+fn histories(scenario: &Scenario) -> BTreeMap<Key, RecordHistory> {
+    let inner = scenario.scheduler.lock();
     let mut histories = BTreeMap::<Key, RecordHistory>::new();
     let mut moved_away = BTreeSet::new();
     let mut last = BTreeMap::<Key, InstanceBody>::new();

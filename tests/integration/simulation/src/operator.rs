@@ -6,7 +6,7 @@ use crate::configuration::Configuration;
 use crate::dice::Dice;
 use crate::process::new_context;
 use crate::process_id::ProcessId;
-use crate::scenario::{Scene, read_source, seconds};
+use crate::scenario::{Scenario, read_source, seconds};
 use crate::scheduler::Ended;
 use backends::RunError;
 use engine_apply::context::Variables;
@@ -17,7 +17,7 @@ use language::files::Memory;
 use std::collections::BTreeSet;
 use values::address::ResourceInstance;
 
-impl Scene {
+impl Scenario {
     /// Adopts or dismisses every stray result and create in doubt, according to the objects that
     /// really exist.
     pub(crate) async fn decide(
@@ -26,9 +26,9 @@ impl Scene {
         name: &str,
         may_fail: bool,
     ) -> bool {
-        let scene = self.clone();
+        let scenario = self.clone();
         let text = configuration.text();
-        let work = move |process| async move { scene.decide_in(process, text, may_fail).await };
+        let work = move |process| async move { scenario.decide_in(process, text, may_fail).await };
         match self.scheduler.run(name.to_owned(), may_fail, work).await {
             Ended::With(Ok(words)) => {
                 if !words.is_empty() {

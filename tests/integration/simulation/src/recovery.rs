@@ -5,7 +5,7 @@ use crate::configuration::Configuration;
 use crate::dice::Dice;
 use crate::process::new_context;
 use crate::process_id::OUTSIDE;
-use crate::scenario::{Scene, seconds, summary};
+use crate::scenario::{Scenario, seconds, summary};
 use crate::scheduler::Ended;
 use engine_transaction::estate::EstateReading;
 use engine_transaction::transaction::{Others, TransactionStatus};
@@ -14,7 +14,7 @@ use language::files::Memory;
 /// The maximum number of recovery rounds.
 const ROUNDS: usize = 12;
 
-impl Scene {
+impl Scenario {
     /// Waits until all leases have expired. Then resolves strays and doubts, plans and applies,
     /// until nothing is left to do.
     pub(crate) async fn recover(&self, configuration: &Configuration, dice: &mut Dice) {
@@ -71,13 +71,13 @@ impl Scene {
 
     /// Reads the records, and also returns whether any has an active claim.
     async fn read_with_claims(&self) -> Option<(EstateReading, bool)> {
-        let scene = self.clone();
+        let scenario = self.clone();
         let work = move |process| async move {
             let context = new_context(
-                &scene.scheduler,
+                &scenario.scheduler,
                 process,
                 None,
-                &scene.process_config,
+                &scenario.process_config,
                 Memory::default(),
             );
             let context = context.ok()?;

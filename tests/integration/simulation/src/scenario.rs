@@ -49,7 +49,7 @@ pub(crate) struct MadePlan {
 
 /// The state that all actors of a simulation share.
 #[derive(Clone)]
-pub(crate) struct Scene {
+pub(crate) struct Scenario {
     pub(crate) scheduler: Scheduler,
     pub(crate) process_config: ProcessConfig,
     focus: Focus,
@@ -79,7 +79,7 @@ pub(crate) enum Invoked {
     Killed,
 }
 
-impl Scene {
+impl Scenario {
     pub(crate) fn new(
         scheduler: Scheduler,
         process_config: ProcessConfig,
@@ -132,13 +132,13 @@ impl Scene {
         may_fail: bool,
     ) -> Option<MadePlan> {
         let number = self.next_number();
-        let scene = self.clone();
+        let scenario = self.clone();
         let files: Memory = [("main.tf", configuration.text())].into_iter().collect();
         let name = format!("plan {number}");
         if self.scheduler.lock().trace.is_kept() {
             self.note(format_args!("{name} is of\n{}", configuration.text()));
         }
-        let work = move |process| async move { scene.make_plan(process, number, files).await };
+        let work = move |process| async move { scenario.make_plan(process, number, files).await };
         match self.scheduler.run(name.clone(), may_fail, work).await {
             Ended::With(Ok(made)) => {
                 self.note(format_args!("{name} is {}: {}", made.saved.id, summary(&made.saved)));
@@ -238,10 +238,10 @@ impl Scene {
         let slice = if may_fail { rolled_slice } else { None };
         let interrupted = if may_fail { Interrupts::rolled(dice, self.focus) } else { None };
         let run = RunId::from_stored(format!("run-{}-{:04x}", made.number, dice.below(65536)));
-        let scene = self.clone();
+        let scenario = self.clone();
         let plan = made.clone();
         let work = move |process| async move {
-            scene.apply_in(process, plan, run, slice, interrupted).await
+            scenario.apply_in(process, plan, run, slice, interrupted).await
         };
         match self.scheduler.run(name.to_owned(), may_fail, work).await {
             Ended::With((invoked, words)) => {

@@ -7,7 +7,7 @@ use crate::focus::Focus;
 use crate::idle::Idle;
 use crate::invariants::broken;
 use crate::process::ProcessConfig;
-use crate::scenario::Scene;
+use crate::scenario::Scenario;
 use crate::scheduler::{Scheduler, Step};
 use crate::situation::Situation;
 use crate::thing::{NAMED, THING};
@@ -96,13 +96,13 @@ impl Simulation {
             ProcessConfig { terms, bulk_read, parallelism: 1 + dice.below(4), durations };
         let trace = Trace::new(self.traced);
         let scheduler = Scheduler::new(world, faults, dice.fork(), trace);
-        let scene = Scene::new(scheduler.clone(), process_config, focus, terms.plan_expiry);
+        let scenario = Scenario::new(scheduler.clone(), process_config, focus, terms.plan_expiry);
         let idle = Idle::default();
         let parks = idle.clone();
         let runtime =
             Builder::new_current_thread().on_thread_park(move || parks.parks()).build()?;
         let processes = LocalSet::new();
-        let driven = processes.run_until(drive(&scheduler, &scene, &idle, dice));
+        let driven = processes.run_until(drive(&scheduler, &scenario, &idle, dice));
         let (mut violations, steps) = runtime.block_on(driven);
         drop(processes);
         drop(runtime);
@@ -117,18 +117,18 @@ impl Simulation {
 
 async fn drive(
     scheduler: &Scheduler,
-    scene: &Scene,
+    scenario: &Scenario,
     idle: &Idle,
     dice: Dice,
 ) -> (Vec<String>, u64) {
     let mut steps = 0;
-    let played = tokio::task::spawn_local(scene.clone().play(dice));
+    let played = tokio::task::spawn_local(scenario.clone().play(dice));
     let mut stuck = steps_until(scheduler, idle, &mut steps, || played.is_finished()).await;
     let reading = match stuck {
         Some(_) => None,
         None => {
-            let scene = scene.clone();
-            let looked = tokio::task::spawn_local(async move { scene.reading().await });
+            let scenario = scenario.clone();
+            let looked = tokio::task::spawn_local(async move { scenario.reading().await });
             stuck = steps_until(scheduler, idle, &mut steps, || looked.is_finished()).await;
             match stuck {
                 Some(_) => None,
@@ -137,8 +137,8 @@ async fn drive(
         }
     };
     let mut violations = match stuck {
-        Some(_) => scene.violations(),
-        None => broken(scene, reading.as_ref()),
+        Some(_) => scenario.violations(),
+        None => broken(scenario, reading.as_ref()),
     };
     violations.extend(stuck);
     (violations, steps)

@@ -309,7 +309,7 @@ async fn a_long_chain_and_many_readers_cost_no_more_than_their_number() {
 
 /// A random configuration, whose values refer to each other and to resources in every possible way.
 #[derive(Clone, Debug)]
-struct Made {
+struct RandomConfiguration {
     locals: Vec<String>,
     wanted: Vec<String>,
 }
@@ -356,7 +356,7 @@ fn text(locals: usize) -> BoxedStrategy<String> {
     .boxed()
 }
 
-fn made() -> impl Strategy<Value = Made> {
+fn made() -> impl Strategy<Value = RandomConfiguration> {
     let local = |i: usize| {
         (text(i), 0..4, 0..4).prop_map(|(text, s, n)| {
             format!("{{ text = {text}, alias = terraform_data.s{s}, list = [terraform_data.s{n}.output, terraform_data.s{s}.output] }}")
@@ -364,7 +364,7 @@ fn made() -> impl Strategy<Value = Made> {
     };
     let locals = (local(0), local(1), local(2)).prop_map(|(a, b, c)| vec![a, b, c]);
     (locals, prop::collection::vec(text(3), 1..3))
-        .prop_map(|(locals, wanted)| Made { locals, wanted })
+        .prop_map(|(locals, wanted)| RandomConfiguration { locals, wanted })
 }
 
 const SOURCES: &str = r#"
@@ -414,7 +414,7 @@ output "whole" {
 }
 "#;
 
-impl Made {
+impl RandomConfiguration {
     fn configuration(&self) -> String {
         let mut text = SOURCES.to_owned();
         text.push_str("locals {\n");

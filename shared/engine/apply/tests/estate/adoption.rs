@@ -12,18 +12,18 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use values::address::ResourceInstance;
 
-struct Scene {
+struct Fixture {
     store: Arc<MemoryStore>,
     clock: Arc<TestClock>,
     estate: Estate,
     by: Principal,
 }
 
-fn scene() -> Scene {
+fn fixture() -> Fixture {
     let store = Arc::new(MemoryStore::new());
     let clock = clock();
     let estate = estate_with(store.clone(), clock.clone(), 1);
-    Scene { store, clock, estate, by: Principal::from_stored("grace") }
+    Fixture { store, clock, estate, by: Principal::from_stored("grace") }
 }
 
 fn body(id: &str, run: &str) -> Value {
@@ -38,7 +38,7 @@ fn body(id: &str, run: &str) -> Value {
     })
 }
 
-impl Scene {
+impl Fixture {
     async fn put(&self, key: Key, body: &Value) {
         self.store.put_if_absent(&key, body.to_string().into_bytes().into()).await.unwrap();
     }
@@ -80,61 +80,61 @@ impl Scene {
 
 #[tokio::test]
 async fn a_stray_becomes_the_record_and_the_journal_says_who_decided() {
-    let scene = scene();
+    let fixture = fixture();
     let a = address("test_thing.a");
-    scene.record(&body("old", "r0")).await;
-    scene.stray("new", "r1").await;
-    let before = scene.estate.read().await.unwrap().version_and_revision(&a).1;
-    let adopted = scene.estate.adopt_stray(&a, None, &scene.by).await.unwrap();
+    fixture.record(&body("old", "r0")).await;
+    fixture.stray("new", "r1").await;
+    let before = fixture.estate.read().await.unwrap().version_and_revision(&a).1;
+    let adopted = fixture.estate.adopt_stray(&a, None, &fixture.by).await.unwrap();
     assert_eq!(adopted.replaced.unwrap().run.as_str(), "r0");
-    let reading = scene.estate.read().await.unwrap();
+    let reading = fixture.estate.read().await.unwrap();
     assert!(reading.strays.is_empty());
     assert_ne!(reading.version_and_revision(&a).1, before, "plans from before are stale");
-    assert_eq!(reading.records[&a].written_by.principal, scene.by);
-    assert!(scene.values().await.unwrap().contains("new"));
-    assert_eq!(scene.decisions().await, [Decided::AdoptStray(RunId::from_stored("r1"))]);
-    let again = scene.estate.adopt_stray(&a, None, &scene.by).await;
+    assert_eq!(reading.records[&a].written_by.principal, fixture.by);
+    assert!(fixture.values().await.unwrap().contains("new"));
+    assert_eq!(fixture.decisions().await, [Decided::AdoptStray(RunId::from_stored("r1"))]);
+    let again = fixture.estate.adopt_stray(&a, None, &fixture.by).await;
     assert!(matches!(again, Err(AdoptionError::NothingOpen { .. })), "{again:?}");
 }
 
 #[tokio::test]
 async fn of_several_strays_one_has_to_be_named() {
-    let scene = scene();
+    let fixture = fixture();
     let a = address("test_thing.a");
-    scene.stray("one", "r1").await;
-    scene.stray("two", "r2b").await;
+    fixture.stray("one", "r1").await;
+    fixture.stray("two", "r2b").await;
     let prefix = RunId::from_stored("r");
     let config = Default::default();
-    let ambiguous = scene.estate.dismiss(&a, Some(&prefix), &scene.by, &config).await;
+    let ambiguous = fixture.estate.dismiss(&a, Some(&prefix), &fixture.by, &config).await;
     assert!(matches!(ambiguous, Err(AdoptionError::SeveralStrays { .. })), "{ambiguous:?}");
-    let several = scene.estate.adopt_stray(&a, None, &scene.by).await;
+    let several = fixture.estate.adopt_stray(&a, None, &fixture.by).await;
     assert!(matches!(several, Err(AdoptionError::SeveralStrays { .. })), "{several:?}");
     let run = RunId::from_stored("r2");
-    scene.estate.adopt_stray(&a, Some(&run), &scene.by).await.unwrap();
-    assert!(scene.values().await.unwrap().contains("two"));
-    assert_eq!(scene.dismiss(&a).await.unwrap(), 1);
-    assert!(scene.estate.read().await.unwrap().strays.is_empty());
+    fixture.estate.adopt_stray(&a, Some(&run), &fixture.by).await.unwrap();
+    assert!(fixture.values().await.unwrap().contains("two"));
+    assert_eq!(fixture.dismiss(&a).await.unwrap(), 1);
+    assert!(fixture.estate.read().await.unwrap().strays.is_empty());
 }
 
 #[tokio::test]
 async fn strays_of_both_layouts_are_found_and_those_of_other_instances_stay() {
-    let scene = scene();
+    let fixture = fixture();
     let a = address("test_thing.a");
     let run = RunId::from_stored("r2");
-    scene.stray("released", "r1").await;
+    fixture.stray("released", "r1").await;
     for name in ["test_thing.a", "test_thing.b"] {
         let mut body = body(name, "r2");
         body["address"] = name.into();
-        scene.put(scene.estate.keys().new_stray(&address(name), &run).unwrap(), &body).await;
+        fixture.put(fixture.estate.keys().new_stray(&address(name), &run).unwrap(), &body).await;
     }
-    assert_eq!(scene.dismiss(&a).await.unwrap(), 2);
-    assert_eq!(scene.estate.read().await.unwrap().strays.len(), 1);
+    assert_eq!(fixture.dismiss(&a).await.unwrap(), 2);
+    assert_eq!(fixture.estate.read().await.unwrap().strays.len(), 1);
 }
 
 #[tokio::test]
 async fn a_doubt_is_settled_by_an_object_or_by_its_own_result_or_dismissed() {
     let a = address("test_thing.a");
-    let adopted = scene();
+    let adopted = fixture();
     adopted.doubt().await;
     let unnamed = adopted.estate.adopt_stray(&a, None, &adopted.by).await;
     assert!(matches!(unnamed, Err(AdoptionError::IdentityNeeded { .. })), "{unnamed:?}");
@@ -148,13 +148,13 @@ async fn a_doubt_is_settled_by_an_object_or_by_its_own_result_or_dismissed() {
     let occupied = adopted.estate.adopt_object(&a, "i-2", &object("i-2"), &adopted.by).await;
     assert!(matches!(occupied, Err(AdoptionError::NothingOpen { .. })), "{occupied:?}");
 
-    let by_result = scene();
+    let by_result = fixture();
     by_result.doubt().await;
     by_result.stray("i-1", "r1").await;
     by_result.estate.adopt_stray(&a, None, &by_result.by).await.unwrap();
     assert_eq!(by_result.estate.read().await.unwrap().records[&a].doubt, None);
 
-    let dismissed = scene();
+    let dismissed = fixture();
     dismissed.doubt().await;
     assert_eq!(dismissed.dismiss(&a).await.unwrap(), 1);
     assert_eq!(dismissed.estate.read().await.unwrap().records[&a].doubt, None);
@@ -163,63 +163,63 @@ async fn a_doubt_is_settled_by_an_object_or_by_its_own_result_or_dismissed() {
 
 #[tokio::test]
 async fn a_doubt_is_not_dismissed_while_its_create_may_still_come_to_pass() {
-    let scene = scene();
+    let fixture = fixture();
     let a = address("test_thing.a");
-    scene.doubt_since(NOW).await;
+    fixture.doubt_since(NOW).await;
     let TransactionConfig { margin, skew, .. } = TransactionConfig::default();
     for seconds in [0, margin, margin + skew] {
-        scene.clock.0.store(NOW + seconds, Ordering::Relaxed);
-        let refused = scene.dismiss(&a).await.unwrap_err();
+        fixture.clock.0.store(NOW + seconds, Ordering::Relaxed);
+        let refused = fixture.dismiss(&a).await.unwrap_err();
         let AdoptionError::TooEarly { until, .. } = &refused else { panic!("{refused}") };
         assert_eq!(*until, NOW + margin + skew + 1);
         assert!(refused.to_string().contains("until 2023-11-14T22:13:56Z"), "{refused}");
     }
-    assert!(scene.decisions().await.is_empty(), "nothing is noted that is not done");
-    scene.clock.0.store(NOW + margin + skew + 1, Ordering::Relaxed);
-    assert_eq!(scene.dismiss(&a).await.unwrap(), 1);
-    assert_eq!(scene.decisions().await, [Decided::DismissDoubt]);
+    assert!(fixture.decisions().await.is_empty(), "nothing is noted that is not done");
+    fixture.clock.0.store(NOW + margin + skew + 1, Ordering::Relaxed);
+    assert_eq!(fixture.dismiss(&a).await.unwrap(), 1);
+    assert_eq!(fixture.decisions().await, [Decided::DismissDoubt]);
 }
 
 #[tokio::test]
 async fn what_a_transaction_has_claimed_is_left_alone() {
-    let scene = scene();
+    let fixture = fixture();
     let a = address("test_thing.a");
     let mut claimed = body("old", "r0");
     claimed["claim"] = json!({
         "transaction": "p", "attempt": 1, "object": "current", "action": "update", "state": "claimed"
     });
-    scene.record(&claimed).await;
-    scene.stray("new", "r1").await;
-    let key = scene
+    fixture.record(&claimed).await;
+    fixture.stray("new", "r1").await;
+    let key = fixture
         .estate
         .keys()
         .transaction(&engine_model::environment::identifiers::PlanId::from_stored("p"))
         .unwrap();
-    scene
+    fixture
         .put(key, &json!({
             "format": 1, "write_id": "w", "plan": "p", "plan_digest": "d", "run": "r9", "principal": "ada",
             "attempt": 1, "lease_until": 1, "phase": "executing", "expires": 9_999_999_999_i64
         }))
         .await;
-    let refused = scene.estate.adopt_stray(&a, None, &scene.by).await;
+    let refused = fixture.estate.adopt_stray(&a, None, &fixture.by).await;
     assert!(matches!(refused, Err(AdoptionError::Claimed { .. })), "{refused:?}");
-    let refused = scene.dismiss(&a).await;
+    let refused = fixture.dismiss(&a).await;
     assert!(matches!(refused, Err(AdoptionError::Claimed { .. })), "{refused:?}");
-    assert!(scene.decisions().await.is_empty(), "nothing is noted that is not done");
+    assert!(fixture.decisions().await.is_empty(), "nothing is noted that is not done");
 }
 
 #[tokio::test]
 async fn a_kept_file_becomes_the_record_where_it_belongs() {
-    let scene = scene();
+    let fixture = fixture();
     let a = address("test_thing.a");
     let b = address("test_thing.b");
     let kept = body("kept", "r1").to_string();
-    let other = scene.estate.adopt_file(&b, "kept.json", kept.as_bytes(), &scene.by).await;
+    let other = fixture.estate.adopt_file(&b, "kept.json", kept.as_bytes(), &fixture.by).await;
     assert!(matches!(other, Err(AdoptionError::OtherFile { .. })), "{other:?}");
-    let damaged = scene.estate.adopt_file(&a, "kept.json", b"{}", &scene.by).await;
+    let damaged = fixture.estate.adopt_file(&a, "kept.json", b"{}", &fixture.by).await;
     assert!(matches!(damaged, Err(AdoptionError::OtherFile { .. })), "{damaged:?}");
-    scene.estate.adopt_file(&a, "kept.json", kept.as_bytes(), &scene.by).await.unwrap();
-    assert!(scene.values().await.unwrap().contains("kept"));
+    fixture.estate.adopt_file(&a, "kept.json", kept.as_bytes(), &fixture.by).await.unwrap();
+    assert!(fixture.values().await.unwrap().contains("kept"));
 }
 
 #[tokio::test]
@@ -235,9 +235,9 @@ async fn an_object_that_another_instance_records_is_neither_offered_nor_adopted(
     for (provider, is_same) in
         [(own.as_str(), true), ("provider[\"example.com/other/test\"]", false)]
     {
-        let scene = scene();
+        let fixture = fixture();
         let mut neighbour = body("i-1", "r1");
-        scene
+        fixture
             .record(&json!({
                 "format": 1, "address": "test_thing.a", "kind": "shell", "revision": "",
                 "write_id": "w", "written_at": 1, "written_by": { "run": "r0", "principal": "ada" },
@@ -247,10 +247,10 @@ async fn an_object_that_another_instance_records_is_neither_offered_nor_adopted(
             .await;
         neighbour["address"] = json!("test_thing.b");
         neighbour["object"]["provider"] = json!(provider);
-        scene.put(scene.estate.keys().instance(&b).unwrap(), &neighbour).await;
-        assert_eq!(scene.estate.read().await.unwrap().candidates(&a).is_empty(), is_same);
-        let adopted = scene.estate.adopt_object(&a, "i-1", &object("i-1"), &scene.by).await;
+        fixture.put(fixture.estate.keys().instance(&b).unwrap(), &neighbour).await;
+        assert_eq!(fixture.estate.read().await.unwrap().candidates(&a).is_empty(), is_same);
+        let adopted = fixture.estate.adopt_object(&a, "i-1", &object("i-1"), &fixture.by).await;
         assert_eq!(matches!(adopted, Err(AdoptionError::RecordedElsewhere { .. })), is_same);
-        assert_eq!(scene.values().await.is_none(), is_same);
+        assert_eq!(fixture.values().await.is_none(), is_same);
     }
 }

@@ -52,10 +52,10 @@ async fn a_module_goes_with_what_is_below_it_and_dependents_follow() {
     ])
     .await;
     let reading = estate.read().await.unwrap();
-    let (told, edits) =
+    let (reported, edits) =
         relocate(&reading, &target("module.a"), &target("module.b[\"k\"]")).unwrap();
-    let told: Vec<&str> = told.iter().map(|one| &*one.to).collect();
-    assert_eq!(told, ["module.b[\"k\"]", "module.b[\"k\"].module.in[0]"]);
+    let reported: Vec<&str> = reported.iter().map(|one| &*one.to).collect();
+    assert_eq!(reported, ["module.b[\"k\"]", "module.b[\"k\"].module.in[0]"]);
     carry_out(&estate, "p1", &edits).await;
     assert_eq!(
         there(&estate).await,

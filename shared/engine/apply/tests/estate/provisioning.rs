@@ -32,7 +32,7 @@ fn status(reading: &EstateReading) -> Option<ObjectStatus> {
     Some(reading.state.instances.get(&address(A))?.current.as_ref()?.status)
 }
 
-struct Scene {
+struct Fixture {
     store: Arc<CountingStore<MemoryStore>>,
     clock: Arc<crate::support::TestClock>,
     estate: Estate,
@@ -40,15 +40,15 @@ struct Scene {
 }
 
 /// A transaction that creates one object with provisioners.
-async fn scene() -> Scene {
+async fn fixture() -> Fixture {
     let store = Arc::new(CountingStore::new(MemoryStore::new()));
     let clock = clock();
     let estate = estate_with(store.clone(), clock.clone(), 1);
     let run = claiming(&estate, "p1", &[CREATE]).await;
-    Scene { store, clock, estate, run }
+    Fixture { store, clock, estate, run }
 }
 
-impl Scene {
+impl Fixture {
     async fn begin(&self) {
         self.run.recorder().begin(&address(A), &create()).await.unwrap();
     }
@@ -78,29 +78,29 @@ fn standing(run: &Executing) -> ClaimStatus {
 
 #[tokio::test]
 async fn what_is_made_is_tainted_until_its_provisioners_have_ended_for_one_write_more() {
-    let scene = scene().await;
-    scene.store.reset();
-    scene.begin().await;
-    assert_eq!(status(&scene.reading().await), None);
-    scene.write(ObjectStatus::Tainted, Step::Provisioning).await;
-    let reading = scene.reading().await;
+    let fixture = fixture().await;
+    fixture.store.reset();
+    fixture.begin().await;
+    assert_eq!(status(&fixture.reading().await), None);
+    fixture.write(ObjectStatus::Tainted, Step::Provisioning).await;
+    let reading = fixture.reading().await;
     assert_eq!(status(&reading), Some(ObjectStatus::Tainted));
     let claim = reading.records[&address(A)].claim.clone().unwrap();
     assert_eq!(claim.state, ClaimState::Applying, "it is in flight as a call is");
     assert_eq!(claim.provisioners, Some(ProvisionersStanding::Begun));
-    scene.write(ObjectStatus::Ready, Step::Done).await;
-    assert_eq!(scene.store.reset().writes(), 3, "begun, made, ready");
-    assert_eq!(status(&scene.reading().await), Some(ObjectStatus::Ready));
-    assert_eq!(standing(&scene.run), ClaimStatus::Done { failed: false });
-    scene.run.commit().await.unwrap();
+    fixture.write(ObjectStatus::Ready, Step::Done).await;
+    assert_eq!(fixture.store.reset().writes(), 3, "begun, made, ready");
+    assert_eq!(status(&fixture.reading().await), Some(ObjectStatus::Ready));
+    assert_eq!(standing(&fixture.run), ClaimStatus::Done { failed: false });
+    fixture.run.commit().await.unwrap();
 }
 
 #[tokio::test]
 async fn the_next_invocation_learns_how_far_provisioners_were() {
-    let scene = scene().await;
-    scene.begin().await;
-    scene.write(ObjectStatus::Tainted, Step::BeforeProvisioners).await;
-    let run = scene.resumed().await;
+    let fixture = fixture().await;
+    fixture.begin().await;
+    fixture.write(ObjectStatus::Tainted, Step::BeforeProvisioners).await;
+    let run = fixture.resumed().await;
     let left = standing(&run);
     assert!(
         matches!(&left, ClaimStatus::ToDo(claim) if claim.provisioners == Some(ProvisionersStanding::Pending)),
@@ -110,7 +110,7 @@ async fn the_next_invocation_learns_how_far_provisioners_were() {
     // The next invocation records the start of the provisioners, and dies.
     let announced = Call { provisioners: Some(ProvisionersStanding::Begun), ..create() };
     run.recorder().begin(&address(A), &announced).await.unwrap();
-    assert_eq!(status(&scene.reading().await), Some(ObjectStatus::Tainted));
+    assert_eq!(status(&fixture.reading().await), Some(ObjectStatus::Tainted));
     let cut_off = standing(&run);
     assert!(
         matches!(&cut_off, ClaimStatus::InFlight(claim) if claim.provisioners == Some(ProvisionersStanding::Begun)),
@@ -120,18 +120,18 @@ async fn the_next_invocation_learns_how_far_provisioners_were() {
 
 #[tokio::test]
 async fn provisioners_that_died_are_no_doubt_and_the_object_stays_tainted() {
-    let scene = scene().await;
-    scene.begin().await;
-    scene.write(ObjectStatus::Tainted, Step::Provisioning).await;
-    let before = scene.reading().await;
+    let fixture = fixture().await;
+    fixture.begin().await;
+    fixture.write(ObjectStatus::Tainted, Step::Provisioning).await;
+    let before = fixture.reading().await;
 
-    scene.after(96);
-    let other = estate_with(scene.store.clone(), scene.clock.clone(), 2);
+    fixture.after(96);
+    let other = estate_with(fixture.store.clone(), fixture.clock.clone(), 2);
     let members = members_now(&other, &[(A, ClaimedAction::DeleteThenCreate)]).await;
     let mut next = undecided(&other, request("p2", "r2")).await;
     assert_eq!(next.claim(members, None).await.unwrap(), [], "its plan holds");
     next.put_off().await.unwrap();
-    let after = scene.reading().await;
+    let after = fixture.reading().await;
     let was = &before.records[&address(A)];
     let is = &after.records[&address(A)];
     assert_eq!((&is.doubt, &is.revision), (&None, &was.revision));
@@ -139,22 +139,22 @@ async fn provisioners_that_died_are_no_doubt_and_the_object_stays_tainted() {
 
     // A late result from the invocation that was taken over leaves no object for the user to look
     // for.
-    scene.after(0);
-    let late = scene.run.recorder();
+    fixture.after(0);
+    let late = fixture.run.recorder();
     let late = late.write(&address(A), &made(ObjectStatus::Ready), Step::Done).await;
     assert!(late.unwrap_err().detail.contains("tainted"));
-    let after = scene.reading().await;
+    let after = fixture.reading().await;
     assert!(after.strays.is_empty());
     assert_eq!(status(&after), Some(ObjectStatus::Tainted));
 }
 
 #[tokio::test]
 async fn a_transaction_that_ends_without_a_result_counts_them_as_failed() {
-    let scene = scene().await;
-    scene.begin().await;
-    scene.write(ObjectStatus::Tainted, Step::Provisioning).await;
-    let estate = scene.estate.clone();
-    scene.run.commit().await.unwrap();
+    let fixture = fixture().await;
+    fixture.begin().await;
+    fixture.write(ObjectStatus::Tainted, Step::Provisioning).await;
+    let estate = fixture.estate.clone();
+    fixture.run.commit().await.unwrap();
     let reading = estate.read().await.unwrap();
     let facts = &reading.records[&address(A)];
     assert_eq!(facts.doubt, None);
@@ -165,10 +165,10 @@ async fn a_transaction_that_ends_without_a_result_counts_them_as_failed() {
 
 #[tokio::test]
 async fn an_object_in_doubt_is_not_tainted_by_its_adoption_although_provisioners_were_to_run() {
-    let scene = scene().await;
-    scene.begin().await;
-    let estate = scene.estate.clone();
-    scene.run.commit().await.unwrap();
+    let fixture = fixture().await;
+    fixture.begin().await;
+    let estate = fixture.estate.clone();
+    fixture.run.commit().await.unwrap();
     let a = address(A);
     let reading = estate.read().await.unwrap();
     assert!(reading.records[&a].doubt.as_ref().unwrap().unprovisioned);

@@ -28,7 +28,7 @@ const A: &str = "test_thing.a";
 const B: &str = "test_thing.b";
 const DONE: (&str, ClaimedAction) = ("test_thing.done", ClaimedAction::Create);
 
-struct Scene {
+struct Fixture {
     clock: Arc<TestClock>,
     ours: Estate,
     theirs: Estate,
@@ -37,7 +37,7 @@ struct Scene {
 
 /// A transaction with an expired lease. It has one change done, one not started, and a create and
 /// an update in flight.
-async fn scene() -> Scene {
+async fn fixture() -> Fixture {
     let store = Arc::new(MemoryStore::new());
     let clock = clock();
     let theirs = estate_with(store.clone(), clock.clone(), 1);
@@ -51,10 +51,10 @@ async fn scene() -> Scene {
         recorder.begin(&address(name), &call(action)).await.unwrap();
     }
     recorder.write(&address(DONE.0), &instance("done"), Step::Done).await.unwrap();
-    Scene { clock, ours, theirs, dead }
+    Fixture { clock, ours, theirs, dead }
 }
 
-impl Scene {
+impl Fixture {
     fn after(&self, seconds: i64) {
         self.clock.0.store(NOW + seconds, Ordering::Relaxed);
     }
@@ -66,32 +66,32 @@ impl Scene {
 
 #[tokio::test]
 async fn nobody_is_taken_over_before_the_lease_and_the_margin_are_over() {
-    let scene = scene().await;
-    let members = members_now(&scene.ours, &[OPEN]).await;
+    let fixture = fixture().await;
+    let members = members_now(&fixture.ours, &[OPEN]).await;
     for seconds in [0, 60, 95] {
-        scene.after(seconds);
-        let mut next = undecided(&scene.ours, request("p2", "r2")).await;
+        fixture.after(seconds);
+        let mut next = undecided(&fixture.ours, request("p2", "r2")).await;
         let verdicts = next.claim(members.clone(), None).await.unwrap();
         assert_eq!(verdicts[0].code, Some(RejectCode::Busy), "{seconds}");
         next.put_off().await.unwrap();
     }
-    assert_eq!(scene.phase().await, Phase::Executing);
-    scene.after(96);
-    let mut next = undecided(&scene.ours, request("p2", "r2")).await;
+    assert_eq!(fixture.phase().await, Phase::Executing);
+    fixture.after(96);
+    let mut next = undecided(&fixture.ours, request("p2", "r2")).await;
     assert_eq!(next.claim(members, None).await.unwrap(), []);
-    assert_eq!(scene.phase().await, Phase::Fenced);
+    assert_eq!(fixture.phase().await, Phase::Fenced);
 }
 
 #[tokio::test]
 async fn what_was_to_do_is_given_back_what_was_in_flight_is_in_doubt_or_read_again() {
-    let scene = scene().await;
-    scene.after(96);
-    let before = scene.ours.read().await.unwrap();
-    let mut next = undecided(&scene.ours, request("p2", "r2")).await;
-    let members = members_now(&scene.ours, &[OPEN]).await;
+    let fixture = fixture().await;
+    fixture.after(96);
+    let before = fixture.ours.read().await.unwrap();
+    let mut next = undecided(&fixture.ours, request("p2", "r2")).await;
+    let members = members_now(&fixture.ours, &[OPEN]).await;
     assert_eq!(next.claim(members, None).await.unwrap(), []);
     next.put_off().await.unwrap();
-    let reading = scene.ours.read().await.unwrap();
+    let reading = fixture.ours.read().await.unwrap();
     let facts = |name: &str| &reading.records[&address(name)];
     assert!(facts(CREATED.0).doubt.is_some() && facts(CREATED.0).claim.is_none());
     assert!(facts(OPEN.0).claim.is_none() && facts(OPEN.0).doubt.is_none());
@@ -103,27 +103,27 @@ async fn what_was_to_do_is_given_back_what_was_in_flight_is_in_doubt_or_read_aga
     assert!(reading.header.unwrap().under_way.is_empty());
 
     // The dead run wakes up. It starts no more calls, and its late result is kept.
-    let recorder = scene.dead.recorder();
-    scene.after(0);
+    let recorder = fixture.dead.recorder();
+    fixture.after(0);
     let refused = recorder.begin(&address(OPEN.0), &call(OPEN.1)).await.unwrap_err();
     assert!(matches!(refused, CallRefused::NothingMore(NothingMore::TakenOver)), "{refused}");
     let late = recorder.write(&address(CREATED.0), &instance("late"), Step::Done).await;
     assert!(late.unwrap_err().detail.contains("plumb adopt"));
-    assert_eq!(scene.ours.read().await.unwrap().strays.len(), 1);
-    let end = scene.dead.commit().await;
+    assert_eq!(fixture.ours.read().await.unwrap().strays.len(), 1);
+    let end = fixture.dead.commit().await;
     assert!(matches!(end, Err(TransactionError::TakenOver { .. })));
-    let again = Transaction::begin(&scene.theirs, request("p1", "r1")).await.err().unwrap();
+    let again = Transaction::begin(&fixture.theirs, request("p1", "r1")).await.err().unwrap();
     assert!(matches!(again, TransactionError::Used { phase: Phase::Fenced, .. }), "{again}");
 }
 
 /// The first rejection decides the exit code, and a script plans again after a stale plan.
 #[tokio::test]
 async fn a_doubt_rejects_the_plan_by_itself_although_another_create_was_recorded() {
-    let scene = scene().await;
-    scene.after(96);
+    let fixture = fixture().await;
+    fixture.after(96);
     let empty = estate_with(Arc::new(MemoryStore::new()), clock(), 3);
     let members = members_now(&empty, &[CREATED, DONE]).await;
-    let mut next = undecided(&scene.ours, request("p2", "r2")).await;
+    let mut next = undecided(&fixture.ours, request("p2", "r2")).await;
     let verdicts = next.claim(members, None).await.unwrap();
     assert_eq!(
         Vec::from_iter(verdicts.iter().map(|verdict| verdict.code)),
@@ -132,10 +132,10 @@ async fn a_doubt_rejects_the_plan_by_itself_although_another_create_was_recorded
 }
 
 /// A settler that knows the outcome of every call.
-struct Knows;
+struct KnowingSettler;
 
 #[async_trait]
-impl Settler for Knows {
+impl Settler for KnowingSettler {
     async fn settle(&self, in_flight: &InFlight) -> Settled {
         Settled::Known(Box::new(match in_flight.claim.action {
             ClaimedAction::Create => {
@@ -147,10 +147,10 @@ impl Settler for Knows {
 }
 
 /// A settler whose provider is unreachable.
-struct Away;
+struct UnreachableSettler;
 
 #[async_trait]
-impl Settler for Away {
+impl Settler for UnreachableSettler {
     async fn settle(&self, _: &InFlight) -> Settled {
         Settled::NotNow("the provider does not answer".into())
     }
@@ -158,23 +158,23 @@ impl Settler for Away {
 
 #[tokio::test]
 async fn a_provider_settles_what_was_in_flight_and_is_asked_again_where_it_could_not() {
-    let scene = scene().await;
-    scene.after(96);
-    let before = scene.ours.read().await.unwrap();
+    let fixture = fixture().await;
+    fixture.after(96);
+    let before = fixture.ours.read().await.unwrap();
     let updated = address(UPDATED.0);
-    let members = members_now(&scene.ours, &[UPDATED]).await;
-    let mut next = undecided(&scene.ours, request("p2", "r2")).await;
-    let error = next.claim(members.clone(), Some(&Away)).await.unwrap_err();
+    let members = members_now(&fixture.ours, &[UPDATED]).await;
+    let mut next = undecided(&fixture.ours, request("p2", "r2")).await;
+    let error = next.claim(members.clone(), Some(&UnreachableSettler)).await.unwrap_err();
     let text = error.to_string();
     assert!(text.contains("run-p1 by ada") && text.contains("does not answer"), "{text}");
     next.put_off().await.unwrap();
     // The next takeover continues the one that died.
-    assert_eq!(scene.phase().await, Phase::Fenced);
-    let under_way = scene.ours.read_header().await.unwrap().unwrap().under_way;
+    assert_eq!(fixture.phase().await, Phase::Fenced);
+    let under_way = fixture.ours.read_header().await.unwrap().unwrap().under_way;
     assert_eq!(under_way, [PlanId::from_stored("p1")], "until all is settled");
-    let mut next = undecided(&scene.ours, request("p2", "r2")).await;
-    assert_eq!(next.claim(members, Some(&Knows)).await.unwrap(), []);
-    let reading = scene.ours.read().await.unwrap();
+    let mut next = undecided(&fixture.ours, request("p2", "r2")).await;
+    assert_eq!(next.claim(members, Some(&KnowingSettler)).await.unwrap(), []);
+    let reading = fixture.ours.read().await.unwrap();
     assert_eq!(reading.records[&updated].revision, before.records[&updated].revision);
     let created = &reading.state.instances[&address(CREATED.0)];
     assert_eq!(created.current, Some(object("adopted")));
@@ -189,21 +189,21 @@ impl Settler for DeniedLookups {
     async fn settle(&self, in_flight: &InFlight) -> Settled {
         match in_flight.claim.action {
             ClaimedAction::Create => Settled::NotNow("access denied".into()),
-            _ => Knows.settle(in_flight).await,
+            _ => KnowingSettler.settle(in_flight).await,
         }
     }
 }
 
 #[tokio::test]
 async fn a_lookup_that_keeps_failing_blocks_only_its_instance_and_names_the_way_out() {
-    let scene = scene().await;
-    scene.after(96);
-    let members = members_now(&scene.ours, &[OPEN, UPDATED]).await;
-    let mut next = undecided(&scene.ours, request("p2", "r2")).await;
+    let fixture = fixture().await;
+    fixture.after(96);
+    let members = members_now(&fixture.ours, &[OPEN, UPDATED]).await;
+    let mut next = undecided(&fixture.ours, request("p2", "r2")).await;
     assert_eq!(next.claim(members, Some(&DeniedLookups)).await.unwrap(), []);
     next.put_off().await.unwrap();
-    let members = members_now(&scene.ours, &[CREATED]).await;
-    let mut next = undecided(&scene.ours, request("p3", "r3")).await;
+    let members = members_now(&fixture.ours, &[CREATED]).await;
+    let mut next = undecided(&fixture.ours, request("p3", "r3")).await;
     let error = next.claim(members, Some(&DeniedLookups)).await.unwrap_err().to_string();
     assert!(error.contains("denied") && error.contains("`plumb force-release run-p1`"), "{error}");
     let doubted = next.force_release(&PlanId::from_stored("p1")).await.unwrap();
@@ -271,10 +271,10 @@ async fn what_a_call_was_to_refer_to_counts_whoever_finds_it_in_flight() {
 
 /// A settler that logs the time until which each call may still take effect.
 #[derive(Default)]
-struct Hears(Mutex<Vec<i64>>);
+struct LoggingSettler(Mutex<Vec<i64>>);
 
 #[async_trait]
-impl Settler for Hears {
+impl Settler for LoggingSettler {
     async fn settle(&self, in_flight: &InFlight) -> Settled {
         self.0.lock().unwrap().push(in_flight.quiet);
         Settled::Known(Box::new(in_flight.recorded.clone()))
@@ -301,32 +301,32 @@ async fn what_is_left_and_nobody_can_go_on_with_is_taken_over_at_once() {
         left.recorder().begin(&address(UPDATED.0), &call(UPDATED.1)).await.unwrap();
         left.pause().await.unwrap();
 
-        let hears = Hears::default();
+        let logging = LoggingSettler::default();
         let members = members_now(&ours, &[UPDATED]).await;
         let mut next = undecided(&ours, request("p2", "r2")).await;
-        let verdicts = next.claim(members, Some(&hears)).await.unwrap();
+        let verdicts = next.claim(members, Some(&logging)).await.unwrap();
         let codes: Vec<_> = verdicts.iter().map(|verdict| verdict.code).collect();
-        assert_eq!((codes, hears.0.into_inner().unwrap()), (refused, quiet), "{digest}");
+        assert_eq!((codes, logging.0.into_inner().unwrap()), (refused, quiet), "{digest}");
         next.put_off().await.unwrap();
     }
 }
 
 #[tokio::test]
 async fn a_claim_that_arrives_after_the_takeover_is_taken_back_by_who_meets_it() {
-    let scene = scene().await;
-    let theirs = &scene.theirs;
+    let fixture = fixture().await;
+    let theirs = &fixture.theirs;
     let mut slow = undecided(theirs, request("p4", "r4")).await;
     let first = members_now(theirs, &[("test_thing.x", ClaimedAction::Create)]).await;
     assert_eq!(slow.claim(first.clone(), None).await.unwrap(), []);
-    scene.after(96);
-    let mut next = undecided(&scene.ours, request("p5", "r5")).await;
+    fixture.after(96);
+    let mut next = undecided(&fixture.ours, request("p5", "r5")).await;
     assert_eq!(next.claim(first, None).await.unwrap(), []);
     // Claiming does not check the lease, so this claim is written.
     let late = members_now(theirs, &[("test_thing.y", ClaimedAction::Create)]).await;
     assert_eq!(slow.claim(late.clone(), None).await.unwrap(), []);
-    let mut last = undecided(&scene.ours, request("p6", "r6")).await;
+    let mut last = undecided(&fixture.ours, request("p6", "r6")).await;
     assert_eq!(last.claim(late, None).await.unwrap(), []);
-    let reading = scene.ours.read().await.unwrap();
+    let reading = fixture.ours.read().await.unwrap();
     let claim = reading.records[&address("test_thing.y")].claim.as_ref().unwrap();
     assert_eq!(claim.transaction, PlanId::from_stored("p6"));
 }
@@ -382,42 +382,42 @@ async fn a_move_that_died_half_way_is_settled_from_its_target() {
 
 #[tokio::test]
 async fn what_a_person_releases_is_free_before_its_lease_is_over() {
-    let scene = scene().await;
-    scene.after(1);
-    let next = undecided(&scene.ours, request("p2", "r2")).await;
+    let fixture = fixture().await;
+    fixture.after(1);
+    let next = undecided(&fixture.ours, request("p2", "r2")).await;
     let plan = PlanId::from_stored("p1");
     // The update in flight may still take effect, so neither this takeover nor another releases its
     // claim at once.
     assert!(next.force_release(&plan).now_or_never().is_none());
-    assert_eq!(scene.phase().await, Phase::Fenced);
-    let mut other = undecided(&scene.ours, request("p4", "r4")).await;
-    let early = other.claim(members_now(&scene.ours, &[UPDATED]).await, None).await;
+    assert_eq!(fixture.phase().await, Phase::Fenced);
+    let mut other = undecided(&fixture.ours, request("p4", "r4")).await;
+    let early = other.claim(members_now(&fixture.ours, &[UPDATED]).await, None).await;
     assert!(matches!(early, Err(TransactionError::Unsettled { .. })), "{early:?}");
     other.put_off().await.unwrap();
-    scene.after(31);
+    fixture.after(31);
     let doubted = next.force_release(&plan).await.unwrap();
     assert_eq!(doubted, [address(CREATED.0)]);
-    assert_eq!(scene.phase().await, Phase::Fenced);
+    assert_eq!(fixture.phase().await, Phase::Fenced);
     next.put_off().await.unwrap();
-    let reading = scene.ours.read().await.unwrap();
+    let reading = fixture.ours.read().await.unwrap();
     assert_eq!(reading.header.unwrap().under_way, []);
     // The update may have changed the object, so plans that depend on it are stale.
     assert_ne!(reading.records[&address(UPDATED.0)].revision.0.as_ref(), "");
     // If the run is still alive, it starts no more calls, and its late result is kept.
-    let recorder = scene.dead.recorder();
+    let recorder = fixture.dead.recorder();
     let refused = recorder.begin(&address(OPEN.0), &call(ClaimedAction::Create)).await;
     assert_eq!(refused, Err(CallRefused::NothingMore(NothingMore::TakenOver)));
     let late = recorder.write(&address(CREATED.0), &instance("late"), Step::Done).await;
     assert!(late.unwrap_err().detail.contains("plumb adopt"));
-    assert_eq!(scene.ours.read().await.unwrap().strays.len(), 1);
-    let again = undecided(&scene.ours, request("p3", "r3")).await;
+    assert_eq!(fixture.ours.read().await.unwrap().strays.len(), 1);
+    let again = undecided(&fixture.ours, request("p3", "r3")).await;
     again.put_off().await.unwrap();
 }
 
 #[tokio::test]
 async fn what_has_ended_has_nothing_to_be_released() {
-    let scene = scene().await;
-    let next = undecided(&scene.ours, request("p2", "r2")).await;
+    let fixture = fixture().await;
+    let next = undecided(&fixture.ours, request("p2", "r2")).await;
     let error = next.force_release(&PlanId::from_stored("p0")).await.unwrap_err();
     assert!(matches!(error, TransactionError::NotAtWork { phase: Phase::Done, .. }), "{error}");
 }

@@ -58,12 +58,12 @@ const MAX_STATES: u64 = 150_000_000;
 #[test]
 #[ignore = "takes hours, so only scripts/soak runs it"]
 fn every_large_case_keeps_every_invariant() {
-    let most = std::env::var("MODEL_STATES")
+    let limit = std::env::var("MODEL_STATES")
         .map_or(MAX_STATES, |states| MAX_STATES.min(states.parse().unwrap()));
     for case in large_cases() {
         let name = case.name;
-        let outcome = Model::new(case, None).explore_up_to(most);
-        let extent = if outcome.states < most { "whole" } else { "in part" };
+        let outcome = Model::new(case, None).explore_up_to(limit);
+        let extent = if outcome.states < limit { "whole" } else { "in part" };
         println!("{name}: explored {extent}, {} states", outcome.states);
         let violation = outcome.violation.map(|found| (found.invariant, found.trace.join("\n")));
         assert!(violation.is_none(), "{name}: {violation:?}");

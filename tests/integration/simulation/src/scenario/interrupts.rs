@@ -1,7 +1,7 @@
 //! A simulated user who interrupts an apply. The first interrupt lets calls in flight finish, and
 //! the second cancels them.
 
-use super::{Scene, seconds};
+use super::{Scenario, seconds};
 use crate::dice::Dice;
 use crate::focus::Focus;
 use crate::process_id::ProcessId;
@@ -38,7 +38,7 @@ impl Interrupts {
     }
 }
 
-impl Scene {
+impl Scenario {
     /// Sends the interrupts, and never returns.
     pub(crate) async fn interrupt(&self, process: ProcessId, stop: Stop, when: Option<Interrupts>) {
         if let Some(Interrupts { at_create, after, requests, pause }) = when {

@@ -4,7 +4,7 @@ use simulation::situation::Situation;
 use std::sync::Mutex;
 
 /// How many seeds are tried by default. `scripts/soak` tries many more.
-const FEWEST_SEEDS: u64 = 20;
+const MIN_SEEDS: u64 = 20;
 const MAX_SEEDS: u64 = 500;
 
 /// If the environment selects the seeds, each situation must be reached once for each this many
@@ -74,8 +74,8 @@ fn check(
 
 /// Checks the first seeds, and then more until every situation is reached.
 fn check_until_all_are_reached() -> Vec<Situation> {
-    let reached = check(1..=FEWEST_SEEDS, Vec::new(), |_| false);
-    let mut more = Vec::from_iter(FEWEST_SEEDS + 1..=MAX_SEEDS);
+    let reached = check(1..=MIN_SEEDS, Vec::new(), |_| false);
+    let mut more = Vec::from_iter(MIN_SEEDS + 1..=MAX_SEEDS);
     // Every fourth seed is about names, as most situations are.
     more.sort_by_key(|seed| !seed.is_multiple_of(4));
     check(more.into_iter(), reached, |reached| {

@@ -83,9 +83,9 @@ fn a_finding_outlasts_every_apply_but_the_one_that_accepts_it() {
     let text = estate.succeed(&["drift"]).stdout;
     assert!(text.contains("\"zone-a\" -> \"zone-z\""), "{text}");
 
-    let ran =
+    let output =
         estate.succeed(&["apply", "-auto-approve", "-refresh-only", "-target=test_thing.moved"]);
-    assert!(ran.stdout.contains("\"zone-a\" -> \"zone-z\""), "{}", ran.stdout);
+    assert!(output.stdout.contains("\"zone-a\" -> \"zone-z\""), "{}", output.stdout);
     assert_eq!(findings(&estate), [""; 0]);
 }
 

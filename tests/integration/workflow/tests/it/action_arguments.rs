@@ -46,9 +46,9 @@ fn text_and_pages_show_the_arguments_of_triggered_and_requested_actions() {
     let variables =
         [("TF_VAR_sensitive", "canary-sensitive"), ("TF_VAR_ephemeral", "canary-ephemeral")];
     let run = |arguments: &[&str]| {
-        let ran = estate.run_with(arguments, &variables);
-        assert_eq!(ran.status.code(), Some(0), "{}", ran.said());
-        ran
+        let output = estate.run_with(arguments, &variables);
+        assert_eq!(output.status.code(), Some(0), "{}", output.said());
+        output
     };
     for flags in [&[][..], &["-invoke=action.test_act.act"]] {
         let planned = run(&[&["plan", "-out=plan.bin"], flags].concat());

@@ -1,6 +1,6 @@
 //! Actions: when they are invoked, how they are reported, and that none is silently invoked twice.
 
-use crate::estate::{Estate, Ran};
+use crate::estate::{Estate, RunOutput};
 use crate::pace::paced;
 use serde_json::{Value, json};
 
@@ -33,12 +33,12 @@ action "test_act" "act" {{
 const ALL_EVENTS: &str = "events = [before_create, after_create, before_update, after_update]
       actions = [action.test_act.act]";
 
-fn apply(estate: &Estate) -> Ran {
+fn apply(estate: &Estate) -> RunOutput {
     estate.run(&["apply", "-auto-approve"])
 }
 
 #[track_caller]
-fn applied(estate: &Estate) -> Ran {
+fn applied(estate: &Estate) -> RunOutput {
     estate.succeed(&["apply", "-auto-approve"])
 }
 
@@ -60,9 +60,9 @@ fn all_four_events_on_both_protocols() {
     for environment in [&[][..], &[PROTOCOL_5]] {
         let estate = Estate::new(&triggered("", ALL_EVENTS, "name = \"act\""));
         let run = |arguments: &[&str]| {
-            let ran = estate.run_with(arguments, environment);
-            assert_eq!(ran.status.code(), Some(0), "{}", ran.said());
-            ran
+            let output = estate.run_with(arguments, environment);
+            assert_eq!(output.status.code(), Some(0), "{}", output.said());
+            output
         };
         let said = run(&["apply", "-auto-approve"]).flat();
         assert!(said.contains("Plan: 1 to add, 0 to change, 0 to destroy. Actions: 2 to invoke."));
@@ -223,9 +223,9 @@ action "test_act" "made" {
     let invoke =
         |address: &str| estate.run(&["apply", "-auto-approve", &format!("-invoke={address}")]);
     invoke("action.test_act.made").assert_failed(&["Partially applied configuration"]);
-    let ran = invoke("action.test_act.act[\"b\"]");
-    assert_eq!(ran.status.code(), Some(0), "{}", ran.said());
-    let said = ran.flat();
+    let output = invoke("action.test_act.act[\"b\"]");
+    assert_eq!(output.status.code(), Some(0), "{}", output.said());
+    let said = output.flat();
     for words in [
         "Plan: 0 to add, 0 to change, 0 to destroy. Actions: 1 to invoke.",
         "will invoke the following action(s): # action.test_act.act[\"b\"] will be invoked",
@@ -243,8 +243,8 @@ action "test_act" "made" {
     assert_eq!(estate.run(&["apply", "plan.bin"]).status.code(), Some(1));
     assert_eq!(invocations(&estate), 3);
     applied(&estate);
-    let ran = invoke("action.test_act.made");
-    assert_eq!(ran.status.code(), Some(0), "{}", ran.said());
+    let output = invoke("action.test_act.made");
+    assert_eq!(output.status.code(), Some(0), "{}", output.said());
     invoke("action.test_act.nothing").assert_failed(&["action.test_act.nothing"]);
     invoke("action.test_act.act[\"c\"]").assert_failed(&["action.test_act.act[\"c\"]"]);
     invoke("nothing").assert_failed(&["Invalid action"]);
@@ -303,22 +303,22 @@ fn an_action_that_was_cut_off_is_in_doubt_and_not_invoked_again() {
             let last = estate.calls().pop().unwrap();
             let in_it = last.call == "invoke";
             let invoked = invocations(&estate);
-            let ran = estate.run(&["apply", "plan.bin"]);
+            let output = estate.run(&["apply", "plan.bin"]);
             if in_it {
                 cut_off += 1;
-                ran.assert_failed(&["An action is in doubt", "action.test_act.act"]);
-                assert_eq!(invocations(&estate), 1, "it was invoked again: {}", ran.said());
+                output.assert_failed(&["An action is in doubt", "action.test_act.act"]);
+                assert_eq!(invocations(&estate), 1, "it was invoked again: {}", output.said());
                 assert_eq!(estate.names().contains(&"made".to_owned()), made);
                 let runs = estate.succeed(&["runs", "list"]).stdout;
                 assert!(runs.contains("1 not"), "{runs}");
             } else if last.call != "create" {
                 finished += usize::from(invoked == 1);
-                assert_eq!(ran.status.code(), Some(0), "{call} {}", ran.said());
-                assert_eq!(invocations(&estate), 1, "{call} {}", ran.said());
+                assert_eq!(output.status.code(), Some(0), "{call} {}", output.said());
+                assert_eq!(invocations(&estate), 1, "{call} {}", output.said());
                 estate.assert_settled();
             } else {
                 // The interrupted create is either in doubt, or its object was found.
-                assert!(invocations(&estate) <= 1, "{call} {}", ran.said());
+                assert!(invocations(&estate) <= 1, "{call} {}", output.said());
             }
         }
         assert!(cut_off > 0, "{event}: no call was cut off at the action");
@@ -338,11 +338,11 @@ fn another_plan_tells_of_what_a_dead_one_had_begun() {
     for call in 1..20 {
         let copy = estate.copy();
         let number = call.to_string();
-        let ran = copy.run_with(
+        let output = copy.run_with(
             &["apply", "-auto-approve"],
             &[("TEST_PROVIDER_KILL_PARENT_AFTER", &*number)],
         );
-        if !ran.was_killed() || copy.calls().pop().unwrap().call != "invoke" {
+        if !output.was_killed() || copy.calls().pop().unwrap().call != "invoke" {
             continue;
         }
         killed = true;
@@ -401,9 +401,9 @@ variable "password" {
     let estate = Estate::new(&(triggered("", ALL_EVENTS, &config) + action));
     let variables = [("TF_VAR_secret", SECRET), ("TF_VAR_password", "ephemeral-canary")];
     let run = |arguments: &[&str]| {
-        let ran = estate.run_with(arguments, &variables);
-        assert_eq!(ran.status.code(), Some(0), "{}", ran.said());
-        ran
+        let output = estate.run_with(arguments, &variables);
+        assert_eq!(output.status.code(), Some(0), "{}", output.said());
+        output
     };
     let config = config_of(&run(&["plan", "-json", "-out=plan.bin"]));
     assert_eq!(config, 2);
@@ -441,12 +441,12 @@ variable "password" {
 }
 
 /// The number of planned action invocations in a JSON stream. Asserts that each names the action.
-fn config_of(ran: &Ran) -> usize {
-    let planned = ran.messages("planned_action_invocation");
+fn config_of(output: &RunOutput) -> usize {
+    let planned = output.messages("planned_action_invocation");
     for message in &planned {
         assert_eq!(message["invocation"]["action_addr"]["addr"], "action.test_act.act");
     }
-    let summary = ran.messages("change_summary");
+    let summary = output.messages("change_summary");
     assert_eq!(summary[0]["changes"]["action_invocation"], json!(planned.len()));
     planned.len()
 }

@@ -2,7 +2,7 @@
 //! Otherwise it is left alone.
 
 use crate::deaths::die_after_a_create;
-use crate::estate::{Estate, FAST_THINGS, Ran, eventually};
+use crate::estate::{Estate, FAST_THINGS, RunOutput, eventually};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
@@ -95,7 +95,7 @@ fn a_crash_while_the_create_is_finished_neither_records_nor_loses_the_object() {
         let mut child = estate.command(apply).envs([IDENTITY]).spawn().unwrap();
         eventually("the call has taken effect", is_under_way);
         child.kill().unwrap();
-        Ran::from_child(child);
+        RunOutput::from_child(child);
     };
     let killed = Estate::new(&thing(&format!("{TAGS}\n slow_ms = 600000")));
     killed.run_with(&["plan", "-out=plan.bin"], &[IDENTITY]);
@@ -117,8 +117,8 @@ fn an_object_without_its_provisioners_is_in_doubt_and_is_not_tainted_by_adopt() 
     let killed = killed("provisioner \"local-exec\" { command = \"true\" }", &[IDENTITY]);
     assert_doubted(&killed, RESUME, &[IDENTITY], "provisioners have not run");
     killed.run_with(TAKE_OVER, &[IDENTITY]).assert_failed(&["provisioners have not run"]);
-    let ran = killed.run_with(&["adopt", "test_thing.a", &id(&killed)], &[IDENTITY]);
-    assert!(ran.flat().contains("Provisioners were not run"), "{}", ran.said());
+    let output = killed.run_with(&["adopt", "test_thing.a", &id(&killed)], &[IDENTITY]);
+    assert!(output.flat().contains("Provisioners were not run"), "{}", output.said());
     assert_eq!(read_json(&record_file(&killed))["object"]["status"], "ready");
 }
 
@@ -141,8 +141,8 @@ fn content_that_cannot_be_read_needs_a_person_and_keeps_its_configured_value() {
         assert_doubted(&killed, apply, &environment, "does not show the planned kind");
     }
     killed.run_with(RESUME, &environment);
-    let ran = killed.run_with(&["adopt", "test_thing.a", &id(&killed)], &environment);
-    assert!(ran.flat().contains("recorded as configured: kind"), "{}", ran.said());
+    let output = killed.run_with(&["adopt", "test_thing.a", &id(&killed)], &environment);
+    assert!(output.flat().contains("recorded as configured: kind"), "{}", output.said());
     let planned = killed.run_with(&["plan", "-detailed-exitcode"], &environment);
     assert!(planned.status.success(), "{}", planned.said());
     assert_eq!(killed.started("create"), 1);
@@ -155,8 +155,8 @@ fn a_create_that_fails_is_in_doubt_only_if_its_key_is_taken() {
     assert!(refused.in_doubt().is_empty() && refused.in_flight().is_empty());
 
     let lost = Estate::new(&thing("fail_on = \"response\""));
-    let ran = lost.run_with(TAKE_OVER, &[IDENTITY]);
-    ran.assert_failed(&["response was lost", "the create reported an error", &id(&lost)]);
+    let output = lost.run_with(TAKE_OVER, &[IDENTITY]);
+    output.assert_failed(&["response was lost", "the create reported an error", &id(&lost)]);
     assert!(lost.recorded().is_empty() && lost.in_doubt().len() == 1);
 }
 
@@ -170,9 +170,13 @@ fn the_doubt_of_an_object_without_a_key_lists_similar_objects() {
     estate.run_with(&["plan", "-out=plan.bin"], &environment);
     let killed = die_after_a_create(&estate, &environment);
     assert_doubted(&killed, TAKE_OVER, &environment, "only its values resemble");
-    let ran = killed.run_with(RESUME, &environment);
-    ran.assert_failed(&[&id(&killed)]);
-    assert!(!ran.flat().contains(killed.thing("other")["id"].as_str().unwrap()), "{}", ran.said());
+    let output = killed.run_with(RESUME, &environment);
+    output.assert_failed(&[&id(&killed)]);
+    assert!(
+        !output.flat().contains(killed.thing("other")["id"].as_str().unwrap()),
+        "{}",
+        output.said()
+    );
 }
 
 /// A copy of `killed` with the claim and the object of a record that release bdb9b435 wrote for the

@@ -1,6 +1,6 @@
 //! Several applies of one estate at once.
 
-use crate::estate::{Estate, Ran, eventually, two_things};
+use crate::estate::{Estate, RunOutput, eventually, two_things};
 use serde_json::json;
 
 const BUSY: i32 = 6;
@@ -43,10 +43,10 @@ fn plans_that_do_not_touch_apply_at_once() {
     let held = estate.world().hold("first").unwrap();
     let first = estate.start(&["apply", "first.bin"]);
     eventually("the first is at work", || estate.position("update", "first", "started").is_some());
-    let second = Ran::from_child(estate.start(&["apply", "second.bin"]));
+    let second = RunOutput::from_child(estate.start(&["apply", "second.bin"]));
     assert!(second.status.success(), "{}", second.said());
     drop(held);
-    let first = Ran::from_child(first);
+    let first = RunOutput::from_child(first);
     assert!(first.status.success(), "{}", first.said());
     assert_eq!(sizes(&estate), (json!(2), json!(2)));
     assert_seen(&estate);
@@ -63,7 +63,7 @@ fn plans_that_do_not_touch_apply_in_either_order() {
         }
         assert_eq!(sizes(&estate), (json!(2), json!(2)));
         assert_seen(&estate);
-        Ran::from_child(estate.start(&["apply", order[0]]))
+        RunOutput::from_child(estate.start(&["apply", order[0]]))
             .assert_failed(&["was already used", "done"]);
     }
 }
@@ -84,27 +84,32 @@ resource "test_thing" "slow" {
     let first = estate.start(&["apply", "first.bin"]);
     eventually("the first is at work", || estate.names().len() == 3);
     // Try the same plan, another saved plan, and a new plan.
-    let again = Ran::from_child(estate.start(&["apply", "first.bin"]));
+    let again = RunOutput::from_child(estate.start(&["apply", "first.bin"]));
     again.assert_failed(&["is being applied by run", "Nothing was changed here"]);
     for arguments in [&["apply", "second.bin"][..], &["apply", "-auto-approve"]] {
-        let ran = Ran::from_child(estate.start(arguments));
-        ran.assert_failed(&["test_thing.slow[0]", "run ", "is changing it", "wait for that run"]);
+        let output = RunOutput::from_child(estate.start(arguments));
+        output.assert_failed(&[
+            "test_thing.slow[0]",
+            "run ",
+            "is changing it",
+            "wait for that run",
+        ]);
     }
     // Both commands report the code `busy`, which means that the same plan can be retried.
     for arguments in [&["validate", "-plan=second.bin"][..], &["apply", "second.bin"]] {
         let (command, rest) = arguments.split_first().unwrap();
-        let ran = estate.run(&[&[*command, "-verdict-exitcode", "-json"], rest].concat());
-        assert_eq!(ran.status.code(), Some(BUSY), "{}", ran.said());
-        assert!(ran.stdout.contains("\"code\":\"busy\""), "{}", ran.said());
+        let output = estate.run(&[&[*command, "-verdict-exitcode", "-json"], rest].concat());
+        assert_eq!(output.status.code(), Some(BUSY), "{}", output.said());
+        assert!(output.stdout.contains("\"code\":\"busy\""), "{}", output.said());
     }
     let again = estate.run(&["apply", "-verdict-exitcode", "first.bin"]);
     assert_eq!(again.status.code(), Some(BUSY), "{}", again.said());
     drop(held);
-    let first = Ran::from_child(first);
+    let first = RunOutput::from_child(first);
     assert!(first.status.success(), "{}", first.said());
     // A plan from before the first apply ended depends on records that have changed. The error says
     // who changed them.
-    let second = Ran::from_child(estate.start(&["apply", "second.bin"]));
+    let second = RunOutput::from_child(estate.start(&["apply", "second.bin"]));
     second.assert_failed(&["did not exist when the plan was made, but exists now", "wrote it"]);
     assert_eq!(estate.names().len(), 3);
     estate.assert_settled();
@@ -143,8 +148,8 @@ fn of_two_plans_that_read_what_the_other_changes_at_most_one_applies() {
     estate.configure(&skewed("second", "first", [1, 2]));
     estate.succeed(&["plan", "-out=second.bin"]);
     let both = ["first.bin", "second.bin"].map(|plan| estate.start(&["apply", plan]));
-    let both = both.map(Ran::from_child);
-    let applied = both.iter().filter(|ran| ran.status.success()).count();
+    let both = both.map(RunOutput::from_child);
+    let applied = both.iter().filter(|output| output.status.success()).count();
     assert!(applied <= 1, "{}\n{}", both[0].said(), both[1].said());
     let (first, second) = sizes(&estate);
     let changed = [first, second].iter().filter(|size| **size == json!(2)).count();

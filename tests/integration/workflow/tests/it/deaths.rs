@@ -43,13 +43,13 @@ pub(crate) fn die_everywhere(
             };
             let text = number.to_string();
             let environment = [environment, &[(variable, text.as_str())]].concat();
-            let ran = estate.run_with(&["apply", &parallelism, "plan.bin"], &environment);
-            if ran.was_killed() {
+            let output = estate.run_with(&["apply", &parallelism, "plan.bin"], &environment);
+            if output.was_killed() {
                 estate.assert_no_process_is_left();
                 check(death, &estate);
                 last.fetch_max(number, Ordering::SeqCst);
             } else {
-                assert_eq!(ran.status.code(), Some(0), "{death:?} {}", ran.said());
+                assert_eq!(output.status.code(), Some(0), "{death:?} {}", output.said());
                 over.store(true, Ordering::SeqCst);
             }
         }
@@ -68,8 +68,8 @@ pub(crate) fn die_after_a_create(planned: &Estate, environment: &[(&str, &str)])
     let die = |calls: usize| {
         let estate = planned.copy();
         let death = [("TEST_PROVIDER_KILL_PARENT_AFTER", &*calls.to_string())];
-        let ran = estate.run_with(&["apply", "plan.bin"], &[environment, &death].concat());
-        assert!(ran.was_killed(), "no death after the create: {}", ran.said());
+        let output = estate.run_with(&["apply", "plan.bin"], &[environment, &death].concat());
+        assert!(output.was_killed(), "no death after the create: {}", output.said());
         estate.assert_no_process_is_left();
         estate
     };

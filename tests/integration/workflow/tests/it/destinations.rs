@@ -70,9 +70,9 @@ fn a_sensitive_endpoint_is_compared_and_not_shown() {
     let estate = killed(&arguments("planted-1"));
     remove_object(&estate, "new");
     estate.configure(&with_provider(&arguments("planted-2"), THING));
-    let ran = estate.run_with(TAKE_OVER, &CLOUD);
-    ran.assert_failed(&["another value for \"endpoint\""]);
-    assert!(!ran.said().contains("planted-"), "{}", ran.said());
+    let output = estate.run_with(TAKE_OVER, &CLOUD);
+    output.assert_failed(&["another value for \"endpoint\""]);
+    assert!(!output.said().contains("planted-"), "{}", output.said());
 }
 
 #[test]
@@ -86,8 +86,8 @@ fn credentials_are_no_part_of_a_destination() {
     assert!(!record.contains("planted-1") && !record.contains("inner.test"), "{record}");
     remove_object(&estate, "new");
     estate.configure(&with_provider(&arguments("planted-2"), THING));
-    let ran = estate.run_with(TAKE_OVER, &CLOUD);
-    assert!(ran.status.success(), "{}", ran.said());
+    let output = estate.run_with(TAKE_OVER, &CLOUD);
+    assert!(output.status.success(), "{}", output.said());
     assert_eq!(estate.names(), ["new"]);
 }
 
@@ -108,8 +108,8 @@ fn only_its_own_plan_repeats_a_create_that_a_release_has_claimed() {
         taken_over.run_with(TAKE_OVER, &CLOUD).assert_failed(&["does not say where the call went"]);
         assert_eq!((taken_over.in_doubt().len(), taken_over.started("create")), (1, 1));
         remove_object(&resumed, "new");
-        let ran = resumed.run_with(RESUME, &CLOUD);
-        assert!(ran.status.success(), "{}", ran.said());
+        let output = resumed.run_with(RESUME, &CLOUD);
+        assert!(output.status.success(), "{}", output.said());
         assert_eq!(resumed.names(), ["new"]);
     }
     // An object that is found, and fits the call, is still adopted.
@@ -126,7 +126,7 @@ fn an_apply_in_the_same_place_records_an_interrupted_delete_whatever_it_plans() 
     estate.configure(&with_provider(HERE, other));
     kill_when(&estate, TAKE_OVER, || estate.started("delete") == 1);
     remove_object(&estate, "new");
-    let ran = estate.run_with(&["apply", "-auto-approve", "-target=test_thing.other"], &CLOUD);
-    assert!(ran.status.success(), "{}", ran.said());
+    let output = estate.run_with(&["apply", "-auto-approve", "-target=test_thing.other"], &CLOUD);
+    assert!(output.status.success(), "{}", output.said());
     assert_eq!(estate.recorded(), ["test_thing.other".to_owned()].into());
 }

@@ -79,8 +79,8 @@ fn what_is_sensitive_in_an_adopted_object_stays_so() {
 fn what_is_sensitive_stays_so_where_a_run_with_another_configuration_takes_over() {
     let estate = cut_off("", SECRET, &TOKENS);
     estate.configure("resource \"test_thing\" \"a\" {\n name = \"new\"\n tags = { b = 1 }\n}");
-    let ran = estate.run_with(&["apply", "-auto-approve"], &TOKENS);
-    assert!(ran.status.success() && !ran.said().contains("hush"), "{}", ran.said());
+    let output = estate.run_with(&["apply", "-auto-approve"], &TOKENS);
+    assert!(output.status.success() && !output.said().contains("hush"), "{}", output.said());
 }
 
 #[test]
@@ -104,8 +104,8 @@ fn what_is_renamed_after_its_create_was_cut_off_is_not_made_again() {
         for renamed in [&counted, &moved] {
             let estate = died.copy();
             estate.configure(renamed);
-            let ran = estate.run_with(&["apply", "-auto-approve"], environment);
-            assert_eq!(ran.status.success(), environment == TOKENS, "{}", ran.said());
+            let output = estate.run_with(&["apply", "-auto-approve"], environment);
+            assert_eq!(output.status.success(), environment == TOKENS, "{}", output.said());
             assert_eq!(estate.names(), ["new"]);
         }
     }

@@ -1,6 +1,6 @@
 //! The validation stage that compares remote objects with what the plan has read.
 
-use crate::estate::{Estate, Ran, THING};
+use crate::estate::{Estate, RunOutput, THING};
 use serde_json::{Value, json};
 
 const SERVICE: &str = r#"
@@ -46,21 +46,21 @@ fn planned() -> Estate {
     estate
 }
 
-fn validate(estate: &Estate, more: &[&str]) -> Ran {
+fn validate(estate: &Estate, more: &[&str]) -> RunOutput {
     let command = ["validate", "-json", "-verdict-exitcode", "-plan=plan.bin"];
     estate.run(&[&command, more].concat())
 }
 
-fn resources(ran: &Ran) -> Vec<Value> {
-    let verdicts = ran.json()["verdicts"].as_array().unwrap().clone();
+fn resources(output: &RunOutput) -> Vec<Value> {
+    let verdicts = output.json()["verdicts"].as_array().unwrap().clone();
     verdicts.into_iter().filter(|verdict| verdict["stage"] == "resources").collect()
 }
 
 #[track_caller]
-fn assert_drifted(ran: &Ran, address: &str, path: &str) -> Value {
-    assert_eq!(ran.status.code(), Some(4), "{}", ran.said());
-    assert_eq!(ran.json()["code"], "drifted");
-    let verdicts = resources(ran);
+fn assert_drifted(output: &RunOutput, address: &str, path: &str) -> Value {
+    assert_eq!(output.status.code(), Some(4), "{}", output.said());
+    assert_eq!(output.json()["code"], "drifted");
+    let verdicts = resources(output);
     let found = verdicts.iter().find(|v| v["outcome"] == "reject").unwrap().clone();
     assert_eq!(found["address"], address, "{found:#}");
     assert_eq!(found["path"].as_str().unwrap_or_default(), path, "{found:#}");
@@ -68,8 +68,8 @@ fn assert_drifted(ran: &Ran, address: &str, path: &str) -> Value {
 }
 
 #[track_caller]
-fn assert_holds(ran: &Ran) {
-    assert_eq!(ran.status.code(), Some(0), "{}", ran.said());
+fn assert_holds(output: &RunOutput) {
+    assert_eq!(output.status.code(), Some(0), "{}", output.said());
 }
 
 #[test]
@@ -101,10 +101,14 @@ fn ignored_attributes_are_left_out_and_sensitive_ones_masked() {
     estate.drift("server", "kind", json!("other"));
     assert_holds(&validate(&estate, &[]));
     estate.drift("server", "secret", json!("s3cret"));
-    let ran = validate(&estate, &[]);
-    let found = assert_drifted(&ran, "test_thing.server", ".secret");
+    let output = validate(&estate, &[]);
+    let found = assert_drifted(&output, "test_thing.server", ".secret");
     assert_eq!(found["actual"], "(sensitive value)");
-    assert!(!ran.said().contains("s3cret") && !ran.said().contains("first"), "{}", ran.said());
+    assert!(
+        !output.said().contains("s3cret") && !output.said().contains("first"),
+        "{}",
+        output.said()
+    );
     let refused = estate.run(&["apply", "plan.bin"]);
     refused.assert_failed(&["test_thing.server", ".secret"]);
     assert!(!refused.said().contains("s3cret"), "{}", refused.said());
@@ -119,9 +123,9 @@ fn a_computed_attribute_that_is_filled_in_is_reported() {
     estate.succeed(&["apply", "-auto-approve"]);
     estate.succeed(&["plan", "-var=size=2", "-out=plan.bin"]);
     estate.drift("server", "zone", json!("zone-late"));
-    let ran = validate(&estate, &[]);
-    assert_holds(&ran);
-    let found = resources(&ran);
+    let output = validate(&estate, &[]);
+    assert_holds(&output);
+    let found = resources(&output);
     assert_eq!((&found[0]["outcome"], &found[0]["path"]), (&json!("warn"), &json!(".zone")));
 }
 
@@ -186,9 +190,9 @@ fn values_that_were_recorded_are_not_compared_with_values_that_were_read() {
     estate.succeed(&["apply", "-auto-approve"]);
     estate.drift("server", "zone", json!("zone-z"));
     estate.succeed(&["plan", "-refresh=false", "-var=size=2", "-out=plan.bin"]);
-    let ran = validate(&estate, &[]);
-    assert_holds(&ran);
-    assert!(ran.said().contains("only their existence"), "{}", ran.said());
+    let output = validate(&estate, &[]);
+    assert_holds(&output);
+    assert!(output.said().contains("only their existence"), "{}", output.said());
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Commands that edit records, with real providers and concurrent applies.
 
-use crate::estate::{Estate, Ran, eventually, two_things};
+use crate::estate::{Estate, RunOutput, eventually, two_things};
 
 #[test]
 fn what_an_apply_works_on_is_edited_once_it_has_ended() {
@@ -20,7 +20,7 @@ fn what_an_apply_works_on_is_edited_once_it_has_ended() {
     // A record that the running apply does not use can be edited.
     estate.succeed(&["state", "mv", "test_thing.second", "test_thing.third"]);
     drop(held);
-    let applied = Ran::from_child(apply);
+    let applied = RunOutput::from_child(apply);
     assert!(applied.status.success(), "{}", applied.said());
     estate.succeed(&["state", "mv", "test_thing.first", "test_thing.other"]);
     let moved = two_things(2, 1)
@@ -42,10 +42,10 @@ fn a_thing_that_exists_is_imported_before_its_block_is_written() {
     estate.succeed(&["state", "rm", "test_thing.a"]);
     estate.configure("resource \"test_thing\" \"a\" {}\n");
     let imported = estate.succeed(&["import", "test_thing.a", &id]);
-    let told = format!(
+    let expected = format!(
         "test_thing.a: Importing from ID \"{id}\"...\ntest_thing.a: Import prepared!\n  Prepared test_thing for import\ntest_thing.a: Refreshing state..."
     );
-    assert!(imported.stdout.starts_with(&told), "{}", imported.stdout);
+    assert!(imported.stdout.starts_with(&expected), "{}", imported.stdout);
     estate.configure(whole);
     estate.assert_settled();
     estate.succeed(&["state", "rm", "test_thing.a"]);
@@ -66,10 +66,10 @@ fn what_a_killed_apply_had_in_flight_is_left_to_an_apply() {
     for more in 0..20 {
         let number = (number.parse::<usize>().unwrap() + more).to_string();
         let copy = estate.copy();
-        let ran = copy
+        let output = copy
             .run_with(&["apply", "-auto-approve"], &[("TEST_PROVIDER_KILL_PARENT_AFTER", &number)]);
         let in_flight = copy.position("update", "first", "started").is_some();
-        if !ran.was_killed() || !in_flight {
+        if !output.was_killed() || !in_flight {
             continue;
         }
         killed = true;

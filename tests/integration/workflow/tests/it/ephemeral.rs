@@ -39,12 +39,12 @@ fn a_token_is_opened_for_each_operation_and_kept_nowhere() {
     let logged = [("TF_LOG", "trace"), ("TF_LOG_PATH", log.to_str().unwrap())];
     let mut since = 0;
     let mut run = |arguments: &[&str], expected: &[&str]| {
-        let ran = estate.run_with(arguments, &logged);
-        assert_eq!(ran.status.code(), Some(0), "{arguments:?} {}", ran.said());
-        assert!(!ran.said().contains(TOKEN), "{arguments:?} {}", ran.said());
+        let output = estate.run_with(arguments, &logged);
+        assert_eq!(output.status.code(), Some(0), "{arguments:?} {}", output.said());
+        assert!(!output.said().contains(TOKEN), "{arguments:?} {}", output.said());
         assert_eq!(calls(&estate, since), expected, "{arguments:?}");
         since = estate.calls().len();
-        ran
+        output
     };
     run(&["validate"], &[]);
     let planned = run(&["plan", "-out=plan.bin"], &["open canary", "close canary"]);
@@ -87,8 +87,8 @@ fn a_token_is_opened_for_each_operation_and_kept_nowhere() {
 fn another_process_that_goes_on_opens_it_again() {
     let estate = Estate::new(CONFIGURATION);
     let tokens = ("TEST_PROVIDER_REQUEST_TOKENS", "1");
-    let ran = estate.run_with(&["plan", "-out=plan.bin"], &[tokens]);
-    assert!(ran.status.success(), "{}", ran.said());
+    let output = estate.run_with(&["plan", "-out=plan.bin"], &[tokens]);
+    assert!(output.status.success(), "{}", output.said());
     let ended = || estate.calls().iter().filter(|call| call.phase != "started").count();
     let planned = ended();
     estate.succeed(&["validate", "-plan=plan.bin"]);
@@ -96,13 +96,13 @@ fn another_process_that_goes_on_opens_it_again() {
     let before = estate.calls().len();
     // The process is killed at the first create, while the token is open.
     let death = ("TEST_PROVIDER_KILL_PARENT_AFTER", &*(ended() + validation + 4).to_string());
-    let ran = estate.run_with(&["apply", "-parallelism=1", "plan.bin"], &[tokens, death]);
-    assert!(ran.was_killed(), "{}", ran.said());
+    let output = estate.run_with(&["apply", "-parallelism=1", "plan.bin"], &[tokens, death]);
+    assert!(output.was_killed(), "{}", output.said());
     estate.assert_no_process_is_left();
     assert_eq!(calls(&estate, before), ["open canary", "close canary", "open canary"]);
     let since = estate.calls().len();
-    let ran = estate.run_with(&["apply", "plan.bin"], &[tokens]);
-    assert!(ran.status.success(), "{}", ran.said());
+    let output = estate.run_with(&["apply", "plan.bin"], &[tokens]);
+    assert!(output.status.success(), "{}", output.said());
     assert_eq!(calls(&estate, since), ["open canary", "close canary"]);
     assert_eq!(estate.names(), ["later", "user"]);
     let created = estate.calls().into_iter().filter(|call| call.call == "create");
@@ -165,8 +165,8 @@ output "none" {
     let mut child = console.stdin(Stdio::piped()).spawn().unwrap();
     let input = b"provider::test::upper(test_thing.a.name)\n";
     std::io::Write::write_all(&mut child.stdin.take().unwrap(), input).unwrap();
-    let ran = crate::estate::Ran::from_child(child);
-    assert_eq!(ran.stdout, "\"X-Y\"\n", "{}", ran.said());
+    let output = crate::estate::RunOutput::from_child(child);
+    assert_eq!(output.stdout, "\"X-Y\"\n", "{}", output.said());
     estate.assert_no_process_is_left();
 
     let refused = [

@@ -57,7 +57,7 @@ pub(crate) struct Estate {
 }
 
 /// The exit status and output of one run of `plumb`.
-pub(crate) struct Ran {
+pub(crate) struct RunOutput {
     pub(crate) status: ExitStatus,
     pub(crate) stdout: String,
     pub(crate) stderr: String,
@@ -98,10 +98,10 @@ impl Estate {
     /// Runs `plumb` with a provider that speaks this protocol version, and asserts that it
     /// succeeds.
     #[track_caller]
-    pub(crate) fn succeed_in(&self, protocol: &str, arguments: &[&str]) -> Ran {
-        let ran = self.run_with(arguments, &[("TEST_PROVIDER_PROTOCOL", protocol)]);
-        assert_eq!(ran.status.code(), Some(0), "{arguments:?}\n{}", ran.said());
-        ran
+    pub(crate) fn succeed_in(&self, protocol: &str, arguments: &[&str]) -> RunOutput {
+        let output = self.run_with(arguments, &[("TEST_PROVIDER_PROTOCOL", protocol)]);
+        assert_eq!(output.status.code(), Some(0), "{arguments:?}\n{}", output.said());
+        output
     }
 
     /// Replaces everything in `main.tf` except the provider's settings.
@@ -151,28 +151,28 @@ impl Estate {
         self.command(arguments).spawn().unwrap()
     }
 
-    pub(crate) fn run(&self, arguments: &[&str]) -> Ran {
+    pub(crate) fn run(&self, arguments: &[&str]) -> RunOutput {
         self.run_with(arguments, &[])
     }
 
-    pub(crate) fn run_with(&self, arguments: &[&str], environment: &[(&str, &str)]) -> Ran {
+    pub(crate) fn run_with(&self, arguments: &[&str], environment: &[(&str, &str)]) -> RunOutput {
         let mut command = self.command(arguments);
-        Ran::from_child(command.envs(environment.iter().copied()).spawn().unwrap())
+        RunOutput::from_child(command.envs(environment.iter().copied()).spawn().unwrap())
     }
 
     /// Runs `plumb` and asserts that it succeeds.
     #[track_caller]
-    pub(crate) fn succeed(&self, arguments: &[&str]) -> Ran {
-        let ran = self.run(arguments);
-        assert_eq!(ran.status.code(), Some(0), "{arguments:?}\n{}", ran.said());
-        ran
+    pub(crate) fn succeed(&self, arguments: &[&str]) -> RunOutput {
+        let output = self.run(arguments);
+        assert_eq!(output.status.code(), Some(0), "{arguments:?}\n{}", output.said());
+        output
     }
 
     /// Asserts that a new plan has no changes.
     #[track_caller]
     pub(crate) fn assert_settled(&self) {
-        let ran = self.run(&["plan", "-detailed-exitcode"]);
-        assert_eq!(ran.status.code(), Some(0), "{}", ran.said());
+        let output = self.run(&["plan", "-detailed-exitcode"]);
+        assert_eq!(output.status.code(), Some(0), "{}", output.said());
     }
 
     /// The addresses and actions of a new plan, which is not applied.
@@ -338,10 +338,10 @@ pub(crate) fn copy(from: &Path, to: &Path) {
     }
 }
 
-impl Ran {
-    pub(crate) fn from_child(child: Child) -> Ran {
+impl RunOutput {
+    pub(crate) fn from_child(child: Child) -> RunOutput {
         let output = child.wait_with_output().unwrap();
-        Ran {
+        RunOutput {
             status: output.status,
             stdout: String::from_utf8_lossy(&output.stdout).into_owned(),
             stderr: String::from_utf8_lossy(&output.stderr).into_owned(),

@@ -26,8 +26,8 @@ fn providers_start_if_tmpdir_cannot_hold_a_socket() {
     let estate = Estate::new(SECRET);
     let long = estate.path().join("build-".repeat(20));
     std::fs::create_dir(&long).unwrap();
-    let ran = estate.run_with(&["plan"], &[("TMPDIR", long.to_str().unwrap())]);
-    assert!(ran.status.success(), "{}", ran.said());
+    let output = estate.run_with(&["plan"], &[("TMPDIR", long.to_str().unwrap())]);
+    assert!(output.status.success(), "{}", output.said());
 }
 
 #[test]

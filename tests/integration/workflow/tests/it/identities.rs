@@ -1,7 +1,7 @@
 //! Resource identities: how they are stored, passed to the provider, upgraded, and used for
 //! imports.
 
-use crate::estate::{Estate, PROTOCOLS, Ran, eventually};
+use crate::estate::{Estate, PROTOCOLS, RunOutput, eventually};
 use serde_json::{Value, json};
 
 const APPLY: &[&str] = &["apply", "-auto-approve"];
@@ -146,7 +146,7 @@ provider "test" {
     let mut first = estate.command(&["apply", "plan"]).envs([tokens]).spawn().unwrap();
     eventually("the import is recorded", || estate.names().len() == 2);
     first.kill().unwrap();
-    Ran::from_child(first);
+    RunOutput::from_child(first);
     estate.assert_no_process_is_left();
     let last = estate.run_with(&["apply", "plan"], &[tokens]);
     assert_eq!(estate.thing("a")["kind"], "new", "{}", last.said());

@@ -1,7 +1,7 @@
 //! Estates whose provider is an installed, locked package. Nothing is cached for a development
 //! override.
 
-use crate::estate::{Estate, Ran};
+use crate::estate::{Estate, RunOutput};
 use crate::programs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
@@ -49,14 +49,14 @@ impl Estate {
 
     /// Runs `plumb`, asserts that it succeeds, and logs its provider calls.
     #[track_caller]
-    pub(crate) fn trace(&self, arguments: &[&str], environment: &[(&str, &str)]) -> Ran {
-        let ran = self.run_with(arguments, &[environment, &[("TF_LOG", "trace")]].concat());
-        assert_eq!(ran.status.code(), Some(0), "{arguments:?}\n{}", ran.said());
-        ran
+    pub(crate) fn trace(&self, arguments: &[&str], environment: &[(&str, &str)]) -> RunOutput {
+        let output = self.run_with(arguments, &[environment, &[("TF_LOG", "trace")]].concat());
+        assert_eq!(output.status.code(), Some(0), "{arguments:?}\n{}", output.said());
+        output
     }
 }
 
-impl Ran {
+impl RunOutput {
     /// How many [traced](Estate::trace) calls have a name that starts like this.
     pub(crate) fn calls(&self, name: &str) -> usize {
         self.stderr.matches(&format!("provider call {name}")).count()

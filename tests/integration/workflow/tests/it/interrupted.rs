@@ -1,6 +1,6 @@
 //! SIGINT during slow calls.
 
-use crate::estate::{Estate, Ran, THING, eventually, two_things};
+use crate::estate::{Estate, RunOutput, THING, eventually, two_things};
 use rustix::process::{Pid, Signal, kill_process};
 use std::collections::BTreeSet;
 use std::io::Read;
@@ -85,7 +85,7 @@ resource "test_thing" "later" {
     eventually("the provisioner runs", || estate.path().join("begun").exists());
     interrupt_once(&mut child);
     estate.write("go", "");
-    assert_eq!(Ran::from_child(child).status.code(), Some(1));
+    assert_eq!(RunOutput::from_child(child).status.code(), Some(1));
     assert!(!asked_to_stop(&estate));
     assert_eq!(estate.recorded(), addresses(["slow"]));
     assert!(estate.tainted().is_empty());
@@ -100,9 +100,9 @@ fn a_cancelled_create_with_a_key_is_settled_by_the_next_apply() {
     let mut child = estate.command(&["apply", "-auto-approve"]).envs(identity).spawn().unwrap();
     eventually("the thing is there", || !estate.names().is_empty());
     interrupt_twice(&mut child);
-    Ran::from_child(child).assert_failed(&["Some changes may still take effect"]);
-    let ran = estate.run_with(&["apply", "-auto-approve"], &identity);
-    assert!(ran.status.success(), "{}", ran.said());
+    RunOutput::from_child(child).assert_failed(&["Some changes may still take effect"]);
+    let output = estate.run_with(&["apply", "-auto-approve"], &identity);
+    assert!(output.status.success(), "{}", output.said());
     assert_eq!((estate.recorded(), estate.started("create")), (addresses(["a"]), 1));
 }
 
@@ -111,7 +111,7 @@ fn the_second_interrupt_cancels_what_is_in_flight() {
     let estate = estate(false);
     let mut child = under_way(&estate);
     interrupt_twice(&mut child);
-    Ran::from_child(child).assert_failed(&["Two interrupts received"]);
+    RunOutput::from_child(child).assert_failed(&["Two interrupts received"]);
     estate.assert_no_process_is_left();
     assert!(asked_to_stop(&estate));
     assert_eq!(estate.position("create", "later", "started"), None);
@@ -136,8 +136,8 @@ fn a_provider_that_does_not_cancel_is_abandoned() {
     let estate = estate(true);
     let mut child = under_way(&estate);
     interrupt_twice(&mut child);
-    let ran = Ran::from_child(child);
-    ran.assert_failed(&["Two interrupts received"]);
+    let output = RunOutput::from_child(child);
+    output.assert_failed(&["Two interrupts received"]);
     estate.assert_no_process_is_left();
     assert_eq!(estate.position("create", "later", "started"), None);
     assert_eq!(estate.recorded(), addresses(["quick"]));
@@ -153,8 +153,8 @@ fn an_interrupted_plan_changes_nothing_and_leaves_no_process() {
     let child = estate.start(&["plan", "-out=plan.bin"]);
     eventually("the plugin is configured", || !estate.calls().is_empty());
     interrupt(&child);
-    let ran = Ran::from_child(child);
-    assert!(matches!(ran.status.code(), Some(0 | 1)), "{}", ran.said());
+    let output = RunOutput::from_child(child);
+    assert!(matches!(output.status.code(), Some(0 | 1)), "{}", output.said());
     estate.assert_no_process_is_left();
     assert_eq!(estate.recorded(), BTreeSet::new());
     assert!(estate.names().is_empty());
@@ -171,7 +171,7 @@ fn a_cancelled_update_keeps_the_earlier_object_and_is_read_again() {
     let mut child = apply.env("PLUMB__TRANSACTIONS__MARGIN", "30s").spawn().unwrap();
     eventually("the update has arrived", || estate.thing("a")["size"] == 2);
     interrupt_twice(&mut child);
-    Ran::from_child(child).assert_failed(&["Some changes may still take effect"]);
+    RunOutput::from_child(child).assert_failed(&["Some changes may still take effect"]);
     // The provider returned the planned values, which prove nothing.
     assert_eq!(estate.shown()[0]["values"]["size"], 1);
     assert!(estate.succeed(&["plan"]).flat().contains("A change was interrupted"));
@@ -191,9 +191,9 @@ fn interrupted_checks_give_no_verdict_and_leave_the_plan_usable() {
     let mut child = apply.env("TEST_PROVIDER_READ_MS", "600000").spawn().unwrap();
     eventually("the object is read again", || estate.started("read") > reads);
     interrupt_twice(&mut child);
-    let ran = Ran::from_child(child);
-    assert_eq!(ran.status.code(), Some(1), "{}", ran.said());
-    assert!(ran.flat().contains("checks of the plan were interrupted"), "{}", ran.said());
+    let output = RunOutput::from_child(child);
+    assert_eq!(output.status.code(), Some(1), "{}", output.said());
+    assert!(output.flat().contains("checks of the plan were interrupted"), "{}", output.said());
     estate.succeed(&["apply", "plan.bin"]);
     estate.assert_settled();
 }

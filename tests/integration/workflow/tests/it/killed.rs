@@ -1,14 +1,14 @@
 //! Kills an apply at each possible point, and then makes a new plan.
 
 use crate::deaths::{Death, die_everywhere};
-use crate::estate::{Estate, Ran};
+use crate::estate::{Estate, RunOutput};
 use crate::soak;
 use serde_json::json;
 use std::collections::BTreeSet;
 
 /// Recovers from a kill: plans and applies again, until nothing is left to do. A create that was in
 /// flight is in doubt, and blocks all changes until a person resolves it.
-fn go_on(death: Death, estate: &Estate) -> Ran {
+fn go_on(death: Death, estate: &Estate) -> RunOutput {
     let in_flight = estate.creates_in_flight();
     if !in_flight.is_empty() {
         let before = estate.things();
@@ -21,11 +21,11 @@ fn go_on(death: Death, estate: &Estate) -> Ran {
         assert_eq!(estate.in_doubt(), in_flight, "{death:?}");
         in_flight.iter().for_each(|address| estate.dismiss(address));
     }
-    let ran = estate.run(&["apply", "-auto-approve", "-json"]);
-    assert_eq!(ran.status.code(), Some(0), "{death:?} {}", ran.said());
+    let output = estate.run(&["apply", "-auto-approve", "-json"]);
+    assert_eq!(output.status.code(), Some(0), "{death:?} {}", output.said());
     let plan = estate.run(&["plan", "-detailed-exitcode"]);
     assert_eq!(plan.status.code(), Some(0), "{death:?} {}", plan.said());
-    ran
+    output
 }
 
 fn set(changes: impl IntoIterator<Item = (String, &'static str)>) -> BTreeSet<(String, String)> {
@@ -53,8 +53,11 @@ fn check_creates(death: Death, estate: &Estate, in_flight: usize) {
     assert!(recorded.is_subset(&there), "{death:?}: recorded and not there");
     let orphans: Vec<String> = there.difference(&recorded).cloned().collect();
     assert!(orphans.len() <= in_flight, "{death:?}: {orphans:?}");
-    let told = estate.creates_in_flight();
-    assert!(orphans.iter().all(|orphan| told.contains(orphan)), "{death:?}: {orphans:?} {told:?}");
+    let unfinished = estate.creates_in_flight();
+    assert!(
+        orphans.iter().all(|orphan| unfinished.contains(orphan)),
+        "{death:?}: {orphans:?} {unfinished:?}"
+    );
     if let ([orphan], 1) = (&*orphans, in_flight) {
         let creates = estate.calls().into_iter().rfind(|call| call.call == "create");
         assert_eq!(creates.unwrap().object.as_ref(), Some(orphan), "{death:?}");

@@ -1,7 +1,7 @@
 //! No object is left behind silently: not by a failed create, by SIGTERM or by a destroy.
 
 use crate::deaths::die_after_a_create;
-use crate::estate::{Estate, Ran, eventually};
+use crate::estate::{Estate, RunOutput, eventually};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 
@@ -29,11 +29,11 @@ fn with_lookalike(fail_on: &str) -> (Estate, String) {
 #[test]
 fn a_failed_create_without_a_key_is_in_doubt_if_a_new_object_fits() {
     let (estate, older) = with_lookalike("response");
-    let ran = estate.run_with(APPLY, &LISTING);
+    let output = estate.run_with(APPLY, &LISTING);
     let ids = estate.world().ids("test_thing").unwrap();
     let made = ids.iter().find(|id| **id != older).unwrap();
-    ran.assert_failed(&["response was lost", &format!("plumb adopt 'test_thing.a' '{made}'")]);
-    assert!(!ran.flat().contains(&older), "{}", ran.said());
+    output.assert_failed(&["response was lost", &format!("plumb adopt 'test_thing.a' '{made}'")]);
+    assert!(!output.flat().contains(&older), "{}", output.said());
     estate.run_with(APPLY, &LISTING).assert_failed(&["may have created an unrecorded object"]);
     assert_eq!(estate.things().len(), 2);
 }
@@ -41,9 +41,9 @@ fn a_failed_create_without_a_key_is_in_doubt_if_a_new_object_fits() {
 #[test]
 fn a_refused_create_needs_no_person_even_if_an_older_object_fits() {
     let (estate, _) = with_lookalike("create");
-    let ran = estate.run_with(APPLY, &LISTING);
-    ran.assert_failed(&["refuses to create"]);
-    assert!(!ran.flat().contains(UNCHECKED), "{}", ran.said());
+    let output = estate.run_with(APPLY, &LISTING);
+    output.assert_failed(&["refuses to create"]);
+    assert!(!output.flat().contains(UNCHECKED), "{}", output.said());
     assert!(estate.in_doubt().is_empty() && estate.in_flight().is_empty());
 }
 
@@ -66,7 +66,7 @@ fn a_refused_create_does_not_suspect_the_object_of_another_create_in_flight() {
     };
     eventually("the refusal is checked", || ended("create") == 1 && ended("list") != 1);
     drop(held);
-    Ran::from_child(child).assert_failed(&["refuses to create"]);
+    RunOutput::from_child(child).assert_failed(&["refuses to create"]);
     assert!(estate.in_doubt().is_empty() && estate.recorded().contains("test_thing.a"));
 }
 
@@ -84,9 +84,9 @@ fn is_in_doubt_beside(arguments: &str, is_recorded: bool) -> bool {
     let other = estate.run(&only("-target=test_thing.b"));
     let removed = (!is_recorded).then(|| estate.run(&["state", "rm", "test_thing.b"]));
     estate.write("go", "");
-    Ran::from_child(child).assert_failed(&["refuses to create"]);
-    for ran in [Some(other), removed].into_iter().flatten() {
-        assert!(ran.status.success(), "{}", ran.said());
+    RunOutput::from_child(child).assert_failed(&["refuses to create"]);
+    for output in [Some(other), removed].into_iter().flatten() {
+        assert!(output.status.success(), "{}", output.said());
     }
     !estate.in_doubt().is_empty()
 }
@@ -123,7 +123,7 @@ fn one_sigterm_cancels_a_create_and_records_its_object() {
     let child = estate.start(APPLY);
     eventually("the object exists", || !estate.names().is_empty());
     kill_process(Pid::from_child(&child), Signal::TERM).unwrap();
-    Ran::from_child(child).assert_failed(&["was stopped before the object was ready"]);
+    RunOutput::from_child(child).assert_failed(&["was stopped before the object was ready"]);
     assert_eq!(estate.tainted(), ["test_thing.a"]);
     assert!(estate.in_doubt().is_empty() && estate.in_flight().is_empty());
 }
@@ -143,8 +143,8 @@ fn a_destroy_deletes_the_object_of_a_killed_apply() {
         ("-target=test_thing.other", true),
     ] {
         let estate = killed.copy();
-        let ran = estate.run_with(&[DESTROY, &[option]].concat(), &IDENTITY);
-        assert!(ran.status.success(), "{}", ran.said());
+        let output = estate.run_with(&[DESTROY, &[option]].concat(), &IDENTITY);
+        assert!(output.status.success(), "{}", output.said());
         assert_eq!(!estate.names().is_empty(), is_left, "{option}");
     }
 }
@@ -153,8 +153,8 @@ fn a_destroy_deletes_the_object_of_a_killed_apply() {
 fn a_destroy_fails_while_an_object_may_exist() {
     let estate = killed(&[]);
     for _ in ["interrupted", "in doubt"] {
-        let ran = estate.run(&[DESTROY, &["-verdict-exitcode"]].concat());
-        assert_eq!(ran.status.code(), Some(7), "{}", ran.said());
+        let output = estate.run(&[DESTROY, &["-verdict-exitcode"]].concat());
+        assert_eq!(output.status.code(), Some(7), "{}", output.said());
     }
     estate.succeed(&["adopt", "test_thing.a", estate.thing("new")["id"].as_str().unwrap()]);
     estate.succeed(DESTROY);

@@ -1,7 +1,7 @@
 //! Provider calls that outlast an invocation: they are not started, or they fail, and are never
 //! counted as done.
 
-use crate::estate::{Estate, FAST_THINGS, Ran, eventually};
+use crate::estate::{Estate, FAST_THINGS, RunOutput, eventually};
 use crate::pace::{Pace, TO_BE_CONTINUED, paced};
 use rustix::process::{Pid, Signal, kill_process};
 
@@ -22,8 +22,8 @@ fn thing(name: &str, arguments: &str) -> String {
 
 fn plan(estate: &Estate, configuration: &str, environment: &[(&str, &str)]) {
     estate.configure(configuration);
-    let ran = estate.run_with(&["plan", "-out=plan.bin"], environment);
-    assert!(ran.status.success(), "{}", ran.said());
+    let output = estate.run_with(&["plan", "-out=plan.bin"], environment);
+    assert!(output.status.success(), "{}", output.said());
 }
 
 fn planned(configuration: &str, environment: &[(&str, &str)]) -> Estate {
@@ -34,12 +34,12 @@ fn planned(configuration: &str, environment: &[(&str, &str)]) -> Estate {
 
 /// Applies the plan without a configured duration for the resource type, until it no longer exits
 /// with 8.
-fn apply_unset(estate: &Estate, deadline: &str) -> Ran {
+fn apply_unset(estate: &Estate, deadline: &str) -> RunOutput {
     let apply = || {
         let mut command = estate.command(&["apply", deadline, "plan.bin"]);
-        Ran::from_child(command.env_remove(FAST_THINGS.0).spawn().unwrap())
+        RunOutput::from_child(command.env_remove(FAST_THINGS.0).spawn().unwrap())
     };
-    (0..20).map(|_| apply()).find(|ran| ran.status.code() != Some(TO_BE_CONTINUED)).unwrap()
+    (0..20).map(|_| apply()).find(|output| output.status.code() != Some(TO_BE_CONTINUED)).unwrap()
 }
 
 #[test]
@@ -52,8 +52,8 @@ fn a_call_that_cannot_finish_is_not_started_and_the_plan_stays_usable() {
     ]);
     assert!(!estate.path().join(".plumb/records/default/r").exists(), "a record was written");
     assert!(estate.names().is_empty());
-    let ran = estate.run_with(&["apply", "-deadline=42m", "plan.bin"], &[SLOW_THINGS]);
-    assert!(ran.status.success(), "{}", ran.said());
+    let output = estate.run_with(&["apply", "-deadline=42m", "plan.bin"], &[SLOW_THINGS]);
+    assert!(output.status.success(), "{}", output.said());
     estate.assert_settled();
 }
 
@@ -95,24 +95,24 @@ fn nothing_is_deleted_whose_replacement_could_not_be_created() {
 }
 
 /// Applies the plan with a deadline that its slow call runs into.
-fn overrun(pace: &Pace, estate: &Estate) -> Ran {
+fn overrun(pace: &Pace, estate: &Estate) -> RunOutput {
     let apply = || {
-        let ran = estate.run(&["apply", &pace.deadline(3), "plan.bin"]);
+        let output = estate.run(&["apply", &pace.deadline(3), "plan.bin"]);
         // The call did not start in time, or its result was not recorded in time.
-        pace.note_late_if(ran.status.code() == Some(TO_BE_CONTINUED));
-        ran
+        pace.note_late_if(output.status.code() == Some(TO_BE_CONTINUED));
+        output
     };
-    (0..5).map(|_| apply()).find(|ran| ran.status.code() != Some(TO_BE_CONTINUED)).unwrap()
+    (0..5).map(|_| apply()).find(|output| output.status.code() != Some(TO_BE_CONTINUED)).unwrap()
 }
 
 #[test]
 fn a_create_that_overruns_is_tainted_and_counts_as_slow_from_then_on() {
     paced(|pace| {
         let estate = planned(&(thing("one", "ripe_ms = 600000") + DEPENDENT), &[]);
-        let ran = overrun(pace, &estate);
+        let output = overrun(pace, &estate);
         // The provider was stopped before it could respond.
         pace.note_late_if(estate.position("create", "one", "failed").is_none());
-        ran.assert_failed(&[
+        output.assert_failed(&[
             "The create of test_thing.one took longer than expected",
             "plumb untaint 'test_thing.one'",
         ]);
@@ -146,13 +146,13 @@ fn an_update_that_overruns_fails_and_is_not_sent_again() {
 }
 
 /// Applies the plan, and kills the provider once it has made the object.
-fn lose_provider(estate: &Estate, environment: &[(&str, &str)]) -> Ran {
+fn lose_provider(estate: &Estate, environment: &[(&str, &str)]) -> RunOutput {
     let mut command = estate.command(&["apply", "-verdict-exitcode", "plan.bin"]);
     let child = command.envs(environment.iter().copied()).spawn().unwrap();
     eventually("the object exists", || !estate.names().is_empty());
     let pid = estate.calls().into_iter().rfind(|call| call.call == "create").unwrap().pid;
     kill_process(Pid::from_raw(i32::try_from(pid).unwrap()).unwrap(), Signal::KILL).unwrap();
-    Ran::from_child(child)
+    RunOutput::from_child(child)
 }
 
 #[test]
@@ -160,14 +160,14 @@ fn the_object_is_found_when_the_provider_dies_during_its_create() {
     for (speed, is_adopted) in [(FAST_THINGS, true), (SLOW_THINGS, false)] {
         let environment = [IDENTITY, speed];
         let estate = planned(&(thing("one", "slow_ms = 600000") + DEPENDENT), &environment);
-        let ran = lose_provider(&estate, &environment);
+        let output = lose_provider(&estate, &environment);
         assert_eq!(
-            ran.status.code(),
+            output.status.code(),
             Some(if is_adopted { 1 } else { IN_DOUBT }),
             "{}",
-            ran.said()
+            output.said()
         );
-        assert!(ran.flat().contains("Plugin did not respond"), "{}", ran.said());
+        assert!(output.flat().contains("Plugin did not respond"), "{}", output.said());
         assert_eq!(estate.recorded().contains("test_thing.one"), is_adopted);
         assert_eq!(estate.in_doubt().is_empty(), is_adopted);
         assert!(estate.in_flight().is_empty());
@@ -178,7 +178,7 @@ fn the_object_is_found_when_the_provider_dies_during_its_create() {
 #[test]
 fn a_create_that_cannot_be_found_after_the_provider_died_has_the_exit_code_of_a_doubt() {
     let estate = planned(&thing("one", "slow_ms = 600000"), &[]);
-    let ran = lose_provider(&estate, &[]);
-    assert_eq!(ran.status.code(), Some(IN_DOUBT), "{}", ran.said());
+    let output = lose_provider(&estate, &[]);
+    assert_eq!(output.status.code(), Some(IN_DOUBT), "{}", output.said());
     assert_eq!(estate.in_doubt().len(), 1);
 }

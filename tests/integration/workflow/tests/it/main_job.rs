@@ -92,8 +92,8 @@ fn a_provider_of_protocol_5_does_the_same() {
         (&["plan", "-var=size=2", "-out=plan.bin", "-detailed-exitcode"], 2),
         (&["apply", "plan.bin"], 0),
     ] {
-        let ran = estate.run_with(arguments, &protocol);
-        assert_eq!(ran.status.code(), Some(code), "{arguments:?}\n{}", ran.said());
+        let output = estate.run_with(arguments, &protocol);
+        assert_eq!(output.status.code(), Some(code), "{arguments:?}\n{}", output.said());
     }
     assert_eq!(estate.thing("server")["size"], json!(2));
     let destroyed = estate.run_with(&["destroy", "-auto-approve"], &protocol);
@@ -133,8 +133,8 @@ fn a_provider_that_runs_already_needs_no_installation() {
     assert!(!estate.path().join(".terraform/providers").exists());
     // A running provider can be configured only once, so it serves only one plan.
     for arguments in [&["validate"][..], &["plan"]] {
-        let ran = estate.run_with(arguments, &environment);
-        assert!(ran.status.success(), "{arguments:?}\n{}", ran.said());
+        let output = estate.run_with(arguments, &environment);
+        assert!(output.status.success(), "{arguments:?}\n{}", output.said());
     }
     assert!(provider.try_wait().unwrap().is_none(), "it is its starter's to end");
     provider.kill().unwrap();

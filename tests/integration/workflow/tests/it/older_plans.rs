@@ -1,7 +1,7 @@
 //! Two plans from one state: the one that is applied later never undoes the other's outputs, moves
 //! or removals.
 
-use crate::estate::{Estate, Ran, eventually};
+use crate::estate::{Estate, RunOutput, eventually};
 use serde_json::{Value, json};
 
 const APPLY: &[&str] = &["apply", "-auto-approve"];
@@ -85,7 +85,7 @@ fn a_plan_that_is_still_applying_has_the_outputs_that_it_redefines() {
     eventually("the update has begun", || estate.position("update", "x", "started").is_some());
     estate.run(&["apply", "old"]).assert_failed(&["output.o"]);
     drop(held);
-    assert!(Ran::from_child(new).status.success());
+    assert!(RunOutput::from_child(new).status.success());
     assert_eq!(recorded_output(&estate), json!(3));
 }
 
@@ -107,7 +107,7 @@ fn a_plan_made_during_an_apply_does_not_undo_its_outputs() {
         estate.succeed(&["plan", "-refresh=false", &format!("-out={name}")]);
     }
     drop(held);
-    assert!(Ran::from_child(new).status.success());
+    assert!(RunOutput::from_child(new).status.success());
     estate.run(&["apply", "old"]).assert_failed(&["(stale)", "output.o"]);
     estate.succeed(&["apply", "unrelated"]);
     assert_eq!(recorded_output(&estate), json!(3));
@@ -237,7 +237,7 @@ fn a_create_in_flight_under_another_address_is_in_the_way() {
         eventually("the create has begun", || estate.names().len() == 1);
         estate.run(&["apply", second]).assert_failed(&["is changing it"]);
         drop(held);
-        assert!(Ran::from_child(first).status.success());
+        assert!(RunOutput::from_child(first).status.success());
     }
 }
 

@@ -36,8 +36,12 @@ fn an_estate_that_becomes_opentofus_keeps_its_objects_and_its_provider_configura
     let estate = Estate::new(THINGS);
     estate.succeed(&["apply", "-auto-approve"]);
     estate.write("extra.tofu", "");
-    let ran = estate.succeed(&["plan", "-detailed-exitcode"]);
-    assert!(ran.flat().contains("Providers now come from registry.opentofu.org"), "{}", ran.said());
+    let output = estate.succeed(&["plan", "-detailed-exitcode"]);
+    assert!(
+        output.flat().contains("Providers now come from registry.opentofu.org"),
+        "{}",
+        output.said()
+    );
     assert_eq!(estate.shown().len(), 2);
 
     estate.configure(&format!(

@@ -1,7 +1,7 @@
 //! Tests that need a real deadline to pass. Their times are short, and grow only if the machine was
 //! too slow for them.
 
-use crate::estate::{Estate, Ran};
+use crate::estate::{Estate, RunOutput};
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::time::{Duration, Instant};
@@ -59,19 +59,28 @@ impl Pace {
 
     /// Runs one invocation of an apply whose provider calls should end in time. The machine counts
     /// as too slow if it takes five sixths of the deadline, which is when calls are cancelled.
-    pub(crate) fn without_overrun(&self, seconds: u32, part: impl FnOnce() -> Ran) -> Ran {
+    pub(crate) fn without_overrun(
+        &self,
+        seconds: u32,
+        part: impl FnOnce() -> RunOutput,
+    ) -> RunOutput {
         let began = Instant::now();
-        let ran = part();
+        let output = part();
         self.note_late_if(began.elapsed() >= self.seconds(seconds) * 5 / 6);
-        ran
+        output
     }
 
     /// Runs one invocation of `apply plan.bin`, with a deadline.
-    pub(crate) fn part(&self, estate: &Estate, seconds: u32, environment: &[(&str, &str)]) -> Ran {
+    pub(crate) fn part(
+        &self,
+        estate: &Estate,
+        seconds: u32,
+        environment: &[(&str, &str)],
+    ) -> RunOutput {
         let apply = ["apply", &self.deadline(seconds), "plan.bin"];
-        let ran = self.without_overrun(seconds, || estate.run_with(&apply, environment));
+        let output = self.without_overrun(seconds, || estate.run_with(&apply, environment));
         estate.assert_no_process_is_left();
-        ran
+        output
     }
 
     /// Repeats `apply plan.bin` with a deadline until no work is left, and returns the result of
@@ -81,25 +90,25 @@ impl Pace {
         estate: &Estate,
         seconds: u32,
         environment: &[(&str, &str)],
-    ) -> Vec<Ran> {
+    ) -> Vec<RunOutput> {
         let mut parts = Vec::new();
         let mut idle = 0;
         loop {
             let before = changes_started(estate);
-            let ran = self.part(estate, seconds, environment);
-            if ran.status.code() != Some(TO_BE_CONTINUED) {
-                parts.push(ran);
+            let output = self.part(estate, seconds, environment);
+            if output.status.code() != Some(TO_BE_CONTINUED) {
+                parts.push(output);
                 return parts;
             }
             let hint = "unfinished: run the same command again\n";
-            assert!(ran.stdout.contains(hint), "{}", ran.said());
+            assert!(output.stdout.contains(hint), "{}", output.said());
             idle = if changes_started(estate) == before { idle + 1 } else { 0 };
             // If invocations keep starting no change, the machine is so slow that start-up uses all
             // the time in which calls may begin.
             self.note_late_if(idle > MAX_IDLE_PARTS);
             let goes_on = idle <= MAX_IDLE_PARTS && parts.len() < MAX_PARTS;
-            assert!(goes_on, "not finished: {}", ran.said());
-            parts.push(ran);
+            assert!(goes_on, "not finished: {}", output.said());
+            parts.push(output);
         }
     }
 }

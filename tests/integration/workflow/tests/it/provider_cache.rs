@@ -1,7 +1,7 @@
 //! A provider package's schema and checksum are cached, and a cache that cannot be trusted is
 //! rebuilt.
 
-use crate::estate::{Estate, PROTOCOLS, Ran, eventually, two_things};
+use crate::estate::{Estate, PROTOCOLS, RunOutput, eventually, two_things};
 use std::fs::File;
 use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
@@ -20,9 +20,9 @@ fn entries(estate: &Estate, kind: &str) -> Vec<PathBuf> {
 
 #[track_caller]
 fn schema_calls(estate: &Estate, environment: &[(&str, &str)]) -> usize {
-    let ran = estate.trace(&["plan"], environment);
-    assert!(ran.stdout.contains("2 to add"), "{}", ran.said());
-    ran.calls("GetProviderSchema")
+    let output = estate.trace(&["plan"], environment);
+    assert!(output.stdout.contains("2 to add"), "{}", output.said());
+    output.calls("GetProviderSchema")
 }
 
 #[test]
@@ -120,8 +120,8 @@ fn a_plan_starts_its_provider_once_and_before_it_has_its_inputs() {
     let mut plan = estate.command(&["plan"]).stdin(Stdio::piped()).spawn().unwrap();
     eventually("the provider starts", || !estate.provider_starts().is_empty());
     plan.stdin.take().unwrap().write_all(b"value\n").unwrap();
-    let ran = Ran::from_child(plan);
-    assert!(ran.stdout.contains("2 to add"), "{}", ran.said());
+    let output = RunOutput::from_child(plan);
+    assert!(output.stdout.contains("2 to add"), "{}", output.said());
     assert_eq!(estate.provider_starts().len(), 1);
     estate.assert_no_process_is_left();
 }
@@ -149,9 +149,9 @@ fn an_apply_starts_the_provider_for_its_changes_during_its_checks() {
         estate.succeed(&["plan", "-out=saved"]);
         meanwhile();
         let before = estate.provider_starts().len();
-        let ran = estate.run(&["apply", "saved"]);
+        let output = estate.run(&["apply", "saved"]);
         estate.assert_no_process_is_left();
-        (ran.status.success(), estate.provider_starts().len() - before)
+        (output.status.success(), estate.provider_starts().len() - before)
     };
     assert_eq!(apply(3, &|| {}), (true, 2));
     // The checks refuse this plan, so the second process is never used.

@@ -12,9 +12,9 @@ fn a_provider_that_prints_more_than_a_pipe_holds_keeps_working_and_is_logged() {
             ("TF_LOG", "debug"),
             ("TF_LOG_PATH", "log"),
         ];
-        let ran = estate.run_with(&["providers", "schema", "-json"], &environment);
-        assert_eq!(ran.status.code(), Some(0), "{}", ran.said());
-        assert!(!ran.said().contains("<line"), "{}", ran.said());
+        let output = estate.run_with(&["providers", "schema", "-json"], &environment);
+        assert_eq!(output.status.code(), Some(0), "{}", output.said());
+        assert!(!output.said().contains("<line"), "{}", output.said());
         // Chunks end in the middle of lines; the log has each line whole.
         let log = std::fs::read_to_string(estate.path().join("log")).unwrap();
         for line in 0..100 {

@@ -31,8 +31,8 @@ resource "test_thing" "later" {{
 
 fn planned(arguments: &str) -> Estate {
     let estate = Estate::new(&provisioned(arguments));
-    let ran = estate.run_with(&["plan", "-out=plan.bin"], &[TOKENS]);
-    assert!(ran.status.success(), "{}", ran.said());
+    let output = estate.run_with(&["plan", "-out=plan.bin"], &[TOKENS]);
+    assert!(output.status.success(), "{}", output.said());
     estate
 }
 
@@ -71,14 +71,14 @@ fn a_create_that_is_found_again_is_provisioned_then() {
         let estate = estate.copy();
         let number = (before + call).to_string();
         let kill = [TOKENS, ("TEST_PROVIDER_KILL_PARENT_AFTER", &*number)];
-        let ran = estate.run_with(&["apply", "plan.bin"], &kill);
-        if !ran.was_killed() {
+        let output = estate.run_with(&["apply", "plan.bin"], &kill);
+        if !output.was_killed() {
             break;
         }
         let was_made = estate.names().contains(&"made".to_owned()) && commands(&estate) == 0;
         found_again += usize::from(was_made);
-        let ran = estate.run_with(&["apply", "plan.bin"], &[TOKENS]);
-        assert_eq!(ran.status.code(), Some(0), "{call} {}", ran.said());
+        let output = estate.run_with(&["apply", "plan.bin"], &[TOKENS]);
+        assert_eq!(output.status.code(), Some(0), "{call} {}", output.said());
         assert_eq!(commands(&estate), 1, "{call}");
         assert!(!is_tainted(&estate), "{call}");
     }
@@ -101,8 +101,8 @@ fn a_create_that_another_run_finds_is_in_doubt() {
             continue;
         }
         found += 1;
-        let ran = estate.run_with(&["apply", "-auto-approve"], &[TOKENS]);
-        ran.assert_failed(&["its provisioners have not run"]);
+        let output = estate.run_with(&["apply", "-auto-approve"], &[TOKENS]);
+        output.assert_failed(&["its provisioners have not run"]);
         assert!(!estate.recorded().contains("test_thing.made") && commands(&estate) == 0);
         assert_eq!(estate.names().iter().filter(|name| *name == "made").count(), 1);
     }

@@ -1,6 +1,6 @@
 //! `plumb query` with a real plugin, over both protocol versions.
 
-use crate::estate::{Estate, PROTOCOLS, Ran};
+use crate::estate::{Estate, PROTOCOLS, RunOutput};
 use serde_json::{Value, json};
 
 /// A list block of the test provider.
@@ -26,16 +26,16 @@ fn estate() -> Estate {
 }
 
 #[track_caller]
-fn query(estate: &Estate, protocol: &str, arguments: &[&str]) -> Ran {
+fn query(estate: &Estate, protocol: &str, arguments: &[&str]) -> RunOutput {
     let arguments = [&["query"], arguments].concat();
-    let ran = estate.run_with(&arguments, &[("TEST_PROVIDER_PROTOCOL", protocol)]);
-    assert_eq!(ran.status.code(), Some(0), "{}", ran.said());
-    ran
+    let output = estate.run_with(&arguments, &[("TEST_PROVIDER_PROTOCOL", protocol)]);
+    assert_eq!(output.status.code(), Some(0), "{}", output.said());
+    output
 }
 
 /// The output lines that list results.
-fn found(ran: &Ran) -> Vec<&str> {
-    ran.stdout.lines().filter(|line| line.starts_with("list.")).collect()
+fn found(output: &RunOutput) -> Vec<&str> {
+    output.stdout.lines().filter(|line| line.starts_with("list.")).collect()
 }
 
 #[test]
@@ -49,16 +49,16 @@ fn each_object_is_a_line_in_both_protocols() {
             list("first", "  limit = 1", "prefix = \"a\""),
         ];
         estate.write("find.tfquery.hcl", &queries.concat());
-        let ran = query(&estate, protocol, &["-var", "prefix=a"]);
+        let output = query(&estate, protocol, &["-var", "prefix=a"]);
         let expected = [
             "list.test_thing.first   id=id-0   Thing apple",
             "list.test_thing.many[\"b\"]   id=id-2   Thing banana",
             "list.test_thing.some   id=id-0   Thing apple",
             "list.test_thing.some   id=id-1   Thing avocado",
         ];
-        assert_eq!(found(&ran), expected, "{}", ran.said());
+        assert_eq!(found(&output), expected, "{}", output.said());
         let nothing = "list block(s) [list.test_thing.many[\"x\"]] returned 0 results.";
-        assert!(ran.stdout.contains(nothing), "{}", ran.said());
+        assert!(output.stdout.contains(nothing), "{}", output.said());
         assert!(!estate.path().join(".plumb").exists(), "a query records nothing");
         estate.assert_no_process_is_left();
     }
@@ -71,11 +71,11 @@ fn programs_get_messages_without_what_is_sensitive() {
         let config = "prefix = \"a\"\n    credential = \"hush\"";
         let one = list("one", "  include_resource = true", config);
         estate.write("find.tfquery.hcl", &one);
-        let ran = query(&estate, protocol, &["-json"]);
+        let output = query(&estate, protocol, &["-json"]);
         for secret in ["hush", "canary"] {
-            assert!(!ran.said().contains(secret), "{}", ran.said());
+            assert!(!output.said().contains(secret), "{}", output.said());
         }
-        let [start] = &ran.messages("list_start")[..] else { panic!("{}", ran.said()) };
+        let [start] = &output.messages("list_start")[..] else { panic!("{}", output.said()) };
         assert_eq!(start["@message"], "list.test_thing.one: Starting query...");
         let expected = json!({
             "address": "list.test_thing.one",
@@ -84,8 +84,8 @@ fn programs_get_messages_without_what_is_sensitive() {
             "sensitive_attribute_paths": [".credential"],
         });
         assert_eq!(start["list_start"], expected);
-        let results = ran.messages("list_resource_found");
-        assert_eq!(results.len(), 2, "{}", ran.said());
+        let results = output.messages("list_resource_found");
+        assert_eq!(results.len(), 2, "{}", output.said());
         assert_eq!(results[0]["@message"], "list.test_thing.one: Result found");
         let first = &results[0]["list_resource_found"];
         assert_eq!(first["address"], "list.test_thing.one");
@@ -96,15 +96,15 @@ fn programs_get_messages_without_what_is_sensitive() {
         assert_eq!(first["resource_object"]["name"], "apple");
         assert_eq!(first["resource_object"]["secret"], Value::Null);
         assert_eq!(first["sensitive_object_paths"], json!([".secret"]));
-        let [complete] = &ran.messages("list_complete")[..] else { panic!("{}", ran.said()) };
+        let [complete] = &output.messages("list_complete")[..] else { panic!("{}", output.said()) };
         let expected = json!({
             "address": "list.test_thing.one", "resource_type": "test_thing", "total": 2,
         });
         assert_eq!(complete["list_complete"], expected);
 
         estate.write("find.tfquery.hcl", &list("one", "", "prefix = \"a\""));
-        let ran = query(&estate, protocol, &["-json"]);
-        for result in ran.messages("list_resource_found") {
+        let output = query(&estate, protocol, &["-json"]);
+        for result in output.messages("list_resource_found") {
             assert_eq!(result["list_resource_found"].get("resource_object"), None, "{result}");
         }
     }
@@ -124,7 +124,7 @@ fn lists_refer_to_each_other_and_to_what_is_planned() {
         ),
     ];
     estate.write("find.tfquery.hcl", &queries.concat());
-    let ran = query(&estate, "6", &[]);
+    let output = query(&estate, "6", &[]);
     let expected = [
         "list.test_thing.again[\"apple\"]   id=id-0   Thing apple",
         "list.test_thing.again[\"avocado\"]   id=id-1   Thing avocado",
@@ -132,7 +132,7 @@ fn lists_refer_to_each_other_and_to_what_is_planned() {
         "list.test_thing.first   id=id-0   Thing apple",
         "list.test_thing.first   id=id-1   Thing avocado",
     ];
-    assert_eq!(found(&ran), expected, "{}", ran.said());
+    assert_eq!(found(&output), expected, "{}", output.said());
     assert_eq!(estate.names(), ["apple", "avocado", "banana"], "nothing is made");
 }
 
@@ -145,8 +145,8 @@ fn what_is_found_can_be_written_as_configuration() {
             list("many", "  for_each = toset([\"app\", \"ban\"])", "prefix = each.key"),
         ];
         estate.write("find.tfquery.hcl", &queries.concat());
-        let ran = query(&estate, protocol, &["-generate-config-out=found.tf"]);
-        assert_eq!(found(&ran).len(), 3, "{}", ran.said());
+        let output = query(&estate, protocol, &["-generate-config-out=found.tf"]);
+        assert_eq!(found(&output).len(), 3, "{}", output.said());
         let written = std::fs::read_to_string(estate.path().join("found.tf")).unwrap();
         let blocks = "resource \"test_thing\" \"one_0\" {\n  provider = test\n";
         assert!(written.contains(blocks), "{written}");
@@ -167,10 +167,10 @@ fn what_is_found_can_be_written_as_configuration() {
         let environment = [("TEST_PROVIDER_PROTOCOL", protocol), says];
         estate.write("find.tfquery.hcl", &list("one", "", "prefix = \"avo\""));
         std::fs::remove_file(estate.path().join("found.tf")).unwrap();
-        let ran =
+        let output =
             estate.run_with(&["query", "-json", "-generate-config-out=found.tf"], &environment);
-        assert_eq!(ran.status.code(), Some(0), "{}", ran.said());
-        let results = ran.messages("list_resource_found");
+        assert_eq!(output.status.code(), Some(0), "{}", output.said());
+        let results = output.messages("list_resource_found");
         let config = results[0]["list_resource_found"]["config"].as_str().unwrap();
         assert!(!config.contains("zone-a"), "the provider leaves it out: {config}");
         let import_config = results[0]["list_resource_found"]["import_config"].as_str().unwrap();
@@ -192,10 +192,10 @@ fn what_a_provider_says_of_a_search_is_told() {
         let estate = estate();
         let failing = list("one", "", &format!("prefix = \"a\"\n    fail_on = {fail_on:?}"));
         estate.write("find.tfquery.hcl", &(failing + &list("two", "", "prefix = \"b\"")));
-        let ran = estate.run(&["query"]);
-        assert_eq!(ran.status.code(), Some(code), "{fail_on}: {}", ran.said());
-        assert!(ran.flat().contains(says), "{fail_on}: {}", ran.said());
-        assert!(ran.flat().contains("with list.test_thing.one"), "{fail_on}: {}", ran.said());
+        let output = estate.run(&["query"]);
+        assert_eq!(output.status.code(), Some(code), "{fail_on}: {}", output.said());
+        assert!(output.flat().contains(says), "{fail_on}: {}", output.said());
+        assert!(output.flat().contains("with list.test_thing.one"), "{fail_on}: {}", output.said());
         let shown = match fail_on {
             // No list call is made until the whole configuration is valid.
             "validate" => 0,
@@ -203,14 +203,14 @@ fn what_a_provider_says_of_a_search_is_told() {
             "warn" => 3,
             _ => 1,
         };
-        assert_eq!(found(&ran).len(), shown, "{fail_on}: {}", ran.said());
+        assert_eq!(found(&output).len(), shown, "{fail_on}: {}", output.said());
         estate.assert_no_process_is_left();
     }
     let estate = estate();
     let nothing = list("one", "", "prefix = \"a\"\n    fail_on = \"object\"");
     estate.write("find.tfquery.hcl", &nothing);
-    let ran = query(&estate, "6", &["-generate-config-out=found.tf"]);
-    assert!(ran.flat().contains("Configuration cannot be generated"), "{}", ran.said());
+    let output = query(&estate, "6", &["-generate-config-out=found.tf"]);
+    assert!(output.flat().contains("Configuration cannot be generated"), "{}", output.said());
     assert!(!estate.path().join("found.tf").exists());
 }
 
@@ -274,9 +274,9 @@ fn what_is_wrong_in_query_files_is_said_in_terraforms_words() {
     let estate = estate();
     for (text, says) in cases {
         estate.write("find.tfquery.hcl", &text);
-        let ran = estate.run(&["query"]);
-        assert_eq!(ran.status.code(), Some(1), "{text}\n{}", ran.said());
-        assert!(ran.flat().contains(says), "{says:?} is missing for\n{text}\n{}", ran.said());
+        let output = estate.run(&["query"]);
+        assert_eq!(output.status.code(), Some(1), "{text}\n{}", output.said());
+        assert!(output.flat().contains(says), "{says:?} is missing for\n{text}\n{}", output.said());
     }
 }
 
@@ -313,8 +313,12 @@ fn query_files_are_nobody_elses_concern() {
     estate.succeed(&["validate", "-query"]);
     let searched = estate.calls().iter().filter(|call| call.call == "list").count();
     assert_eq!(searched, 0, "validation asks for nothing");
-    let ran = query(&estate, "6", &[]);
-    assert!(ran.stdout.contains("[list.test_thing.one] returned 0 results."), "{}", ran.said());
+    let output = query(&estate, "6", &[]);
+    assert!(
+        output.stdout.contains("[list.test_thing.one] returned 0 results."),
+        "{}",
+        output.said()
+    );
     std::fs::remove_file(estate.path().join("find.tfquery.hcl")).unwrap();
     estate.run(&["query"]).assert_failed(&["No resources to query"]);
     let json =

@@ -424,7 +424,7 @@ resource "test_thing" "failing" {
     std::fs::rename(&records, &aside).unwrap();
     std::fs::write(&records, "no folder any more").unwrap();
     drop(held);
-    let failed = crate::estate::Ran::from_child(apply);
+    let failed = crate::estate::RunOutput::from_child(apply);
     failed.assert_failed(&["The world refuses to create it", "plumb-unrecorded"]);
     let id = estate.thing("slow")["id"].as_str().unwrap().to_owned();
     let kept: Vec<String> = std::fs::read_dir(estate.path())

@@ -137,6 +137,6 @@ fn the_deletion_that_a_replacement_ends_with_is_handed_the_private_data_of_the_o
         "resource \"test_unruly\" \"a\" {\n breaks = \"delete_tells\"\n lifecycle { create_before_destroy = true }\n}",
     );
     estate.succeed(&["apply", "-auto-approve"]);
-    let ran = estate.run(&["apply", "-auto-approve", "-no-color", "-replace=test_unruly.a"]);
-    assert!(ran.said().contains("Error: Handed par\n"), "{}", ran.said());
+    let output = estate.run(&["apply", "-auto-approve", "-no-color", "-replace=test_unruly.a"]);
+    assert!(output.said().contains("Error: Handed par\n"), "{}", output.said());
 }

@@ -17,14 +17,14 @@ const TOKENS: (&str, &str) = ("TEST_PROVIDER_REQUEST_TOKENS", "1");
 fn die_and_go_on(settled: &Estate, point: fn(usize) -> Death, check: fn(Death, &Estate)) -> usize {
     die_everywhere(settled, 2, &[TOKENS], point, |death, estate| {
         let was_updating = !estate.updates_in_flight().is_empty();
-        let mut ran = estate.run_with(&["apply", "-parallelism=2", "plan.bin"], &[TOKENS]);
+        let mut output = estate.run_with(&["apply", "-parallelism=2", "plan.bin"], &[TOKENS]);
         if was_updating {
-            ran.assert_failed(&["A provider call was interrupted"]);
-            ran = estate.run_with(&["apply", "-auto-approve"], &[TOKENS]);
+            output.assert_failed(&["A provider call was interrupted"]);
+            output = estate.run_with(&["apply", "-auto-approve"], &[TOKENS]);
         }
         // The apply had finished, and was killed before it could report that.
-        let over = ran.flat().contains("was already used");
-        assert!(over || ran.status.success(), "{death:?} {}", ran.said());
+        let over = output.flat().contains("was already used");
+        assert!(over || output.status.success(), "{death:?} {}", output.said());
         check(death, estate);
         let plan = estate.run_with(&["plan", "-detailed-exitcode"], &[TOKENS]);
         assert_eq!(plan.status.code(), Some(0), "{death:?} {}", plan.said());
@@ -37,8 +37,8 @@ fn planned(before: &str, after: &str) -> Estate {
         estate.succeed(&["apply", "-auto-approve"]);
     }
     estate.configure(after);
-    let ran = estate.run_with(&["plan", "-out=plan.bin"], &[TOKENS]);
-    assert!(ran.status.success(), "{}", ran.said());
+    let output = estate.run_with(&["plan", "-out=plan.bin"], &[TOKENS]);
+    assert!(output.status.success(), "{}", output.said());
     estate
 }
 
@@ -115,8 +115,8 @@ fn killed_after_any_call_the_same_plan_goes_on() {
 /// An estate whose apply was killed after it created an object, and before it recorded the result.
 fn died_after_the_create(environment: &[(&str, &str)]) -> Estate {
     let estate = Estate::new("resource \"test_thing\" \"one\" {\n  name = \"one\"\n}\n");
-    let ran = estate.run_with(&["plan", "-out=plan.bin"], environment);
-    assert!(ran.status.success(), "{}", ran.said());
+    let output = estate.run_with(&["plan", "-out=plan.bin"], environment);
+    assert!(output.status.success(), "{}", output.said());
     let estate = die_after_a_create(&estate, environment);
     assert_eq!(estate.creates_in_flight().len(), 1);
     estate
@@ -127,8 +127,8 @@ fn what_was_in_flight_is_adopted_by_an_identity_that_the_configuration_determine
     let identity = [("TEST_PROVIDER_NAME_IDENTITY", "1")];
     let estate = died_after_the_create(&identity);
     let made = estate.thing("one")["id"].clone();
-    let ran = estate.run_with(&["apply", "plan.bin"], &identity);
-    assert!(ran.status.success(), "{}", ran.said());
+    let output = estate.run_with(&["apply", "plan.bin"], &identity);
+    assert!(output.status.success(), "{}", output.said());
     assert_eq!(estate.thing("one")["id"], made);
     assert_eq!(
         estate.calls().iter().filter(|c| c.call == "create" && c.phase == "started").count(),
@@ -146,8 +146,8 @@ fn another_run_settles_what_a_dead_one_had_in_flight_by_asking_the_provider() {
     let made = estate.thing("one")["id"].clone();
     // A new plan is made before the takeover. It runs into the crashed run's claim, and has to be
     // made again.
-    let ran = estate.run_with(&["apply", "-auto-approve"], &identity);
-    assert!(ran.status.success(), "{}", ran.said());
+    let output = estate.run_with(&["apply", "-auto-approve"], &identity);
+    assert!(output.status.success(), "{}", output.said());
     assert_eq!(estate.thing("one")["id"], made);
     assert_eq!(estate.recorded().len(), 1);
     let used = estate.run_with(&["apply", "-verdict-exitcode", "plan.bin"], &identity);
@@ -168,12 +168,12 @@ fn what_was_in_flight_and_is_brought_in_line_is_not_lost_where_that_is_cut_off_t
     for point in ended(&estate) + 1.. {
         let estate = estate.copy();
         let death = ("TEST_PROVIDER_KILL_PARENT_AFTER", &*point.to_string());
-        let ran = estate.run_with(&["apply", "plan.bin"], &[identity, death]);
-        assert!(ran.was_killed(), "no death after the update: {}", ran.said());
+        let output = estate.run_with(&["apply", "plan.bin"], &[identity, death]);
+        assert!(output.was_killed(), "no death after the update: {}", output.said());
         estate.assert_no_process_is_left();
         let reached = updated(&estate);
-        let ran = estate.run_with(&["apply", "plan.bin"], &[identity]);
-        assert!(ran.status.success(), "{}", ran.said());
+        let output = estate.run_with(&["apply", "plan.bin"], &[identity]);
+        assert!(output.status.success(), "{}", output.said());
         assert_eq!(estate.recorded(), ["test_thing.one".to_owned()].into());
         assert_eq!(estate.names(), ["one"]);
         let plan = estate.run_with(&["plan", "-detailed-exitcode"], &[identity]);
@@ -188,9 +188,9 @@ fn what_was_in_flight_and_is_brought_in_line_is_not_lost_where_that_is_cut_off_t
 fn what_was_in_flight_is_not_settled_before_the_margin_is_over() {
     let estate = died_after_the_create(&[TOKENS]);
     let began = Instant::now();
-    let ran =
+    let output =
         estate.run_with(&["apply", "plan.bin"], &[TOKENS, ("PLUMB__TRANSACTIONS__MARGIN", "4s")]);
-    assert!(ran.status.success(), "{}", ran.said());
+    assert!(output.status.success(), "{}", output.said());
     // The store's timestamps have a resolution of one second.
     assert!(began.elapsed() >= Duration::from_secs(3), "after {:?}", began.elapsed());
     assert_eq!(estate.names(), ["one"]);
@@ -215,12 +215,12 @@ fn what_is_in_doubt_has_its_own_exit_code() {
 fn an_apply_that_cannot_start_its_providers_any_more_is_not_over() {
     let estate = everything();
     let apply = ["apply", "-parallelism=2", "plan.bin"];
-    let ran = estate.run_with(&apply, &[TOKENS, ("PLUMB_TEST_KILL_AFTER_WRITE", "14")]);
-    assert!(ran.was_killed(), "{}", ran.said());
-    let ran = estate.run_with(&apply, &[TOKENS, ("TF_CLI_CONFIG_FILE", "/dev/null")]);
-    assert!(!ran.status.success(), "{}", ran.said());
-    let ran = estate.run_with(&apply, &[TOKENS]);
-    assert!(ran.status.success(), "{}", ran.said());
+    let output = estate.run_with(&apply, &[TOKENS, ("PLUMB_TEST_KILL_AFTER_WRITE", "14")]);
+    assert!(output.was_killed(), "{}", output.said());
+    let output = estate.run_with(&apply, &[TOKENS, ("TF_CLI_CONFIG_FILE", "/dev/null")]);
+    assert!(!output.status.success(), "{}", output.said());
+    let output = estate.run_with(&apply, &[TOKENS]);
+    assert!(output.status.success(), "{}", output.said());
     let plan = estate.run_with(&["plan", "-detailed-exitcode"], &[TOKENS]);
     assert_eq!(plan.status.code(), Some(0), "{}", plan.said());
 }
@@ -229,9 +229,9 @@ fn an_apply_that_cannot_start_its_providers_any_more_is_not_over() {
 fn a_plan_tells_of_what_was_cut_off_although_it_does_not_touch_it() {
     let estate = died_after_the_create(&[TOKENS]);
     estate.configure("resource \"test_thing\" \"other\" {\n  name = \"other\"\n}\n");
-    let ran = estate.run_with(&["plan"], &[TOKENS]);
-    assert!(ran.status.success(), "{}", ran.said());
-    let said = ran.flat();
+    let output = estate.run_with(&["plan"], &[TOKENS]);
+    assert!(output.status.success(), "{}", output.said());
+    let said = output.flat();
     assert!(said.contains("A change was interrupted"), "{said}");
     assert!(said.contains("stopped while changing test_thing.one"), "{said}");
     // The interrupted plan can still be resumed, so an unrelated apply leaves its call alone.

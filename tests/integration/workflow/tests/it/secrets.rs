@@ -3,7 +3,7 @@
 mod commands;
 mod sources;
 
-use crate::estate::{Estate, Ran};
+use crate::estate::{Estate, RunOutput};
 use std::io::Read;
 use std::path::Path;
 
@@ -61,18 +61,18 @@ output "secret" {{
     )
 }
 
-struct Scene {
+struct Fixture {
     estate: Estate,
 }
 
-impl Scene {
-    fn new() -> Scene {
-        Scene { estate: Estate::new(&configuration("null")) }
+impl Fixture {
+    fn new() -> Fixture {
+        Fixture { estate: Estate::new(&configuration("null")) }
     }
 
     /// Runs `plumb` with full logging, and asserts that no secret is printed or logged.
     #[track_caller]
-    fn run(&self, arguments: &[&str]) -> Ran {
+    fn run(&self, arguments: &[&str]) -> RunOutput {
         let log = self.estate.path().join("trace.log");
         let variables = [
             ("TF_VAR_secret", SENSITIVE),
@@ -81,64 +81,66 @@ impl Scene {
             ("TF_LOG", "trace"),
         ];
         let logged = [&variables[..], &[("TF_LOG_PATH", log.to_str().unwrap())]].concat();
-        let ran = self.estate.run_with(arguments, &logged);
+        let output = self.estate.run_with(arguments, &logged);
         let trace = std::fs::read_to_string(&log).unwrap_or_default();
         for canary in ALL {
-            let said = ran.said();
+            let said = output.said();
             assert!(!said.contains(canary), "{arguments:?} says {canary}\n{said}");
             assert!(!trace.contains(canary), "{arguments:?} logs {canary}\n{trace}");
         }
-        ran
+        output
     }
 
     #[track_caller]
-    fn succeed(&self, arguments: &[&str]) -> Ran {
-        let ran = self.run(arguments);
-        assert_eq!(ran.status.code(), Some(0), "{arguments:?} {}", ran.said());
-        ran
+    fn succeed(&self, arguments: &[&str]) -> RunOutput {
+        let output = self.run(arguments);
+        assert_eq!(output.status.code(), Some(0), "{arguments:?} {}", output.said());
+        output
     }
 }
 
 #[test]
 fn nothing_says_or_logs_a_secret() {
-    let scene = Scene::new();
-    let planned = scene.succeed(&["plan", "-out=plan.bin"]);
+    let fixture = Fixture::new();
+    let planned = fixture.succeed(&["plan", "-out=plan.bin"]);
     assert!(planned.stdout.contains("(sensitive value)"), "{}", planned.stdout);
     assert!(planned.stdout.contains("(write-only attribute)"), "{}", planned.stdout);
-    scene.succeed(&["plan", "-json"]);
-    scene.succeed(&["show", "plan.bin"]);
-    scene.succeed(&["validate", "-plan=plan.bin"]);
-    scene.succeed(&["validate", "-json", "-plan=plan.bin"]);
-    scene.succeed(&["apply", "plan.bin"]);
-    let thing = scene.estate.thing("by variable");
+    fixture.succeed(&["plan", "-json"]);
+    fixture.succeed(&["show", "plan.bin"]);
+    fixture.succeed(&["validate", "-plan=plan.bin"]);
+    fixture.succeed(&["validate", "-json", "-plan=plan.bin"]);
+    fixture.succeed(&["apply", "plan.bin"]);
+    let thing = fixture.estate.thing("by variable");
     assert_eq!(thing["secret"], SENSITIVE, "the provider got it");
-    scene.succeed(&["show"]);
-    scene.succeed(&["output"]);
-    scene.succeed(&["plan", "-var=size=2", "-out=plan.bin"]);
-    scene.succeed(&["show", "plan.bin"]);
-    scene.succeed(&["apply", "-json", "plan.bin"]);
-    scene.succeed(&["destroy", "-auto-approve"]);
+    fixture.succeed(&["show"]);
+    fixture.succeed(&["output"]);
+    fixture.succeed(&["plan", "-var=size=2", "-out=plan.bin"]);
+    fixture.succeed(&["show", "plan.bin"]);
+    fixture.succeed(&["apply", "-json", "plan.bin"]);
+    fixture.succeed(&["destroy", "-auto-approve"]);
 }
 
 #[test]
 fn no_refusal_or_failure_says_a_secret() {
-    let scene = Scene::new();
-    scene.succeed(&["apply", "-auto-approve"]);
-    scene.succeed(&["plan", "-var=size=2", "-out=plan.bin"]);
+    let fixture = Fixture::new();
+    fixture.succeed(&["apply", "-auto-approve"]);
+    fixture.succeed(&["plan", "-var=size=2", "-out=plan.bin"]);
     // The new value is as secret as the old one.
     let drifted = format!("{SENSITIVE}, changed");
-    scene.estate.drift("by variable", "secret", drifted.into());
-    scene.run(&["validate", "-plan=plan.bin"]).assert_failed(&["test_thing.by_variable", "secret"]);
-    scene.run(&["validate", "-json", "-plan=plan.bin"]);
-    scene.run(&["apply", "plan.bin"]).assert_failed(&["test_thing.by_variable", "secret"]);
-    scene.succeed(&["plan", "-refresh-only"]);
+    fixture.estate.drift("by variable", "secret", drifted.into());
+    fixture
+        .run(&["validate", "-plan=plan.bin"])
+        .assert_failed(&["test_thing.by_variable", "secret"]);
+    fixture.run(&["validate", "-json", "-plan=plan.bin"]);
+    fixture.run(&["apply", "plan.bin"]).assert_failed(&["test_thing.by_variable", "secret"]);
+    fixture.succeed(&["plan", "-refresh-only"]);
 
-    scene.estate.configure(&configuration("\"update\""));
-    scene.run(&["apply", "-auto-approve", "-var=size=3"]).assert_failed(&["refuses to update"]);
-    scene
+    fixture.estate.configure(&configuration("\"update\""));
+    fixture.run(&["apply", "-auto-approve", "-var=size=3"]).assert_failed(&["refuses to update"]);
+    fixture
         .estate
         .configure(&configuration("upper(var.secret) == \"\" ? null : tonumber(var.secret)"));
-    let plan = scene.run(&["plan"]);
+    let plan = fixture.run(&["plan"]);
     assert_eq!(plan.status.code(), Some(1), "{}", plan.said());
 }
 
@@ -168,19 +170,19 @@ pub(crate) fn has(content: &[u8], words: &str) -> bool {
 
 #[test]
 fn what_is_ephemeral_or_write_only_is_kept_nowhere() {
-    let scene = Scene::new();
-    scene.succeed(&["plan", "-out=plan.bin"]);
-    scene.succeed(&["apply", "plan.bin"]);
-    scene.succeed(&["plan", "-var=size=2", "-out=second.bin"]);
+    let fixture = Fixture::new();
+    fixture.succeed(&["plan", "-out=plan.bin"]);
+    fixture.succeed(&["apply", "plan.bin"]);
+    fixture.succeed(&["plan", "-var=size=2", "-out=second.bin"]);
     let mut kept = Vec::new();
     for name in ["plan.bin", "second.bin"] {
-        let plan = std::fs::read(scene.estate.path().join(name)).unwrap();
+        let plan = std::fs::read(fixture.estate.path().join(name)).unwrap();
         kept.push((name.to_owned(), unpacked(&plan)));
     }
     // A plan does contain values that are sensitive but not ephemeral. Finding them proves that the
     // search works.
     assert!(kept.iter().all(|(_, plan)| has(plan, SENSITIVE)));
-    files(&scene.estate.path().join(".plumb"), &mut kept);
+    files(&fixture.estate.path().join(".plumb"), &mut kept);
     assert!(kept.iter().skip(2).any(|(_, record)| has(record, SENSITIVE)));
     for (name, content) in kept {
         assert!(!has(&content, EPHEMERAL), "{name} has the ephemeral variable");
@@ -214,8 +216,8 @@ resource "test_thing" "a" {
         &["validate", "-plan=plan"],
         &["apply", "plan"],
     ] {
-        let ran = estate.run_with(arguments, &[("TF_VAR_world", "world")]);
-        assert_eq!(ran.status.code(), Some(0), "{arguments:?}: {}", ran.said());
+        let output = estate.run_with(arguments, &[("TF_VAR_world", "world")]);
+        assert_eq!(output.status.code(), Some(0), "{arguments:?}: {}", output.said());
     }
     assert_eq!(estate.thing("a")["size"], 2);
 }
@@ -244,9 +246,9 @@ fn a_broken_rule_is_told_without_the_sensitive_value() {
         let estate = Estate::new(&format!(
             "variable \"v\" {{ sensitive = true }}\nresource \"test_unruly\" \"a\" {{\n breaks = {rule:?}\n value = var.v\n}}"
         ));
-        let ran = estate.run(&["apply", "-auto-approve", "-var=v=hush"]);
-        ran.assert_failed(&[".value: inconsistent values for sensitive attribute"]);
-        assert!(!ran.said().contains("hush"), "{}", ran.said());
+        let output = estate.run(&["apply", "-auto-approve", "-var=v=hush"]);
+        output.assert_failed(&[".value: inconsistent values for sensitive attribute"]);
+        assert!(!output.said().contains("hush"), "{}", output.said());
     }
 }
 
@@ -263,11 +265,11 @@ fn a_secret_that_an_update_has_put_in_before_it_was_killed_is_not_shown_as_drift
     planned.succeed(&["plan", "-out=plan"]);
     let killed_after = |calls: usize| {
         let estate = planned.copy();
-        let ran = estate.run_with(
+        let output = estate.run_with(
             &["apply", "plan"],
             &[("TEST_PROVIDER_KILL_PARENT_AFTER", &calls.to_string())],
         );
-        assert!(ran.was_killed());
+        assert!(output.was_killed());
         estate
     };
     let so_far = planned.calls().iter().filter(|call| call.phase != "started").count();

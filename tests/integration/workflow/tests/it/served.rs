@@ -55,7 +55,7 @@ resource "test_thing" "trigger" {
 "#;
 
 /// A local clone, and the folder with its provider's remote objects.
-struct Clone {
+struct Checkout {
     directory: TempDir,
 }
 
@@ -89,39 +89,39 @@ fn chain(world: &Path) -> String {
     head + &links.collect::<String>()
 }
 
-impl Clone {
-    fn new() -> Clone {
-        Clone::with("")
+impl Checkout {
+    fn new() -> Checkout {
+        Checkout::with("")
     }
 
     /// A clone with more configuration, in which `ROOT` stands for its folder.
-    fn with(more: &str) -> Clone {
+    fn with(more: &str) -> Checkout {
         let directory = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap();
-        let clone = Clone { directory };
-        clone.publish_provider();
+        let checkout = Checkout { directory };
+        checkout.publish_provider();
         let plumb = "[store.dir]\npath = \".plumb\"\n[estates.network]\ndirectory = \"network\"\n";
-        clone.write("plumb.toml", plumb);
-        let more = more.replace("ROOT", clone.path().to_str().unwrap());
-        clone.write("network/main.tf", &(chain(&clone.path().join("world")) + &more));
-        clone.write(
+        checkout.write("plumb.toml", plumb);
+        let more = more.replace("ROOT", checkout.path().to_str().unwrap());
+        checkout.write("network/main.tf", &(chain(&checkout.path().join("world")) + &more));
+        checkout.write(
             "cli.tfrc",
             &format!(
                 "provider_installation {{\n  filesystem_mirror {{\n    path = {:?}\n  }}\n}}\n",
-                clone.path().join(MIRROR)
+                checkout.path().join(MIRROR)
             ),
         );
-        clone.succeed(clone.plumb(&["-chdir=network", "init"]));
-        let api = format!("file://{}", clone.path().display());
+        checkout.succeed(checkout.plumb(&["-chdir=network", "init"]));
+        let api = format!("file://{}", checkout.path().display());
         let repository = format!("[repositories.\"localhost/acme/infra\"]\napi = {api:?}\n");
-        clone.write(".plumb/serve/deployment.toml", &(repository + DEPLOYMENT));
+        checkout.write(".plumb/serve/deployment.toml", &(repository + DEPLOYMENT));
         for arguments in [
             &["init", "-q", "--initial-branch=main"][..],
             &["add", "plumb.toml", "network/main.tf", "network/.terraform.lock.hcl"],
             &["-c", "user.name=ada", "-c", "user.email=ada@example.com", "commit", "-qm", "things"],
         ] {
-            clone.succeed(clone.git(arguments));
+            checkout.succeed(checkout.git(arguments));
         }
-        clone
+        checkout
     }
 
     fn path(&self) -> &Path {
@@ -305,78 +305,78 @@ impl Clone {
 
 #[test]
 fn an_apply_that_was_killed_with_the_server_goes_on_when_it_is_started_again() {
-    let clone = Clone::new();
-    let run = &*clone.kill_during_apply();
-    let serving = clone.serve();
-    let applied = clone.reaches(&serving, run, "applied");
+    let checkout = Checkout::new();
+    let run = &*checkout.kill_during_apply();
+    let serving = checkout.serve();
+    let applied = checkout.reaches(&serving, run, "applied");
     let text = applied["text"].as_str().unwrap();
     assert!(text.contains(&format!("{LINKS} added")), "{text}");
-    assert_eq!(clone.world().ids(THING).unwrap().len(), LINKS, "nothing is made twice");
-    let listed = clone.succeed(clone.plumb(&["-chdir=network", "state", "list"]));
+    assert_eq!(checkout.world().ids(THING).unwrap().len(), LINKS, "nothing is made twice");
+    let listed = checkout.succeed(checkout.plumb(&["-chdir=network", "state", "list"]));
     assert_eq!(listed.lines().count(), LINKS, "{listed}");
-    let history = clone.succeed(clone.plumb(&["-chdir=network", "runs", "show", run]));
+    let history = checkout.succeed(checkout.plumb(&["-chdir=network", "runs", "show", run]));
     assert!(history.contains("grace"), "{history}");
 }
 
 #[test]
 fn a_resumed_apply_waits_for_a_provider_that_fails_for_a_while() {
-    let clone = Clone::new();
-    let run = &*clone.kill_during_apply();
-    clone.begin_outage();
+    let checkout = Checkout::new();
+    let run = &*checkout.kill_during_apply();
+    checkout.begin_outage();
     // The attempts are two seconds apart.
-    let serving = clone.serve_with(&[("PLUMB__TRANSACTIONS__MARGIN", "6s")]);
+    let serving = checkout.serve_with(&[("PLUMB__TRANSACTIONS__MARGIN", "6s")]);
     eventually("a wait", || {
         std::thread::sleep(Duration::from_millis(200));
-        clone.look(&serving, run)["text"].as_str().unwrap().contains("is tried again")
+        checkout.look(&serving, run)["text"].as_str().unwrap().contains("is tried again")
     });
-    clone.end_outage();
-    clone.reaches(&serving, run, "applied");
-    assert_eq!(clone.world().ids(THING).unwrap().len(), LINKS);
+    checkout.end_outage();
+    checkout.reaches(&serving, run, "applied");
+    assert_eq!(checkout.world().ids(THING).unwrap().len(), LINKS);
 }
 
 #[test]
 fn a_resumed_apply_whose_provider_keeps_failing_ends_and_names_the_interrupted_call() {
     // Each attempt finds this action in doubt again, which must not count as progress.
-    let clone = Clone::with(ACTION_ELSEWHERE);
-    let elsewhere = World::open(clone.path().join("elsewhere")).unwrap();
-    let run = &*clone.kill_during_apply_when(|| {
+    let checkout = Checkout::with(ACTION_ELSEWHERE);
+    let elsewhere = World::open(checkout.path().join("elsewhere")).unwrap();
+    let run = &*checkout.kill_during_apply_when(|| {
         elsewhere.calls().unwrap_or_default().iter().any(|call| call.call == "invoke")
     });
-    clone.begin_outage();
-    let serving = clone.serve();
-    let failed = clone.reaches(&serving, run, "failed");
+    checkout.begin_outage();
+    let serving = checkout.serve();
+    let failed = checkout.reaches(&serving, run, "failed");
     let text = failed["text"].as_str().unwrap();
     assert_eq!(failed["code"], "apply");
     assert!(text.contains("File exists") && text.contains("in 60 attempts"), "{text}");
     assert!(text.matches("File exists").count() < 10, "{text}");
     assert!(text.contains("The call for test_thing.link_1 was interrupted"), "{text}");
-    let listed = clone.succeed(clone.plumb(&["-chdir=network", "state", "list"]));
+    let listed = checkout.succeed(checkout.plumb(&["-chdir=network", "state", "list"]));
     assert_eq!(listed, "test_thing.link_0\n");
 
     // Nothing will resume this plan, so even an apply that changes nothing settles the interrupted
     // create.
-    clone.end_outage();
-    let chain = chain(&clone.path().join("world"));
-    clone
+    checkout.end_outage();
+    let chain = chain(&checkout.path().join("world"));
+    checkout
         .write("network/main.tf", chain.split(r#"resource "test_thing" "link_1""#).next().unwrap());
-    clone.succeed(clone.plumb(&["-chdir=network", "apply", "-auto-approve"]));
-    let planned = clone.succeed(clone.plumb(&["-chdir=network", "plan"]));
+    checkout.succeed(checkout.plumb(&["-chdir=network", "apply", "-auto-approve"]));
+    let planned = checkout.succeed(checkout.plumb(&["-chdir=network", "plan"]));
     assert!(planned.contains("A create is in doubt"), "{planned}");
 }
 
 #[test]
 fn a_run_that_cannot_be_resumed_does_not_say_that_nothing_was_changed() {
-    let take_over = |clone: &Clone, run: &str| {
-        clone.succeed(clone.plumb(&["-chdir=network", "force-release", "-force", run]));
+    let take_over = |checkout: &Checkout, run: &str| {
+        checkout.succeed(checkout.plumb(&["-chdir=network", "force-release", "-force", run]));
     };
-    let lose_key = |clone: &Clone, _: &str| {
-        std::fs::remove_file(clone.path().join(".plumb/serve/key")).unwrap();
+    let lose_key = |checkout: &Checkout, _: &str| {
+        std::fs::remove_file(checkout.path().join(".plumb/serve/key")).unwrap();
     };
     for meanwhile in [take_over, lose_key] {
-        let clone = Clone::new();
-        let run = &*clone.kill_during_apply();
-        meanwhile(&clone, run);
-        let failed = clone.reaches(&clone.serve(), run, "failed");
+        let checkout = Checkout::new();
+        let run = &*checkout.kill_during_apply();
+        meanwhile(&checkout, run);
+        let failed = checkout.reaches(&checkout.serve(), run, "failed");
         let text = failed["text"].as_str().unwrap();
         assert!(text.contains("partly applied") && !text.contains("nothing was changed"), "{text}");
     }
@@ -384,7 +384,7 @@ fn a_run_that_cannot_be_resumed_does_not_say_that_nothing_was_changed() {
 
 #[test]
 fn providers_work_in_the_fetched_root_module_and_find_what_they_wrote_while_planning() {
-    let clone = Clone::new();
+    let checkout = Checkout::new();
     // The provider logs its calls below the relative path `relative`. When the provisioner runs,
     // the apply has not planned `last` yet, so `grep` can find its name only in what the provider
     // wrote during the plan.
@@ -397,8 +397,8 @@ fn providers_work_in_the_fetched_root_module_and_find_what_they_wrote_while_plan
           depends_on = [terraform_data.check]
         }
     "#;
-    clone.write("network/main.tf", &(chain(Path::new("relative")) + check));
-    clone.succeed(clone.git(&[
+    checkout.write("network/main.tf", &(chain(Path::new("relative")) + check));
+    checkout.succeed(checkout.git(&[
         "-c",
         "user.name=ada",
         "-c",
@@ -407,21 +407,21 @@ fn providers_work_in_the_fetched_root_module_and_find_what_they_wrote_while_plan
         "-qam",
         "a",
     ]));
-    let serving = clone.serve();
-    let run = clone.submit_and_approve(&serving, "main");
-    clone.reaches(&serving, &run, "applied");
-    assert!(!clone.path().join("relative").exists());
+    let serving = checkout.serve();
+    let run = checkout.submit_and_approve(&serving, "main");
+    checkout.reaches(&serving, &run, "applied");
+    assert!(!checkout.path().join("relative").exists());
 }
 
 #[test]
 fn a_slow_change_is_applied_by_the_long_runner_in_the_same_process() {
-    let clone = Clone::new();
+    let checkout = Checkout::new();
     let path = ".plumb/serve/deployment.toml";
-    let settings = std::fs::read_to_string(clone.path().join(path)).unwrap();
-    clone.write(path, &(settings + "[estates.network.durations]\ntest_thing = \"2h\"\n"));
-    let serving = clone.serve();
-    let run = clone.submit_and_approve(&serving, "main");
-    let applied = clone.reaches(&serving, &run, "applied");
+    let settings = std::fs::read_to_string(checkout.path().join(path)).unwrap();
+    checkout.write(path, &(settings + "[estates.network.durations]\ntest_thing = \"2h\"\n"));
+    let serving = checkout.serve();
+    let run = checkout.submit_and_approve(&serving, "main");
+    let applied = checkout.reaches(&serving, &run, "applied");
     let expected = serde_json::json!([
         {"step": "plan", "runner": "serve"},
         {"step": "validate", "runner": "serve"},
@@ -429,39 +429,39 @@ fn a_slow_change_is_applied_by_the_long_runner_in_the_same_process() {
         {"step": "apply", "runner": "serve_long"},
     ]);
     assert_eq!(applied["ran_on"], expected);
-    assert_eq!(clone.world().ids(THING).unwrap().len(), LINKS);
+    assert_eq!(checkout.world().ids(THING).unwrap().len(), LINKS);
 }
 
 #[test]
 fn only_applies_store_schemas_and_previews_never_write_the_index_of_clean_instances() {
-    let clone = Clone::new();
-    let project = std::fs::read_to_string(clone.path().join("plumb.toml")).unwrap();
-    clone.write("plumb.toml", &(project + "refresh = \"changed\"\n"));
+    let checkout = Checkout::new();
+    let project = std::fs::read_to_string(checkout.path().join("plumb.toml")).unwrap();
+    checkout.write("plumb.toml", &(project + "refresh = \"changed\"\n"));
     let author = ["-c", "user.name=ada", "-c", "user.email=ada@example.com"];
-    clone.succeed(clone.git(&[&author[..], &["commit", "-qam", "changed"]].concat()));
-    let serving = clone.serve();
-    clone.submit_main_until(&serving, &[], "told");
-    let held = clone.world().hold("link 0").unwrap();
-    let run = clone.submit_and_approve(&serving, "main");
-    eventually("a create", || !clone.world().ids(THING).unwrap().is_empty());
-    assert_eq!(clone.stored_schemas(), 0);
+    checkout.succeed(checkout.git(&[&author[..], &["commit", "-qam", "changed"]].concat()));
+    let serving = checkout.serve();
+    checkout.submit_main_until(&serving, &[], "told");
+    let held = checkout.world().hold("link 0").unwrap();
+    let run = checkout.submit_and_approve(&serving, "main");
+    eventually("a create", || !checkout.world().ids(THING).unwrap().is_empty());
+    assert_eq!(checkout.stored_schemas(), 0);
     // The apply found the schema in memory. After a restart it has to request it from the provider,
     // as a separate Lambda function would.
     drop(serving);
     drop(held);
-    let serving = clone.serve();
-    clone.reaches(&serving, &run, "applied");
-    assert_eq!(clone.stored_schemas(), 1);
+    let serving = checkout.serve();
+    checkout.reaches(&serving, &run, "applied");
+    assert_eq!(checkout.stored_schemas(), 1);
 
     let reads_of = |flags: &[&str]| {
-        let before = clone.reads();
-        let planned = clone.submit_main_until(&serving, flags, "nothing_to_do");
+        let before = checkout.reads();
+        let planned = checkout.submit_main_until(&serving, flags, "nothing_to_do");
         let text = planned["text"].as_str().unwrap();
-        (clone.reads() - before, text.contains("unchanged instances were skipped"))
+        (checkout.reads() - before, text.contains("unchanged instances were skipped"))
     };
     assert_eq!([reads_of(&[]), reads_of(&[]), reads_of(&["-apply"])], [(LINKS, false); 3]);
     assert_eq!([reads_of(&[]), reads_of(&["-apply"])], [(0, true); 2]);
-    let before = clone.reads();
-    clone.ask(&serving, "ada", &["submit", "-json", "-drift"]);
-    eventually("a drift check reads everything", || clone.reads() - before == LINKS);
+    let before = checkout.reads();
+    checkout.ask(&serving, "ada", &["submit", "-json", "-drift"]);
+    eventually("a drift check reads everything", || checkout.reads() - before == LINKS);
 }

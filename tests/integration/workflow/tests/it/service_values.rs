@@ -25,11 +25,11 @@ fn only_an_unset_value_that_a_service_sets_may_change_before_its_object_is_delet
         estate.drift("db", "engine_version", json!("1"));
         run(&["plan", option, "-out=plan"]);
         estate.drift("db", attribute, json!("2"));
-        let ran = run(&["apply", "plan"]);
+        let output = run(&["apply", "plan"]);
         if passes {
-            assert!(ran.status.success(), "{}", ran.said());
+            assert!(output.status.success(), "{}", output.said());
         } else {
-            ran.assert_failed(&["(drifted)", &format!("test_thing.db.{attribute}")]);
+            output.assert_failed(&["(drifted)", &format!("test_thing.db.{attribute}")]);
         }
     }
 }

@@ -1,7 +1,7 @@
 //! An apply in several invocations (slices). Each has a deadline, and the same command resumes
 //! where the last one ended or was killed.
 
-use crate::estate::{Estate, Ran, eventually};
+use crate::estate::{Estate, RunOutput, eventually};
 use crate::pace::{Pace, TO_BE_CONTINUED, paced};
 use crate::soak;
 use serde_json::json;
@@ -35,8 +35,8 @@ fn names(count: usize) -> BTreeSet<String> {
 /// An estate with a plan in `plan.bin`.
 fn planned(configuration: &str, environment: &[(&str, &str)]) -> Estate {
     let estate = Estate::new(configuration);
-    let ran = estate.run_with(&["plan", "-out=plan.bin"], environment);
-    assert!(ran.status.success(), "{}", ran.said());
+    let output = estate.run_with(&["plan", "-out=plan.bin"], environment);
+    assert!(output.status.success(), "{}", output.said());
     estate
 }
 
@@ -62,7 +62,7 @@ fn assert_once(estate: &Estate, seed: u64) -> BTreeSet<String> {
 
 /// Asserts that every object was created or is reported as in doubt, and that none was created
 /// twice.
-fn assert_nothing_is_lost(estate: &Estate, last: &Ran, count: usize, seed: u64) {
+fn assert_nothing_is_lost(estate: &Estate, last: &RunOutput, count: usize, seed: u64) {
     let there = assert_once(estate, seed);
     let doubt = estate.in_doubt();
     let recorded = estate.recorded();
@@ -81,15 +81,15 @@ fn kill_in(
     arguments: &[&str],
     environment: &[(&str, &str)],
     after: Duration,
-) -> Ran {
+) -> RunOutput {
     let mut command = estate.command(arguments);
     let mut child = command.envs(environment.iter().copied()).spawn().unwrap();
     std::thread::sleep(after);
     // The process may already have ended.
     let _ = child.kill();
-    let ran = Ran::from_child(child);
+    let output = RunOutput::from_child(child);
     estate.assert_no_process_is_left();
-    ran
+    output
 }
 
 #[test]
@@ -111,16 +111,19 @@ fn many_slow_creates_are_made_in_slices_each_once() {
 }
 
 /// Kills each invocation at an arbitrary moment, and then lets the last one finish.
-fn killed_in_every_slice(pace: &Pace, environment: &[(&str, &str)]) -> (Estate, Ran, usize, u64) {
+fn killed_in_every_slice(
+    pace: &Pace,
+    environment: &[(&str, &str)],
+) -> (Estate, RunOutput, usize, u64) {
     let count = soak::or(500, 60);
     let estate = planned(&things(count, pace.scale(400)), environment);
     let mut random = soak::Random::new();
     for _ in 0..soak::or(60, 6) {
         let after = Duration::from_millis(300 + random.below(1500)) * pace.scale(1);
         let apply = ["apply", &pace.deadline(SLICE), "plan.bin"];
-        let ran = pace.without_overrun(SLICE, || kill_in(&estate, &apply, environment, after));
-        if !ran.was_killed() && ran.status.code() != Some(TO_BE_CONTINUED) {
-            return (estate, ran, count, random.seed);
+        let output = pace.without_overrun(SLICE, || kill_in(&estate, &apply, environment, after));
+        if !output.was_killed() && output.status.code() != Some(TO_BE_CONTINUED) {
+            return (estate, output, count, random.seed);
         }
     }
     let last = pace.parts(&estate, SLICE, environment).pop().unwrap();
@@ -147,7 +150,7 @@ fn more_doubts_than_errors_are_shown_are_all_named() {
     let mut apply = estate.start(&["apply", "-parallelism=30", "plan.bin"]);
     eventually("all are in flight", || estate.names().len() == count);
     apply.kill().unwrap();
-    Ran::from_child(apply);
+    RunOutput::from_child(apply);
     estate.assert_no_process_is_left();
     let last = estate.run(&["apply", "plan.bin"]);
     for address in names(count) {
@@ -175,8 +178,8 @@ fn killed_at_random_moments_nothing_is_made_twice_or_lost() {
     for _ in 0..soak::or(200, 4) {
         let estate = settled.copy();
         let after = Duration::from_millis(random.below(3000));
-        let ran = kill_in(&estate, &["apply", "plan.bin"], &[], after);
-        let last = if ran.was_killed() { estate.run(&["apply", "plan.bin"]) } else { ran };
+        let output = kill_in(&estate, &["apply", "plan.bin"], &[], after);
+        let last = if output.was_killed() { estate.run(&["apply", "plan.bin"]) } else { output };
         assert_nothing_is_lost(&estate, &last, count, random.seed);
     }
 }
@@ -271,7 +274,8 @@ resource "test_thing" "late" {
         let slow = pace.scale(PAST_THE_FIRST_THIRD).to_string();
         let estate = planned(&configuration.replace("SLOW", &slow), &[]);
         let slices = pace.parts(&estate, LONG_SLICE, &[]);
-        let refused = |ran: &&Ran| ran.flat().contains("The world refuses to create it");
+        let refused =
+            |output: &&RunOutput| output.flat().contains("The world refuses to create it");
         assert_eq!(slices[..slices.len() - 1].iter().filter(refused).count(), 1);
         let last = slices.last().unwrap();
         last.assert_failed(&["An earlier attempt of this apply failed", "test_thing.failing"]);
@@ -342,9 +346,9 @@ fn two_parts_at_once_do_not_both_work() {
 #[test]
 fn a_deadline_needs_a_plan_file() {
     let estate = Estate::new(&things(1, 0));
-    let ran = estate.run(&["apply", "-auto-approve", "-deadline=1m"]);
-    ran.assert_failed(&["requires a plan file", "plumb plan -out=FILE"]);
-    let ran = estate.run(&["apply", "-deadline=soon", "plan.bin"]);
-    ran.assert_failed(&["Invalid deadline \"soon\""]);
+    let output = estate.run(&["apply", "-auto-approve", "-deadline=1m"]);
+    output.assert_failed(&["requires a plan file", "plumb plan -out=FILE"]);
+    let output = estate.run(&["apply", "-deadline=soon", "plan.bin"]);
+    output.assert_failed(&["Invalid deadline \"soon\""]);
     assert!(estate.names().is_empty());
 }

@@ -1,7 +1,7 @@
 //! Updates and deletes that get no response, because the provider or `plumb` was killed. The change
 //! may still take effect.
 
-use crate::estate::{Estate, Ran, eventually};
+use crate::estate::{Estate, RunOutput, eventually};
 use crate::interrupted::interrupt_twice;
 use crate::pace::{Pace, TO_BE_CONTINUED, paced};
 use rustix::process::{Pid, Signal, kill_process};
@@ -56,9 +56,9 @@ fn margin(pace: &Pace, seconds: u32) -> String {
 /// Asserts that a run took at least this long. If it announced no wait, the machine was so slow
 /// that the safety margin had already passed.
 #[track_caller]
-fn assert_waited(pace: &Pace, ran: &Ran, began: Instant, least: Duration) {
+fn assert_waited(pace: &Pace, output: &RunOutput, began: Instant, least: Duration) {
     assert!(began.elapsed() >= least, "after {:?}", began.elapsed());
-    pace.note_late_if(!ran.stdout.contains("Waiting until"));
+    pace.note_late_if(!output.stdout.contains("Waiting until"));
 }
 
 fn one() -> BTreeSet<String> {
@@ -72,13 +72,13 @@ fn what_a_lost_provider_was_asked_is_waited_for_and_a_person_hears_of_it() {
         let child = updating(&estate, &["apply", "plan.bin"], &margin(pace, 2));
         let began = Instant::now();
         kill_provider(&estate, "update");
-        let ran = Ran::from_child(child);
-        assert_waited(pace, &ran, began, pace.seconds(2));
-        ran.assert_failed(&[
+        let output = RunOutput::from_child(child);
+        assert_waited(pace, &output, began, pace.seconds(2));
+        output.assert_failed(&[
             "test_thing.one: An earlier change was interrupted",
             "Waiting until 20",
         ]);
-        assert_eq!(ran.stdout.matches("Waiting until").count(), 1, "{}", ran.stdout);
+        assert_eq!(output.stdout.matches("Waiting until").count(), 1, "{}", output.stdout);
         assert_eq!(estate.in_flight(), BTreeSet::new());
         estate.run(&["apply", "plan.bin"]).assert_failed(&["was already used"]);
         estate.succeed(&["apply", "-auto-approve"]);
@@ -93,7 +93,8 @@ fn a_delete_that_a_lost_provider_was_asked_for_is_waited_for_too() {
         // From now on, deleting the object takes a very long time.
         let child = updating(&estate, &["apply", "plan.bin"], "0s");
         kill_provider(&estate, "update");
-        Ran::from_child(child).assert_failed(&["Plugin did not respond", "may not be the cause"]);
+        RunOutput::from_child(child)
+            .assert_failed(&["Plugin did not respond", "may not be the cause"]);
         estate.succeed(&["plan", "-destroy", "-out=destroy.bin"]);
         let child =
             estate.command(&["apply", "destroy.bin"]).env(MARGIN, margin(pace, 2)).spawn().unwrap();
@@ -101,9 +102,9 @@ fn a_delete_that_a_lost_provider_was_asked_for_is_waited_for_too() {
         eventually("the delete is asked for", deletes);
         let began = Instant::now();
         kill_provider(&estate, "delete");
-        let ran = Ran::from_child(child);
-        assert_waited(pace, &ran, began, pace.seconds(2));
-        ran.assert_failed(&[
+        let output = RunOutput::from_child(child);
+        assert_waited(pace, &output, began, pace.seconds(2));
+        output.assert_failed(&[
             "test_thing.one: An earlier change was interrupted",
             "Waiting until 20",
         ]);
@@ -119,13 +120,13 @@ fn a_second_interrupt_does_not_wait_and_leaves_the_plan_to_be_gone_on_with() {
     let estate = estate();
     let mut child = updating(&estate, &["apply", "plan.bin"], "10m");
     interrupt_twice(&mut child);
-    let ran = Ran::from_child(child);
-    ran.assert_failed(&[
+    let output = RunOutput::from_child(child);
+    output.assert_failed(&[
         "Some changes may still take effect",
         "- test_thing.one",
         "again to resume",
     ]);
-    assert!(!ran.stdout.contains("Waiting until"), "{}", ran.stdout);
+    assert!(!output.stdout.contains("Waiting until"), "{}", output.stdout);
     assert_eq!(estate.in_flight(), one());
     estate.run(&["apply", "plan.bin"]).assert_failed(&["ended without a result"]);
     assert_eq!(estate.in_flight(), BTreeSet::new());
@@ -137,8 +138,8 @@ fn what_an_apply_without_a_plan_file_left_is_settled_by_the_next_one() {
     let estate = estate();
     let mut child = updating(&estate, &["apply", "-auto-approve"], "10m");
     interrupt_twice(&mut child);
-    let ran = Ran::from_child(child);
-    ran.assert_failed(&["Some changes may still take effect", "Run the apply again"]);
+    let output = RunOutput::from_child(child);
+    output.assert_failed(&["Some changes may still take effect", "Run the apply again"]);
     assert_eq!(estate.in_flight(), one());
     // The object already matches the configuration, so the apply only has to record that.
     estate.succeed(&["apply", "-auto-approve"]);
@@ -151,8 +152,8 @@ fn where_no_time_is_left_to_wait_another_invocation_goes_on() {
     let estate = estate();
     let child = updating(&estate, &["apply", "-deadline=5m", "plan.bin"], "10m");
     kill_provider(&estate, "update");
-    let ran = Ran::from_child(child);
-    assert_eq!(ran.status.code(), Some(TO_BE_CONTINUED), "{}", ran.said());
+    let output = RunOutput::from_child(child);
+    assert_eq!(output.status.code(), Some(TO_BE_CONTINUED), "{}", output.said());
     assert_eq!(estate.in_flight(), one());
     estate.run(&["apply", "-deadline=10m", "plan.bin"]).assert_failed(&["ended without a result"]);
     assert_eq!(estate.started("update"), 1);
@@ -168,14 +169,14 @@ fn what_a_killed_apply_had_asked_is_looked_at_once_the_margin_has_passed() {
         child.wait().unwrap();
         estate.configure(&thing(3, 0));
         let began = Instant::now();
-        let ran = estate.run_with(&["apply", "-auto-approve"], &[(MARGIN, &*margin(pace, 4))]);
-        assert!(ran.status.success(), "{}", ran.said());
+        let output = estate.run_with(&["apply", "-auto-approve"], &[(MARGIN, &*margin(pace, 4))]);
+        assert!(output.status.success(), "{}", output.said());
         // The store's timestamps have a resolution of one second.
-        assert_waited(pace, &ran, began, pace.seconds(4) - Duration::from_secs(1));
+        assert_waited(pace, &output, began, pace.seconds(4) - Duration::from_secs(1));
         assert!(
-            ran.stdout.contains("test_thing.one: An earlier change was interrupted"),
+            output.stdout.contains("test_thing.one: An earlier change was interrupted"),
             "{}",
-            ran.said()
+            output.said()
         );
         assert_eq!(estate.thing("one")["size"], json!(3));
         estate.assert_settled();
@@ -190,8 +191,8 @@ fn a_takeover_waits_no_longer_than_its_deadline_lets_it() {
     child.wait().unwrap();
     estate.configure(&thing(3, 0));
     estate.succeed(&["plan", "-out=other.bin"]);
-    let ran = estate.run_with(&["apply", "-deadline=5m", "other.bin"], &[(MARGIN, "10m")]);
-    ran.assert_failed(&["may still take effect until 20", "This plan changed nothing"]);
+    let output = estate.run_with(&["apply", "-deadline=5m", "other.bin"], &[(MARGIN, "10m")]);
+    output.assert_failed(&["may still take effect until 20", "This plan changed nothing"]);
     assert_eq!(estate.in_flight(), one());
 }
 

@@ -25,11 +25,16 @@ fn applied(configuration: &str) -> Estate {
 /// The findings that need attention, which also decide the exit code.
 #[track_caller]
 fn findings(estate: &Estate, options: &[&str]) -> Vec<Value> {
-    let ran = estate.run(&[options, &["drift", "-json", "-detailed-exitcode"]].concat());
-    let estates = ran.json()["estates"].as_array().unwrap().clone();
+    let output = estate.run(&[options, &["drift", "-json", "-detailed-exitcode"]].concat());
+    let estates = output.json()["estates"].as_array().unwrap().clone();
     let all = estates.iter().flat_map(|estate| estate["findings"].as_array().unwrap());
     let found: Vec<_> = all.filter(|finding| finding["kind"] != "unmanaged").cloned().collect();
-    assert_eq!(ran.status.code(), Some(if found.is_empty() { 0 } else { 2 }), "{}", ran.said());
+    assert_eq!(
+        output.status.code(),
+        Some(if found.is_empty() { 0 } else { 2 }),
+        "{}",
+        output.said()
+    );
     found
 }
 

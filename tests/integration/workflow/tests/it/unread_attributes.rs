@@ -1,7 +1,7 @@
 //! A plan is stale only for the attributes that it read of a record, and for the identity of its
 //! object.
 
-use crate::estate::{Estate, Ran, eventually};
+use crate::estate::{Estate, RunOutput, eventually};
 use serde_json::json;
 
 const APPLY: &[&str] = &["apply", "-auto-approve"];
@@ -130,7 +130,7 @@ fn an_update_in_flight_is_in_the_way_only_if_it_changes_what_was_read() {
     estate.run(&["apply", "revision"]).assert_failed(&["is changing it"]);
     estate.succeed(&["apply", "plan"]);
     drop(held);
-    let tags = Ran::from_child(tags);
+    let tags = RunOutput::from_child(tags);
     assert!(tags.status.success(), "{}", tags.said());
     assert_eq!(estate.thing("subnet")["kind"], json!("prod"));
 }
@@ -145,7 +145,7 @@ fn a_plan_that_saw_an_update_in_flight_does_not_write_over_its_claim() {
     estate.configure(&(network(TAGGED) + OUTPUT + &subnet("kind = test_thing.network.id")));
     estate.succeed(APPLY);
     drop(held);
-    let tags = Ran::from_child(tags);
+    let tags = RunOutput::from_child(tags);
     assert!(tags.status.success(), "{}", tags.said());
     estate.assert_settled();
 }

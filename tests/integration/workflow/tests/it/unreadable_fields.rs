@@ -34,9 +34,13 @@ fn an_essential_field_stops_plans_until_it_is_repaired_as_the_error_says() {
         ("r/o/x", "concealed"),
     ] {
         set(&estate, key, field, Some(json!([["planted secret"]])));
-        let ran = estate.run(&["plan"]);
-        ran.assert_failed(&[key, &format!("\"{field}\" has the wrong type"), "remove the field"]);
-        assert!(!ran.flat().contains("planted secret"));
+        let output = estate.run(&["plan"]);
+        output.assert_failed(&[
+            key,
+            &format!("\"{field}\" has the wrong type"),
+            "remove the field",
+        ]);
+        assert!(!output.flat().contains("planted secret"));
         set(&estate, key, field, None);
     }
     estate.assert_settled();

@@ -123,7 +123,7 @@ fn changed(kind: &str, change: &Value) -> String {
     let detail = &change["change"];
     let before = &detail["before"];
     let after = &detail["after"];
-    let mut told = present([
+    let mut details = present([
         ("previous", change["previous_address"].clone()),
         ("reason", change["action_reason"].clone()),
         ("unknown", detail["after_unknown"].clone()),
@@ -131,18 +131,18 @@ fn changed(kind: &str, change: &Value) -> String {
         ("importing", detail["importing"].clone()),
     ]);
     if before == after {
-        told.insert("both".into(), without_nulls(after));
+        details.insert("both".into(), without_nulls(after));
     } else {
         for (name, value) in [("before", before), ("after", after)] {
             if !value.is_null() {
-                told.insert(name.into(), without_nulls(value));
+                details.insert(name.into(), without_nulls(value));
             }
         }
     }
-    told.extend(hidden(detail));
+    details.extend(hidden(detail));
     let deposed = if change["deposed"].is_string() { " deposed" } else { "" };
     let address = text(&change["address"]);
-    format!("{kind}{} {address}{deposed} {}", actions(detail), compact(&told.into()))
+    format!("{kind}{} {address}{deposed} {}", actions(detail), compact(&details.into()))
 }
 
 fn hidden(detail: &Value) -> Map<String, Value> {
@@ -156,18 +156,18 @@ fn hidden(detail: &Value) -> Map<String, Value> {
 }
 
 fn output(name: &str, change: &Value) -> String {
-    let mut told = present([
+    let mut details = present([
         ("unknown", change["after_unknown"].clone()),
         ("before_sensitive", change["before_sensitive"].clone()),
         ("after_sensitive", change["after_sensitive"].clone()),
     ]);
     if change["before"] == change["after"] {
-        told.insert("both".into(), change["after"].clone());
+        details.insert("both".into(), change["after"].clone());
     } else {
-        told.insert("before".into(), change["before"].clone());
-        told.insert("after".into(), change["after"].clone());
+        details.insert("before".into(), change["before"].clone());
+        details.insert("after".into(), change["after"].clone());
     }
-    format!("output {} {name} {}", actions(change), compact(&told.into()))
+    format!("output {} {name} {}", actions(change), compact(&details.into()))
 }
 
 fn checks(results: &Value) -> Vec<String> {

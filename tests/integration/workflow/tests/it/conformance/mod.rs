@@ -17,16 +17,16 @@ fn difference(group: &str, common: &Case, case: &Case, variables: &str) -> Optio
         match part {
             Part::File { name, text } => scene.write(name, text),
             Part::Deleted { name } => scene.delete(name),
-            Part::Step { command, told } => {
+            Part::Step { command, expected } => {
                 let mut found = scene.step(&format!("{variables}{command}"));
                 if group.starts_with("opentofu") {
                     // OpenTofu's plans do not have these fields.
                     found.retain(|line| line != "applyable false" && line != "complete false");
                 }
-                if found != *told {
-                    let told = told.join("\n    ");
+                if found != *expected {
+                    let expected = expected.join("\n    ");
                     let found = found.join("\n    ");
-                    return Some(format!("  $ {command}\n    {told}\n  but\n    {found}\n"));
+                    return Some(format!("  $ {command}\n    {expected}\n  but\n    {found}\n"));
                 }
             }
         }

@@ -16,7 +16,7 @@ pub(super) struct Scene {
 }
 
 /// The exit status and output of one run of `plumb`.
-struct Ran {
+struct RunOutput {
     code: i32,
     stdout: String,
     stderr: String,
@@ -71,7 +71,7 @@ impl Scene {
         std::fs::remove_file(self.path(name)).unwrap();
     }
 
-    fn run(&self, arguments: &[&str], environment: &[(&str, &str)]) -> Ran {
+    fn run(&self, arguments: &[&str], environment: &[(&str, &str)]) -> RunOutput {
         let output = Command::new(programs::plumb())
             .args(arguments)
             .current_dir(self.directory.path())
@@ -86,7 +86,7 @@ impl Scene {
             .stdin(Stdio::null())
             .output()
             .unwrap();
-        Ran {
+        RunOutput {
             code: output.status.code().unwrap_or(-1),
             stdout: String::from_utf8_lossy(&output.stdout).into_owned(),
             stderr: String::from_utf8_lossy(&output.stderr).into_owned(),
@@ -148,22 +148,22 @@ impl Scene {
             vec!["plan", "-json", "-input=false", "-detailed-exitcode", "-out=saved"];
         arguments.extend(given.iter().copied().filter(|one| *one != "-in-order"));
         arguments.extend((verb == "destroy").then_some("-destroy"));
-        let ran = self.run(&arguments, environment);
-        let mut lines = vec![format!("exit {}", ran.code)];
-        lines.extend(said(&ran.stdout).0);
-        if ran.code == 1 {
+        let result = self.run(&arguments, environment);
+        let mut lines = vec![format!("exit {}", result.code)];
+        lines.extend(said(&result.stdout).0);
+        if result.code == 1 {
             return lines;
         }
         lines.extend(planned(&self.json(&["show", "-json", "saved"], environment)));
         if verb == "plan" {
             return lines;
         }
-        let ran = self.run(&["apply", "-json", "-input=false", "saved"], environment);
-        let (summaries, mut done) = said(&ran.stdout);
+        let result = self.run(&["apply", "-json", "-input=false", "saved"], environment);
+        let (summaries, mut done) = said(&result.stdout);
         if !given.contains(&"-in-order") {
             done.sort();
         }
-        lines.push(format!("exit {}", ran.code));
+        lines.push(format!("exit {}", result.code));
         lines.extend(summaries);
         lines.extend(done);
         lines.extend(recorded(&self.json(&["show", "-json"], environment)));
@@ -171,13 +171,13 @@ impl Scene {
     }
 
     fn json(&self, arguments: &[&str], environment: &[(&str, &str)]) -> Value {
-        let ran = self.run(arguments, environment);
-        serde_json::from_str(&ran.stdout).unwrap_or_else(|e| panic!("{e}: {}", ran.stderr))
+        let result = self.run(arguments, environment);
+        serde_json::from_str(&result.stdout).unwrap_or_else(|e| panic!("{e}: {}", result.stderr))
     }
 
     /// The output of a command, with its errors and warnings.
     fn printed(&self, words: &[&str], environment: &[(&str, &str)]) -> Vec<String> {
-        let Ran { code, stdout, stderr } = self.run(words, environment);
+        let RunOutput { code, stdout, stderr } = self.run(words, environment);
         let mut lines = vec![format!("exit {code}")];
         // Terraform and `plumb` word these messages differently, so they are not compared.
         if matches!(words, ["workspace", "new" | "select" | "delete", ..]) {

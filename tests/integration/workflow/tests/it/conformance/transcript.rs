@@ -12,7 +12,7 @@ pub(super) struct Case {
 pub(super) enum Part {
     File { name: String, text: String },
     Deleted { name: String },
-    Step { command: String, told: Vec<String> },
+    Step { command: String, expected: Vec<String> },
 }
 
 impl Case {
@@ -38,10 +38,10 @@ pub(super) fn read(text: &str) -> (Case, Vec<Case>) {
                 None => Part::File { name: name.into(), text: String::new() },
             });
         } else if let Some(command) = line.strip_prefix("$ ") {
-            case.parts.push(Part::Step { command: command.into(), told: Vec::new() });
+            case.parts.push(Part::Step { command: command.into(), expected: Vec::new() });
         } else {
             match (case.parts.last_mut(), line.strip_prefix("> ")) {
-                (Some(Part::Step { told, .. }), Some(line)) => told.push(line.into()),
+                (Some(Part::Step { expected, .. }), Some(line)) => expected.push(line.into()),
                 (Some(Part::File { text, .. }), _) => text.extend([line, "\n"]),
                 (None, _) => case.about.push(line.into()),
                 _ => assert!(line.is_empty(), "{}: {line:?} belongs to nothing", case.name),

@@ -3,7 +3,7 @@
 mod neighbours;
 mod property;
 
-use crate::estate::{Estate, Ran};
+use crate::estate::{Estate, RunOutput};
 use crate::soak;
 use serde_json::json;
 
@@ -33,7 +33,7 @@ fn settled(configuration: &str) -> Estate {
 }
 
 #[track_caller]
-fn plan(estate: &Estate, arguments: &[&str]) -> Ran {
+fn plan(estate: &Estate, arguments: &[&str]) -> RunOutput {
     estate.trace(&[&["plan", "-refresh=changed"], arguments].concat(), &[])
 }
 
@@ -56,20 +56,20 @@ resource "test_thing" "many" {{
     ));
     estate.succeed(&["apply", "-auto-approve"]);
     estate.succeed(&["plan", "-refresh=changed"]);
-    let ran = plan(&estate, &["-var=size=2"]);
-    assert!(ran.stdout.contains("0 to add, 1 to change, 0 to destroy"), "{}", ran.stdout);
+    let output = plan(&estate, &["-var=size=2"]);
+    assert!(output.stdout.contains("0 to add, 1 to change, 0 to destroy"), "{}", output.stdout);
     let skipped = format!("{} unchanged instances were skipped; the oldest read was", count - 1);
-    assert!(ran.flat().contains(&skipped), "{}", ran.said());
-    assert_eq!((ran.calls("ReadResource"), ran.calls("PlanResourceChange")), (1, 1));
-    assert!(ran.calls("") <= 20, "{}", ran.calls(""));
+    assert!(output.flat().contains(&skipped), "{}", output.said());
+    assert_eq!((output.calls("ReadResource"), output.calls("PlanResourceChange")), (1, 1));
+    assert!(output.calls("") <= 20, "{}", output.calls(""));
 }
 
 #[test]
 fn what_a_change_reads_is_read_too_and_validated() {
     let estate = settled(THINGS);
     assert_eq!(reads(&estate, &[]), 0);
-    let ran = plan(&estate, &["-var=size=2", "-out=plan.bin"]);
-    assert_eq!((ran.calls("ReadResource"), ran.calls("PlanResourceChange")), (2, 1));
+    let output = plan(&estate, &["-var=size=2", "-out=plan.bin"]);
+    assert_eq!((output.calls("ReadResource"), output.calls("PlanResourceChange")), (2, 1));
     let validated = estate.succeed(&["validate", "-plan=plan.bin"]);
     assert!(validated.flat().contains("1 unchanged instance was skipped"), "{}", validated.said());
     estate.drift("source", "size", json!(10));
@@ -106,9 +106,9 @@ fn drift_that_any_plan_has_found_is_not_skipped() {
         estate.drift("other", "size", json!(10));
         assert!(plan(&estate, &[]).stdout.contains("No changes"));
         estate.succeed(finding);
-        let ran = plan(&estate, &[]);
-        assert!(ran.stdout.contains("1 to change"), "{}", ran.stdout);
-        assert_eq!(ran.calls("ReadResource"), 1);
+        let output = plan(&estate, &[]);
+        assert!(output.stdout.contains("1 to change"), "{}", output.stdout);
+        assert_eq!(output.calls("ReadResource"), 1);
     }
 }
 
@@ -133,9 +133,9 @@ fn an_old_read_is_repeated() {
     let estate = settled(THINGS);
     // Wait for the shortest maximum age that can be configured.
     std::thread::sleep(std::time::Duration::from_millis(1_001));
-    let ran =
+    let output =
         estate.trace(&["plan", "-refresh=changed"], &[("PLUMB__PLANS__REFRESH_MAX_AGE", "1s")]);
-    assert_eq!(ran.calls("ReadResource"), 3);
+    assert_eq!(output.calls("ReadResource"), 3);
 }
 
 #[test]

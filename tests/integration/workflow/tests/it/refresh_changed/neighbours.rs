@@ -41,8 +41,8 @@ fn a_side_effect_of_a_replacement_is_planned() {
     estate.succeed(&["apply", "-auto-approve", "-refresh=changed", "-replace=test_thing.network"]);
     // The test provider has no side effects, so the test makes one.
     estate.drift("rule", "size", json!(2));
-    let ran = plan(&estate, &[]);
-    assert!(ran.stdout.contains("test_thing.rule will be updated"), "{}", ran.stdout);
+    let output = plan(&estate, &[]);
+    assert!(output.stdout.contains("test_thing.rule will be updated"), "{}", output.stdout);
 }
 
 #[test]

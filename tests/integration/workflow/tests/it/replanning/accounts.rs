@@ -1,7 +1,7 @@
 //! A plan is applied only in the account that it was made for, if both accounts are known.
 
 use super::credentials::with_listed_provider;
-use crate::estate::{Estate, Ran, eventually};
+use crate::estate::{Estate, RunOutput, eventually};
 
 const APPLY: &[&str] = &["apply", "plan.bin"];
 const FIRST: &str = "111111111111";
@@ -16,15 +16,15 @@ fn environment(account: &str) -> [(&str, &str); 3] {
     ]
 }
 
-fn run(estate: &Estate, account: &str, arguments: &[&str]) -> Ran {
+fn run(estate: &Estate, account: &str, arguments: &[&str]) -> RunOutput {
     estate.run_with(arguments, &environment(account))
 }
 
 #[track_caller]
 fn succeed(estate: &Estate, account: &str, arguments: &[&str]) -> String {
-    let ran = run(estate, account, arguments);
-    assert!(ran.status.success(), "{}", ran.said());
-    ran.flat()
+    let output = run(estate, account, arguments);
+    assert!(output.status.success(), "{}", output.said());
+    output.flat()
 }
 
 fn planned(account: &str, arguments: &str) -> Estate {
@@ -108,13 +108,13 @@ fn two_objects_of_one_name_conflict_only_in_the_same_account() {
             resource \"test_thing\" \"other\" {\n provider = aws.other\n name = \"topic\"\n}\n";
         estate.write("other.tf", other);
         succeed(&estate, account, &["apply", "-auto-approve", "-target=test_thing.other"]);
-        let ran = run(&estate, FIRST, APPLY);
-        let is_stale = ran.flat().contains("has the object that the plan would add");
+        let output = run(&estate, FIRST, APPLY);
+        let is_stale = output.flat().contains("has the object that the plan would add");
         assert_eq!(
             (is_stale, has_topic(&estate)),
             (account == FIRST, account != FIRST),
             "{}",
-            ran.said()
+            output.said()
         );
     }
 }

@@ -2,7 +2,7 @@
 //! marks do not.
 
 use super::add_unmanaged;
-use crate::estate::{Estate, Ran};
+use crate::estate::{Estate, RunOutput};
 use crate::programs;
 use crate::released_plans::{RELEASES, restore};
 use serde_json::{Value, json};
@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 const APPLY: &[&str] = &["apply", "plan.bin"];
 
-fn run(estate: &Estate, arguments: &[&str]) -> Ran {
+fn run(estate: &Estate, arguments: &[&str]) -> RunOutput {
     estate.run_with(arguments, &[("TEST_PROVIDER_CLOUD", "1")])
 }
 
@@ -52,8 +52,8 @@ resource "test_thing" "topic" {{
     ));
     add_unmanaged(&estate, "settings", json!({"role": role, "token": "old"}));
     estate.write("role.txt", "planned");
-    let ran = run(&estate, &["plan", "-out=plan.bin"]);
-    assert!(ran.status.success(), "{}", ran.said());
+    let output = run(&estate, &["plan", "-out=plan.bin"]);
+    assert!(output.status.success(), "{}", output.said());
     estate
 }
 

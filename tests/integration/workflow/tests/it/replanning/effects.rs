@@ -1,16 +1,16 @@
 //! Validation has no effects: it repeats no request that has one, and rewrites no file.
 
-use crate::estate::{Estate, Ran};
+use crate::estate::{Estate, RunOutput};
 
-fn run(estate: &Estate, arguments: &[&str]) -> Ran {
+fn run(estate: &Estate, arguments: &[&str]) -> RunOutput {
     estate.run_with(arguments, &[("TEST_PROVIDER_CLOUD", "1")])
 }
 
 #[track_caller]
 fn succeed(estate: &Estate, arguments: &[&str]) -> String {
-    let ran = run(estate, arguments);
-    assert!(ran.status.success(), "{}", ran.said());
-    ran.flat()
+    let output = run(estate, arguments);
+    assert!(output.status.success(), "{}", output.said());
+    output.flat()
 }
 
 fn reads(ty: &str, arguments: &str, settings: &str) -> usize {

@@ -115,7 +115,7 @@ resource "test_thing" "policy" {
     eventually("the provisioner runs", || estate.path().join("waiting").exists());
     estate.write("used.txt", "edited");
     estate.write("edited", "");
-    crate::estate::Ran::from_child(apply)
+    crate::estate::RunOutput::from_child(apply)
         .assert_failed(&["the file has changed since the plan was made"]);
     assert_eq!(estate.names(), ["bucket", "gate", "settings"]);
 }

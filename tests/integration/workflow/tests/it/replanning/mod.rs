@@ -15,7 +15,7 @@ mod providers;
 mod updates;
 mod volatile;
 
-use crate::estate::{Estate, Ran, THING};
+use crate::estate::{Estate, RunOutput, THING};
 use serde_json::{Value, json};
 
 const SIZE: &str = "variable \"size\" {\n  default = 1\n}\n";
@@ -38,7 +38,7 @@ fn save_plan(estate: &Estate, arguments: &[&str]) {
     estate.succeed(&[&["plan", "-out=plan.bin"], arguments].concat());
 }
 
-fn validate(estate: &Estate, arguments: &[&str]) -> Ran {
+fn validate(estate: &Estate, arguments: &[&str]) -> RunOutput {
     estate.run(&[&["validate", "-json", "-verdict-exitcode", "-plan=plan.bin"], arguments].concat())
 }
 
@@ -49,8 +49,8 @@ fn change_digest(estate: &Estate, file: &str) -> String {
 
 /// The findings of the stages `resources` and `upstream` with one outcome, as
 /// `address.path: message`.
-fn findings(ran: &Ran, outcome: &str) -> Vec<String> {
-    let document = ran.json();
+fn findings(output: &RunOutput, outcome: &str) -> Vec<String> {
+    let document = output.json();
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let verdicts = document["verdicts"].as_array().unwrap().iter().filter(|verdict| {
         (verdict["stage"] == "resources" || verdict["stage"] == "upstream")
@@ -66,18 +66,18 @@ fn findings(ran: &Ran, outcome: &str) -> Vec<String> {
 /// do not matter.
 #[track_caller]
 fn assert_holds(estate: &Estate, arguments: &[&str]) -> Vec<String> {
-    let ran = validate(estate, arguments);
-    assert_eq!(ran.status.code(), Some(0), "{}", ran.said());
-    findings(&ran, "pass")
+    let output = validate(estate, arguments);
+    assert_eq!(output.status.code(), Some(0), "{}", output.said());
+    findings(&output, "pass")
 }
 
 /// Asserts that there is one refusal, that it is about `place`, and that `apply` refuses too and
 /// changes nothing.
 #[track_caller]
 fn assert_refused(estate: &Estate, place: &str, says: &str) {
-    let ran = validate(estate, &[]);
-    assert_eq!(ran.status.code(), Some(4), "{}", ran.said());
-    let refusals = findings(&ran, "reject");
+    let output = validate(estate, &[]);
+    assert_eq!(output.status.code(), Some(4), "{}", output.said());
+    let refusals = findings(&output, "reject");
     let is_expected =
         |refusal: &str| refusal.starts_with(&format!("{place}:")) && refusal.contains(says);
     assert!(matches!(&*refusals, [only] if is_expected(only)), "{refusals:#?}");
@@ -482,9 +482,9 @@ resource "test_thing" "login" {
     estate.drift("vault", "tags", json!({"password": "planted-3"}));
     let drifted = validate(&estate, &[]);
     estate.write("secret.txt", "planted-4");
-    for ran in [drifted, validate(&estate, &[]), estate.run(&["apply", "plan.bin"])] {
-        assert!(ran.flat().contains("(sensitive value)"), "{}", ran.said());
-        assert!(!ran.said().contains("planted"), "{}", ran.said());
+    for output in [drifted, validate(&estate, &[]), estate.run(&["apply", "plan.bin"])] {
+        assert!(output.flat().contains("(sensitive value)"), "{}", output.said());
+        assert!(!output.said().contains("planted"), "{}", output.said());
     }
 }
 

@@ -2,7 +2,7 @@
 //! only if they are missing.
 
 use super::add_unmanaged;
-use crate::estate::{Estate, Ran, eventually};
+use crate::estate::{Estate, RunOutput, eventually};
 use serde_json::json;
 
 const ENVIRONMENT: [(&str, &str); 2] =
@@ -13,14 +13,14 @@ const BUILD: &str = "/bin/cat source > app.zip; printf app.zip";
 const BY_PATH: &str = "name = data.external.build.result";
 const BY_HASH: &str = "name = filesha256(data.external.build.result)";
 
-fn run(estate: &Estate, arguments: &[&str]) -> Ran {
+fn run(estate: &Estate, arguments: &[&str]) -> RunOutput {
     estate.run_with(arguments, &ENVIRONMENT)
 }
 
 #[track_caller]
 fn succeed(estate: &Estate, arguments: &[&str]) {
-    let ran = run(estate, arguments);
-    assert!(ran.status.success(), "{}", ran.said());
+    let output = run(estate, arguments);
+    assert!(output.status.success(), "{}", output.said());
 }
 
 fn thing(name: &str, arguments: &str) -> String {

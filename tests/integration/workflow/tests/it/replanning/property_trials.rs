@@ -3,7 +3,7 @@
 
 use super::add_unmanaged;
 use super::property_flows::{DESTINATION_COUNT, Flow, Reach, SHARED, SHARED_FILES, Source};
-use crate::estate::{Estate, Ran};
+use crate::estate::{Estate, RunOutput};
 use crate::soak::Random;
 use serde_json::{Value, json};
 
@@ -43,7 +43,7 @@ pub(super) fn for_seeds<T: Send>(count: usize, check: fn(usize) -> Vec<T>) -> Ve
 pub(super) struct Received(Vec<String>);
 
 impl Received {
-    pub(super) fn from_apply(estate: &Estate, applied: &Ran) -> Received {
+    pub(super) fn from_apply(estate: &Estate, applied: &RunOutput) -> Received {
         let [calls, commands] =
             logs(estate).map(|log| std::fs::read_to_string(log).unwrap_or_default());
         let calls = calls.lines().filter_map(|line| change(estate, line));
@@ -132,10 +132,10 @@ fn set_input(estate: &Estate, flow: &Flow, value: &str) {
 }
 
 #[track_caller]
-fn succeed(estate: &Estate, arguments: &[&str], case: &str) -> Ran {
-    let ran = estate.run_with(arguments, &[CLOUD]);
-    assert!(ran.status.success(), "{case}\n{arguments:?}: {}", ran.said());
-    ran
+fn succeed(estate: &Estate, arguments: &[&str], case: &str) -> RunOutput {
+    let output = estate.run_with(arguments, &[CLOUD]);
+    assert!(output.status.success(), "{case}\n{arguments:?}: {}", output.said());
+    output
 }
 
 /// Saves `plan.bin`.
@@ -145,7 +145,7 @@ pub(super) fn plan(estate: &Estate, case: &str) {
 }
 
 /// Applies `plan.bin`, which may be refused.
-pub(super) fn try_to_apply(estate: &Estate) -> Ran {
+pub(super) fn try_to_apply(estate: &Estate) -> RunOutput {
     estate.run_with(&["apply", "-json", "-verdict-exitcode", "plan.bin"], &[CLOUD])
 }
 

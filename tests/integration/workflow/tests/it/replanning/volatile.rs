@@ -72,8 +72,8 @@ fn a_volatile_value_that_no_change_depends_on_is_read_once() {
     add_unmanaged(&estate, "package", json!({"stamp": "{now}", "hash": "1"}));
     save_plan(&estate, &[]);
     let before = estate.calls().len();
-    let ran = validate(&estate, &[]);
-    assert_eq!(ran.json()["result"], "pass", "{}", ran.said());
+    let output = validate(&estate, &[]);
+    assert_eq!(output.json()["result"], "pass", "{}", output.said());
     let calls = estate.calls().split_off(before);
     assert_eq!(
         calls.iter().filter(|call| call.call == "data" && call.phase == "started").count(),

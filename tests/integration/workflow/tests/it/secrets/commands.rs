@@ -1,7 +1,7 @@
 //! The planted secrets, searched for in the output of every command and of every refusal of a saved
 //! plan.
 
-use super::{SENSITIVE, Scene};
+use super::{Fixture, SENSITIVE};
 use std::collections::BTreeSet;
 use std::process::Command;
 
@@ -31,18 +31,18 @@ const ELSEWHERE: [&str; 15] = [
 
 #[test]
 fn no_command_prints_a_secret() {
-    let scene = Scene::new();
-    scene.estate.write(
+    let fixture = Fixture::new();
+    fixture.estate.write(
         "a.tftest.hcl",
         "run \"fails\" {\ncommand = plan\nassert {\ncondition = test_thing.by_variable.secret == var.secret && false\nerror_message = \"no\"\n}\n}",
     );
-    scene.succeed(&["apply", "-auto-approve"]);
-    scene.estate.write("pulled.json", &scene.estate.succeed(&["state", "pull"]).stdout);
-    let id = scene.estate.thing("by variable")["id"].as_str().unwrap().to_owned();
-    let runs = scene.succeed(&["runs", "list", "-json"]).json();
+    fixture.succeed(&["apply", "-auto-approve"]);
+    fixture.estate.write("pulled.json", &fixture.estate.succeed(&["state", "pull"]).stdout);
+    let id = fixture.estate.thing("by variable")["id"].as_str().unwrap().to_owned();
+    let runs = fixture.succeed(&["runs", "list", "-json"]).json();
     let run = runs["runs"][0]["run"].as_str().unwrap();
     let mut git = Command::new("git");
-    git.args(["init", "--quiet", "--initial-branch=main"]).current_dir(scene.estate.path());
+    git.args(["init", "--quiet", "--initial-branch=main"]).current_dir(fixture.estate.path());
     assert!(git.status().unwrap().success());
     // Each command, with the arguments of the calls that succeed and of those that are refused.
     let calls: &[(&str, &[&str], &[&str])] = &[
@@ -122,14 +122,14 @@ fn no_command_prints_a_secret() {
                 let line = line.replace("ADDRESS", ADDRESS).replace("RUN", run).replace("ID", &id);
                 let arguments: Vec<&str> =
                     command.split(' ').chain(line.split_whitespace()).collect();
-                let ran = scene.run(&arguments);
-                assert_eq!(ran.status.success(), succeeds, "{arguments:?}\n{}", ran.said());
+                let output = fixture.run(&arguments);
+                assert_eq!(output.status.success(), succeeds, "{arguments:?}\n{}", output.said());
             }
         }
     }
 
     // The manual has a page for each command, so a new command cannot be forgotten here.
-    let pages = std::fs::read_dir(scene.estate.path().join("manual")).unwrap();
+    let pages = std::fs::read_dir(fixture.estate.path().join("manual")).unwrap();
     let pages: BTreeSet<String> =
         pages.map(|page| page.unwrap().file_name().into_string().unwrap()).collect();
     let covered = calls.iter().map(|(command, ..)| command).chain(&ELSEWHERE);
@@ -139,37 +139,37 @@ fn no_command_prints_a_secret() {
 
 #[test]
 fn no_refusal_of_a_saved_plan_prints_a_secret() {
-    type Cause = fn(&Scene);
+    type Cause = fn(&Fixture);
     let causes: [(&str, Cause); 7] = [
-        ("drifted", |scene| {
+        ("drifted", |fixture| {
             let tags = serde_json::json!({"plain": "seen", "a": format!("new {SENSITIVE}")});
-            scene.estate.drift("by variable", "tags", tags);
+            fixture.estate.drift("by variable", "tags", tags);
         }),
-        ("drifted", |scene| {
-            let id = scene.estate.thing("by variable")["id"].as_str().unwrap().to_owned();
-            std::fs::remove_file(scene.estate.world().file("test_thing", &id)).unwrap();
+        ("drifted", |fixture| {
+            let id = fixture.estate.thing("by variable")["id"].as_str().unwrap().to_owned();
+            std::fs::remove_file(fixture.estate.world().file("test_thing", &id)).unwrap();
         }),
-        ("stale", |scene| drop(scene.succeed(&["apply", "-auto-approve", "-var=size=3"]))),
-        ("stale", |scene| {
-            std::fs::remove_file(scene.estate.path().join("terraform.tfstate")).unwrap();
-            std::fs::remove_dir_all(scene.estate.path().join(".plumb/records")).unwrap()
+        ("stale", |fixture| drop(fixture.succeed(&["apply", "-auto-approve", "-var=size=3"]))),
+        ("stale", |fixture| {
+            std::fs::remove_file(fixture.estate.path().join("terraform.tfstate")).unwrap();
+            std::fs::remove_dir_all(fixture.estate.path().join(".plumb/records")).unwrap()
         }),
-        ("unauthentic", |scene| drop(scene.succeed(&["apply", "saved"]))),
-        ("unauthentic", |scene| {
-            std::fs::remove_file(scene.estate.path().join(".plumb/key")).unwrap()
+        ("unauthentic", |fixture| drop(fixture.succeed(&["apply", "saved"]))),
+        ("unauthentic", |fixture| {
+            std::fs::remove_file(fixture.estate.path().join(".plumb/key")).unwrap()
         }),
-        ("policy", |scene| {
+        ("policy", |fixture| {
             let policy = "[estates.default]\ndirectory = \".\"\n[estates.default.policy]\ncommand = [\"/bin/sh\", \"-c\", \"/bin/cat; exit 1\"]\n";
-            scene.estate.write("plumb.toml", policy);
+            fixture.estate.write("plumb.toml", policy);
         }),
     ];
-    let planned = Scene::new();
+    let planned = Fixture::new();
     planned.succeed(&["apply", "-auto-approve"]);
     planned.succeed(&["plan", "-var=size=2", "-out=saved"]);
     for (code, cause) in causes {
-        let scene = Scene { estate: planned.estate.copy() };
-        cause(&scene);
-        assert_eq!(scene.run(&["validate", "-json", "-plan=saved"]).json()["code"], code);
+        let fixture = Fixture { estate: planned.estate.copy() };
+        cause(&fixture);
+        assert_eq!(fixture.run(&["validate", "-json", "-plan=saved"]).json()["code"], code);
         // A policy is asked when a plan is made or validated.
         let refused: &[&[&str]] = match code {
             "policy" => &[
@@ -180,7 +180,7 @@ fn no_refusal_of_a_saved_plan_prints_a_secret() {
             _ => &[&["validate", "-plan=saved"], &["apply", "saved"], &["apply", "-json", "saved"]],
         };
         for arguments in refused {
-            scene.run(arguments).assert_failed(&[]);
+            fixture.run(arguments).assert_failed(&[]);
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Values that are plain at their source and become sensitive only on their way into a plan.
 
-use crate::estate::{Estate, Ran};
+use crate::estate::{Estate, RunOutput};
 use serde_json::json;
 
 /// The ways from `VAULT.tags.password` to something sensitive, as the arguments of a `test_thing`.
@@ -53,13 +53,17 @@ output "sensitive_output" {
 const CANARIES: [&str; 2] = ["canary", "Y2FuYXJ5"];
 
 #[track_caller]
-fn run(estate: &Estate, arguments: &[&str], code: i32) -> Ran {
-    let ran = estate.run(arguments);
-    assert_eq!(ran.status.code(), Some(code), "{arguments:?}\n{}", ran.said());
+fn run(estate: &Estate, arguments: &[&str], code: i32) -> RunOutput {
+    let output = estate.run(arguments);
+    assert_eq!(output.status.code(), Some(code), "{arguments:?}\n{}", output.said());
     for canary in CANARIES {
-        assert!(!ran.said().contains(canary), "{arguments:?} prints a secret\n{}", ran.said());
+        assert!(
+            !output.said().contains(canary),
+            "{arguments:?} prints a secret\n{}",
+            output.said()
+        );
     }
-    ran
+    output
 }
 
 /// Runs every command that shows the plan `saved`.
