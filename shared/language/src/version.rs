@@ -36,7 +36,8 @@ const HIGHEST_PATCH: u64 = 99;
 /// The releases after [`COMPATIBLE_TERRAFORM_VERSION`] that a module may require, with a warning.
 pub(crate) fn newer_known_releases() -> impl Iterator<Item = Version> {
     let implemented = parse_version(COMPATIBLE_TERRAFORM_VERSION);
-    let (minor, patch) = implemented.map_or((0, 0), |it| (it.segment(1), it.segment(2)));
+    let (minor, patch) =
+        implemented.map_or((0, 0), |version| (version.segment(1), version.segment(2)));
     let all = (minor..=NEWEST_KNOWN_MINOR)
         .flat_map(|minor| (0..=HIGHEST_PATCH).map(move |patch| (minor, patch)));
     all.filter(move |release| *release > (minor, patch)).map(|(minor, patch)| Version {

@@ -66,7 +66,7 @@ fn children(value: &Value) -> impl Iterator<Item = &Value> {
 pub fn mark(result: Value) -> Value {
     let has_placeholder = |name: &str| {
         let outputs = result.as_map().and_then(|all| all.get(name));
-        outputs.is_some_and(|outputs| children(outputs).any(|it| subject(it).is_some()))
+        outputs.is_some_and(|outputs| children(outputs).any(|output| subject(output).is_some()))
     };
     if !OUTPUTS.into_iter().any(has_placeholder) {
         return result;
@@ -89,7 +89,7 @@ fn mark_output(step: PathStep, output: &Value) -> Value {
 
 /// A dummy of this type for the same output as `value`.
 fn retyped(value: &Value, ty: &Type) -> Value {
-    let text = subject_of_dummy(value).map(|it| format!("{PREFIX}{it}"));
+    let text = subject_of_dummy(value).map(|subject| format!("{PREFIX}{subject}"));
     dummy(ty, &Value::string(text.unwrap_or_default())).with_marks(value.marks() | Marks::WITHHELD)
 }
 

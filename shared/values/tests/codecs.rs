@@ -152,7 +152,7 @@ proptest! {
     fn msgpack_round_trip((ty, value) in typed(true)) {
         // As in Terraform, a set can have both `0` and `-0`, but this encoding drops the sign.
         let text = format!("{value:?}");
-        let has = |word| text.split([' ', ',', '[', ']', '{', '}']).any(|it| it == word);
+        let has = |word| text.split([' ', ',', '[', ']', '{', '}']).any(|token| token == word);
         prop_assume!(!(has("set") && has("-0")));
         let bytes = to_msgpack(&value, &ty).unwrap();
         prop_assert_eq!(from_msgpack(&bytes, &ty).unwrap(), value.clone());

@@ -203,8 +203,13 @@ fn cause_lines(cause: &Cause<'_>, limits: Limits) -> Vec<String> {
     }
     let code = |text: &str| code_within(text, limits.sentence);
     let mut heading = format!("- **{}** {}\n", cause.stage, code(cause.message));
-    let line = |it: &Subject<'_>| {
-        format!("{}  - {}{}", std::mem::take(&mut heading), code(&it.place), compared(it, limits))
+    let line = |subject: &Subject<'_>| {
+        format!(
+            "{}  - {}{}",
+            std::mem::take(&mut heading),
+            code(&subject.place),
+            compared(subject, limits)
+        )
     };
     cause.subjects.iter().map(line).collect()
 }

@@ -98,7 +98,9 @@ impl<'a> PlanView<'a> {
     /// The changes that people are shown: those with an action, moves and imports.
     pub(crate) fn shown_changes(&self) -> Vec<&'a ResourceInstanceChange> {
         let mut changes = self.changes();
-        changes.retain(|it| it.action != Action::NoOp || is_moved(it) || self.import(it).is_some());
+        changes.retain(|change| {
+            change.action != Action::NoOp || is_moved(change) || self.import(change).is_some()
+        });
         changes
     }
 

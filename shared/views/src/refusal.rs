@@ -27,7 +27,7 @@ pub(crate) struct Subject<'a> {
 impl<'a> Refusal<'a> {
     /// Returns `None` if no verdict rejects the plan.
     pub fn from_verdicts(verdicts: &'a [Verdict]) -> Option<Self> {
-        let rejections = || verdicts.iter().filter(|it| it.is_reject());
+        let rejections = || verdicts.iter().filter(|verdict| verdict.is_reject());
         // A run that changed a record also changed its object. Both have the same cause.
         let stale: HashSet<&str> = rejections().filter_map(rewritten_record).collect();
         let mut differences = HashMap::<&str, Vec<&Verdict>>::new();
@@ -52,8 +52,8 @@ impl<'a> Refusal<'a> {
             causes[position].subjects.extend(shown.into_iter().map(Subject::from_verdict));
         }
         let mut seen = HashSet::new();
-        let remedies = others.iter().filter_map(|it| it.remedy.as_deref());
-        let remedies = remedies.filter(|it| seen.insert(*it)).collect();
+        let remedies = others.iter().filter_map(|verdict| verdict.remedy.as_deref());
+        let remedies = remedies.filter(|remedy| seen.insert(*remedy)).collect();
         (!causes.is_empty()).then_some(Refusal { causes, remedies })
     }
 
@@ -69,8 +69,8 @@ impl<'a> Refusal<'a> {
 /// The warnings to show. Beside a rejection, the warning that other runs wrote adds nothing.
 pub fn warnings(verdicts: &[Verdict]) -> impl Iterator<Item = &Verdict> {
     let is_rejected = verdicts.iter().any(Verdict::is_reject);
-    let warnings = verdicts.iter().filter(|it| it.outcome == Outcome::Warn);
-    warnings.filter(move |it| !is_rejected || it.stage != Stage::Serial)
+    let warnings = verdicts.iter().filter(|verdict| verdict.outcome == Outcome::Warn);
+    warnings.filter(move |verdict| !is_rejected || verdict.stage != Stage::Serial)
 }
 
 /// The address of a record that has another revision than the planned one.
@@ -96,7 +96,8 @@ impl Cause<'_> {
             [only] if only.place.is_empty() => format!("{message}{}", only.values_text()),
             [only] => format!("{}: {message}{}", only.place, only.values_text()),
             several => {
-                let lines = several.iter().map(|it| it.place.clone() + &it.values_text());
+                let lines =
+                    several.iter().map(|subject| subject.place.clone() + &subject.values_text());
                 format!("{message}:\n  {}", Vec::from_iter(lines).join("\n  "))
             }
         }

@@ -183,7 +183,9 @@ fn commit(run: &RunHistory) -> Option<&str> {
 fn outcome(run: &RunHistory) -> &'static str {
     let last = run.attempts.last();
     let has_unrecorded = || {
-        last.is_some_and(|it| it.entries.iter().any(|it| it.outcome != JournalOutcome::Recorded))
+        last.is_some_and(|attempt| {
+            attempt.entries.iter().any(|entry| entry.outcome != JournalOutcome::Recorded)
+        })
     };
     match run.transaction.as_ref().map(|transaction| transaction.phase) {
         None if run.decision.is_some() => "decided",

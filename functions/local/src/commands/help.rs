@@ -100,7 +100,9 @@ fn overview() -> String {
         others += &row(&section.title.replace(" commands", ":"), &names.join(", "));
     }
     let mut text = "Usage: plumb [-chdir=DIR] [-estate=NAME] <command> [args]\n\n".to_owned();
-    text.extend(main.commands.iter().map(|it| row(&format!("  {}", it.name), it.does)));
+    text.extend(
+        main.commands.iter().map(|command| row(&format!("  {}", command.name), command.does)),
+    );
     text.push('\n');
     text.extend(groups.iter().map(|(group, names)| row(&format!("  {group}"), &names.join(" | "))));
     format!(

@@ -41,7 +41,8 @@ impl<'s> Forms<'s> {
 
 /// Whether a body with this schema may write the attribute as nested blocks.
 pub fn accepts_blocks(schema: &Block, attribute: &str) -> bool {
-    schema.attributes.get(attribute).is_some_and(|it| is_ambiguous(&it.ty)) && !is_modern(schema)
+    schema.attributes.get(attribute).is_some_and(|declared| is_ambiguous(&declared.ty))
+        && !is_modern(schema)
 }
 
 fn is_ambiguous(ty: &AttributeType) -> bool {

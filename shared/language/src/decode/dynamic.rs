@@ -127,11 +127,11 @@ impl<'b> Generator<'b> {
     ) -> Option<Generator<'b>> {
         let for_each = Self::check(evaluator, block, labels)?;
         let Some(iterator) = iterator(block, name) else {
-            let span = block.body.attribute("iterator").map(|it| it.expression.span);
+            let span = block.body.attribute("iterator").map(|argument| argument.expression.span);
             let is_traversal = block
                 .body
                 .attribute("iterator")
-                .is_some_and(|it| it.expression.as_traversal().is_some());
+                .is_some_and(|argument| argument.expression.as_traversal().is_some());
             let mut error = if is_traversal {
                 Diagnostic::error(
                     "Invalid dynamic iterator name",
@@ -216,7 +216,7 @@ impl<'b> Generator<'b> {
                     .push(Diagnostic::error("Unsupported block type", detail).at(nested.type_span));
             }
         }
-        for_each.map(|it| &it.expression).filter(|_| !evaluator.has_failed_since(start))
+        for_each.map(|argument| &argument.expression).filter(|_| !evaluator.has_failed_since(start))
     }
 
     fn collection(

@@ -141,11 +141,11 @@ impl Evaluator<'_> {
                 let start = self.diagnostics.len();
                 let values: Vec<Value> = (0..arguments.len())
                     .map(|at| {
-                        let it = self.argument(&site, at, function);
+                        let tracked = self.argument(&site, at, function);
                         if at == 0 {
-                            *first = it.open;
+                            *first = tracked.open;
                         }
-                        it.value
+                        tracked.value
                     })
                     .collect();
                 let writes = function.returns == ParameterType::String
@@ -164,7 +164,9 @@ impl Evaluator<'_> {
                     ("type", [value]) => Ok(self.type_of(value)),
                     _ => match self.scope {
                         Some(scope) => {
-                            let marks = values.iter().fold(Marks::NONE, |all, it| all | it.marks());
+                            let marks = values
+                                .iter()
+                                .fold(Marks::NONE, |all, argument| all | argument.marks());
                             let result =
                                 self.call_at(scope, call.name_span, function, &values, marks);
                             let value = result.as_ref().ok();
@@ -232,7 +234,7 @@ impl Evaluator<'_> {
                     self.log_postponed(plain, locals);
                     return None;
                 };
-                if elements.iter().any(|it| self.refuse_withheld(it, last, locals)) {
+                if elements.iter().any(|element| self.refuse_withheld(element, last, locals)) {
                     return None;
                 }
                 arguments.extend(elements.iter().map(|element| {
@@ -267,7 +269,8 @@ impl Evaluator<'_> {
         {
             return Value::dynamic().into();
         }
-        let Some(parameter) = function.parameter(at).filter(|it| it.ty != ParameterType::Any)
+        let Some(parameter) =
+            function.parameter(at).filter(|parameter| parameter.ty != ParameterType::Any)
         else {
             return Tracked { value, open };
         };

@@ -162,7 +162,7 @@ fn short_circuit(
 fn leaves_range(operator: BinaryOperator, operands: [&Value; 2], result: &Value) -> bool {
     let scales = matches!(operator, BinaryOperator::Multiply | BinaryOperator::Divide);
     let is_extreme = |value: &Value| {
-        value.as_number().is_some_and(|it| it.is_infinite() || scales && it.is_zero())
+        value.as_number().is_some_and(|number| number.is_infinite() || scales && number.is_zero())
     };
     is_extreme(result) && !operands.into_iter().any(is_extreme)
 }

@@ -11,7 +11,8 @@ impl<'a> Evaluator<'a> {
     /// that far.
     pub(crate) fn log_postponed_with(&mut self, evaluate: impl FnOnce(&mut Evaluator<'a>)) {
         // A template can refer only to its own variables.
-        if self.template_depth == 0 && self.scope.is_some_and(|it| it.logs_postponed_reads()) {
+        if self.template_depth == 0 && self.scope.is_some_and(|scope| scope.logs_postponed_reads())
+        {
             let mut trial = Evaluator { attempts: 1, ..Evaluator::new(self.scope) };
             evaluate(&mut trial);
             self.reads.append(trial.reads);

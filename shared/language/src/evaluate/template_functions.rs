@@ -104,11 +104,12 @@ impl Evaluator<'_> {
             return Err(Failure::argument(0, "invalid template value: a string is required"));
         };
         let parsed = parse(scope, "<templatestring argument>", text.as_bytes());
-        let parsed = parsed
-            .map_err(|failure| failure.reworded(|it| format!("invalid template: {it}")).at(0))?;
+        let parsed = parsed.map_err(|failure| {
+            failure.reworded(|message| format!("invalid template: {message}")).at(0)
+        })?;
         let rendered = self.render(&parsed, &vars.unmark_deep())?;
         let result = convert(&rendered, &Type::String).map_err(|error| {
-            Failure::from(error).reworded(|it| format!("invalid template result: {it}"))
+            Failure::from(error).reworded(|message| format!("invalid template result: {message}"))
         })?;
         Ok(result.with_marks(value.marks() | vars.deep_marks()))
     }

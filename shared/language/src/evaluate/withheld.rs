@@ -70,7 +70,7 @@ pub(super) fn conversion_error(
         // It returns a tuple if lists have no common type.
         ("concat", _) => arguments.iter().all(is_list) && !result.is_some_and(is_list),
         _ if result.is_some() => false,
-        ("coalesce", _) => arguments.iter().any(|it| !it.is_null()),
+        ("coalesce", _) => arguments.iter().any(|argument| !argument.is_null()),
         ("tolist", [value]) => matches!(value.ty(), Type::Tuple(_)),
         ("tomap", [value]) => matches!(value.ty(), Type::Object(_)),
         ("lookup", [map, _, default]) if !map.is_null() && matches!(map.ty(), Type::Map(_)) => {

@@ -22,7 +22,8 @@ const MAX_POINTER_BYTES: u64 = 8192;
 pub fn is_store(directory: &Path) -> bool {
     let layout = directory.join("layout");
     layout.is_file()
-        && std::fs::read(layout).is_ok_and(|it| it.starts_with(b"plumbline directory store "))
+        && std::fs::read(layout)
+            .is_ok_and(|content| content.starts_with(b"plumbline directory store "))
 }
 
 /// Whether a path is a file or folder of records or keys. Its ancestors are not examined.
@@ -37,8 +38,10 @@ pub fn holds_records(path: &Path) -> bool {
 /// Whether a file is a state that holds only the pointer to an estate's records. Such a file
 /// appears between the first plan and its apply.
 fn is_pointer(path: &Path) -> bool {
-    let is_small_state = path.extension().is_some_and(|it| it == "tfstate")
-        && path.metadata().is_ok_and(|it| it.is_file() && it.len() <= MAX_POINTER_BYTES);
+    let is_small_state = path.extension().is_some_and(|extension| extension == "tfstate")
+        && path
+            .metadata()
+            .is_ok_and(|metadata| metadata.is_file() && metadata.len() <= MAX_POINTER_BYTES);
     if !is_small_state {
         return false;
     }
@@ -47,7 +50,7 @@ fn is_pointer(path: &Path) -> bool {
     let resources = &state["resources"];
     resources[0]["name"] == "plumbline_records"
         && resources[1].is_null()
-        && state["outputs"].as_object().is_some_and(|it| it.is_empty())
+        && state["outputs"].as_object().is_some_and(|outputs| outputs.is_empty())
         // With a higher serial it has replaced an empty state, which the plan has listed.
         && state["serial"] == 0
 }

@@ -202,7 +202,8 @@ fn contains(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Fa
 /// The position that `element` reads in a sequence of this length. A negative index counts from the
 /// end.
 fn wrapped(a: &[Value], length: usize) -> Result<usize, Failure> {
-    let index = integer(a, 1).map_err(|it| it.reworded(|e| format!("invalid index: {e}")))?;
+    let index =
+        integer(a, 1).map_err(|failure| failure.reworded(|e| format!("invalid index: {e}")))?;
     if length == 0 {
         return Err(Failure::other("cannot use element function with an empty list"));
     }

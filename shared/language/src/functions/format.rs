@@ -118,8 +118,9 @@ fn format_list(context: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<
             results.push(Value::unknown_not_null(Type::String));
             continue;
         }
-        let one = render(format, &now)
-            .map_err(|it| it.reworded(|e| format!("error on format iteration {round}: {e}")))?;
+        let one = render(format, &now).map_err(|failure| {
+            failure.reworded(|e| format!("error on format iteration {round}: {e}"))
+        })?;
         total = total.saturating_add(one.len());
         check_length(total)?;
         results.push(Value::string(one));

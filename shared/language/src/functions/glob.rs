@@ -266,7 +266,7 @@ pub fn pattern_covers(pattern: &str, path: &Path) -> Option<bool> {
     for segment in pattern.split('/') {
         let Some(&shortest) = ends.first() else { break };
         let one = |fits: &dyn Fn(&str) -> bool| -> Vec<usize> {
-            let fitting = ends.iter().filter(|end| names.get(**end).is_some_and(|it| fits(it)));
+            let fitting = ends.iter().filter(|end| names.get(**end).is_some_and(|name| fits(name)));
             fitting.map(|end| end + 1).collect()
         };
         ends = match Segment::parse(segment).ok()? {

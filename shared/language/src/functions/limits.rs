@@ -60,11 +60,15 @@ pub(crate) fn conversion_failure(value: &Value, ty: &Type, invalid: Failure) -> 
             Type::Number if value.as_str().is_some_and(Number::is_too_long) => {
                 return Failure { argument: invalid.argument, ..too_many_digits() };
             }
-            Type::List(ty) | Type::Set(ty) => open.extend(items.iter().map(|it| (it, &**ty))),
+            Type::List(ty) | Type::Set(ty) => {
+                open.extend(items.iter().map(|element| (element, &**ty)))
+            }
             Type::Tuple(types) => open.extend(items.iter().zip(types.iter())),
-            Type::Map(ty) => open.extend(members.map(|(_, it)| (it, &**ty))),
+            Type::Map(ty) => open.extend(members.map(|(_, element)| (element, &**ty))),
             Type::Object(ty) => {
-                open.extend(members.filter_map(|(name, it)| Some((it, ty.attributes.get(name)?))));
+                open.extend(
+                    members.filter_map(|(name, member)| Some((member, ty.attributes.get(name)?))),
+                );
             }
             _ => {}
         }

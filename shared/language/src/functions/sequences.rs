@@ -122,7 +122,8 @@ fn sequence(ty: &Type, items: Vec<Value>) -> Value {
 }
 
 fn chunklist(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
-    let size = integer(a, 1).map_err(|it| it.reworded(|e| format!("invalid size: {e}")))?;
+    let size =
+        integer(a, 1).map_err(|failure| failure.reworded(|e| format!("invalid size: {e}")))?;
     let size =
         usize::try_from(size).map_err(|_| Failure::other("the size argument must be positive"))?;
     let list_type = element_type(ty);

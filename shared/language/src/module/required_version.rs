@@ -32,7 +32,7 @@ impl Program {
         requirement: &VersionRequirement,
         sources: Option<&Sources>,
     ) -> Program {
-        let file = sources.map(|it| it.name(requirement.span.file)).unwrap_or_default();
+        let file = sources.map(|sources| sources.name(requirement.span.file)).unwrap_or_default();
         match module.dialect {
             _ if MODULE_FILES.iter().any(|(_, tofu)| file.ends_with(tofu)) => Program::OpenTofu,
             Dialect::OpenTofu => Program::Either,
@@ -72,7 +72,8 @@ pub(super) fn check(configuration: &Configuration) -> Diagnostics {
     configuration
         .modules()
         .flat_map(|node| {
-            let called = node.source.as_ref().map(|it| format!("Module {} (from {it})", node.path));
+            let called =
+                node.source.as_ref().map(|source| format!("Module {} (from {source})", node.path));
             let subject = called.as_deref().unwrap_or(ROOT);
             unmet_versions_of(&node.module, subject, Some(&configuration.sources))
         })

@@ -160,7 +160,8 @@ fn diagnostics_are_sorted_by_place() {
     ]
     .into_iter()
     .collect();
-    let order: Vec<_> = all.sorted(&sources).into_iter().map(|it| it.summary).collect();
+    let order: Vec<_> =
+        all.sorted(&sources).into_iter().map(|diagnostic| diagnostic.summary).collect();
     assert_eq!(order, ["warning", "nowhere", "first", "second", "nested"]);
 }
 

@@ -281,7 +281,8 @@ impl BundleFiles {
             GzBuilder::new().mtime(0).write(Vec::new(), Compression::default());
         let mut archive = tar::Builder::new(gzip);
         let files = self.files.iter();
-        let files = files.map(|(path, it)| (path, EntryType::Regular, it.executable, &*it.content));
+        let files =
+            files.map(|(path, file)| (path, EntryType::Regular, file.executable, &*file.content));
         let markers = self.markers.iter();
         let markers =
             markers.map(|(path, kind)| (path, MARKER, *kind == FileKind::Directory, &[][..]));

@@ -42,7 +42,7 @@ impl BundleFiles {
     /// The file of which `path` is a copy. A partial checkout needs it to restore the link.
     #[doc(hidden)]
     pub fn original(&self, path: &str) -> Option<(&str, &BundleFile)> {
-        with_folders(path).find(|it| self.link_texts.contains_key(*it))?;
+        with_folders(path).find(|prefix| self.link_texts.contains_key(*prefix))?;
         let (path, file) = self.files.get_key_value(&follow(&self.link_texts, Path::new(path))?)?;
         Some((path.as_str(), file))
     }
@@ -57,12 +57,12 @@ impl BundleFiles {
         let mut texts = Texts::new();
         let mut targets = BTreeMap::new();
         for (link, text) in &self.link_texts {
-            let is_hidden =
-                folders(link).any(|it| missing.contains(it) || self.link_texts.contains_key(it));
+            let is_hidden = folders(link)
+                .any(|folder| missing.contains(folder) || self.link_texts.contains_key(folder));
             if !is_hidden
                 && !copied.contains(link)
                 && let Some(target) = follow(&self.link_texts, Path::new(link))
-                && !with_folders(&target).any(|it| missing.contains(it))
+                && !with_folders(&target).any(|prefix| missing.contains(prefix))
             {
                 texts.insert(link.clone(), text.clone());
                 targets.insert(link.clone(), target);
@@ -77,7 +77,8 @@ impl BundleFiles {
             let text = text.cloned().unwrap_or_else(|| direct.to_string_lossy().into_owned());
             self.links.insert(link.clone(), text);
         }
-        let is_replaced = |path: &str| with_folders(path).any(|it| targets.contains_key(it));
+        let is_replaced =
+            |path: &str| with_folders(path).any(|prefix| targets.contains_key(prefix));
         self.files.retain(|path, _| !is_replaced(path));
         self.markers.retain(|path, _| !is_replaced(path));
         // A link to an enclosing folder had no copy, but it is not broken.
@@ -90,7 +91,7 @@ impl BundleFiles {
 
     /// Adds a file in the folder that its path leads to. It replaces a link of the same name.
     pub(super) fn insert(&mut self, mut path: String, file: BundleFile) {
-        let is_behind_link = folders(&path).any(|it| self.links.contains_key(it));
+        let is_behind_link = folders(&path).any(|folder| self.links.contains_key(folder));
         if is_behind_link
             && let Some((folder, name)) = path.rsplit_once('/')
             && let Some(folder) = follow(&self.links, Path::new(folder))

@@ -99,7 +99,7 @@ impl BundleFiles {
     pub fn has_intact_link(&self, folder: &Path, path: &Path) -> bool {
         let text = path.to_str().and_then(|path| self.links.get(path));
         text.is_some_and(|text| {
-            fs::read_link(folder.join(path)).is_ok_and(|it| it == Path::new(text))
+            fs::read_link(folder.join(path)).is_ok_and(|target| target == Path::new(text))
         })
     }
 }

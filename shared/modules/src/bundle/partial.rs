@@ -18,8 +18,10 @@ impl BundleFiles {
         path: &str,
     ) -> impl Iterator<Item = (&'a str, &'a BundleFile)> + use<'a> {
         let prefix = if path.is_empty() { String::new() } else { format!("{path}/") };
-        let inside =
-            self.files.range(prefix.clone()..).take_while(move |(it, _)| it.starts_with(&prefix));
+        let inside = self
+            .files
+            .range(prefix.clone()..)
+            .take_while(move |(path, _)| path.starts_with(&prefix));
         let all = self.files.get_key_value(path).into_iter().chain(inside);
         all.map(|(path, file)| (path.as_str(), file))
     }
@@ -32,7 +34,7 @@ impl BundleFiles {
         let mut part =
             BundleFiles { link_texts: self.link_texts.clone(), ..BundleFiles::default() };
         for (path, file) in &self.files {
-            let (path, kind) = match folders(path).find(|it| !kept.contains(it)) {
+            let (path, kind) = match folders(path).find(|folder| !kept.contains(folder)) {
                 Some(directory) => (directory, FileKind::Directory),
                 // Keep placeholders: one may represent a directory, such as a submodule, so a file
                 // marker would be wrong.

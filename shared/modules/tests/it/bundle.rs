@@ -166,7 +166,7 @@ fn a_checkout_has_the_links_that_stay_inside_it() {
     let folder = checked_out(unpacked(&entries).unwrap());
     for (path, _, expected) in cases {
         let found = folder.path().join(path).read_link().ok();
-        assert_eq!(found.as_deref().and_then(|it| it.to_str()), expected, "{path}");
+        assert_eq!(found.as_deref().and_then(|resolved| resolved.to_str()), expected, "{path}");
     }
 }
 

@@ -46,7 +46,8 @@ fn the_number_of_files_written_does_not_grow_with_the_repository() {
 #[test]
 fn no_change_to_the_folder_survives() {
     let folder = tempfile::tempdir().unwrap();
-    let [root, fresh, outside] = ["bundle", "fresh", "outside"].map(|it| folder.path().join(it));
+    let [root, fresh, outside] =
+        ["bundle", "fresh", "outside"].map(|name| folder.path().join(name));
     let files: BundleFiles = [("a/main.tf", "same"), ("a/b/main.tf", "same")].into_iter().collect();
     files.write_to(&fresh).unwrap();
     files.write_to(&outside).unwrap();

@@ -38,7 +38,9 @@ pub(super) fn common<T: Eq + Hash>(before: &[T], after: &[T]) -> Vec<usize> {
         after.iter().filter_map(|item| Some((item, *in_before.get(item)?))).collect();
     let shared = |items: &[T]| -> Vec<Element> {
         let items = items.iter().enumerate();
-        items.filter_map(|(index, it)| Some(Element { index, class: *classes.get(it)? })).collect()
+        items
+            .filter_map(|(index, element)| Some(Element { index, class: *classes.get(element)? }))
+            .collect()
     };
     let old = shared(before);
     let new = shared(after);
@@ -136,7 +138,8 @@ fn anchors(old: &[Element], new: &[Element]) -> Vec<(usize, usize)> {
         classes.entry(element.class).or_default().new.push(y);
     }
     let balanced = classes.into_values().filter(|class| class.old.len() == class.new.len());
-    let mut pairs: Vec<_> = balanced.flat_map(|it| it.old.into_iter().zip(it.new)).collect();
+    let mut pairs: Vec<_> =
+        balanced.flat_map(|class| class.old.into_iter().zip(class.new)).collect();
     pairs.sort_unstable();
     // For each length, the last pair of the chain that ends lowest.
     let mut ends: Vec<usize> = Vec::new();

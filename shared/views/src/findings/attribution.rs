@@ -33,7 +33,8 @@ impl Attribution {
     /// One line, such as `by PRINCIPAL with CALL at TIME`, with invisible characters spelled out.
     pub fn description(&self) -> String {
         let Attribution { principal, call, time, .. } = self;
-        let others = self.other_candidates().map(|it| format!(", {it}")).unwrap_or_default();
+        let others =
+            self.other_candidates().map(|candidates| format!(", {candidates}")).unwrap_or_default();
         let text = format!("by {principal} with {call} at {}{others}", moment(*time));
         named(&text).replace(['\n', '\t'], " ")
     }

@@ -61,7 +61,10 @@ pub fn outside_changes(saved: &SavedPlan) -> BTreeSet<(String, String)> {
             (FindingKind::Deleted, [Path::root()].into())
         } else {
             let paths = changed_paths(&recorded, &real).into_iter();
-            (FindingKind::Changed, paths.map(|it| classifier.attribute_of(drift, &it)).collect())
+            (
+                FindingKind::Changed,
+                paths.map(|path| classifier.attribute_of(drift, &path)).collect(),
+            )
         };
         let findings = paths.iter().map(|path| classifier.identified(kind, drift, path));
         found.extend(findings.map(|finding| (finding.id, finding.fingerprint)));
@@ -110,13 +113,15 @@ impl Classifier<'_> {
             return self.findings.push(Finding { configuration, ..finding });
         }
         let real = drift.after.unmark_deep();
-        let planned: BTreeSet<Path> = change.map(|it| self.planned_paths(it)).unwrap_or_default();
+        let planned: BTreeSet<Path> =
+            change.map(|change| self.planned_paths(change)).unwrap_or_default();
         let mut kinds = BTreeMap::new();
         for path in changed_paths(&drift.before.unmark_deep(), &real) {
-            let values = path.get(&real).into_iter().flat_map(|it| leaves(&it).collect::<Vec<_>>());
+            let values =
+                path.get(&real).into_iter().flat_map(|part| leaves(&part).collect::<Vec<_>>());
             self.outside_values.extend(values.map(|(_, value)| value));
             let is_reverted = overlaps(&planned, &path)
-                || change.is_some_and(|it| self.is_set_to_unknown(it, &path));
+                || change.is_some_and(|change| self.is_set_to_unknown(change, &path));
             let kind = if is_reverted { FindingKind::Changed } else { FindingKind::Unmanaged };
             let known = kinds.entry(self.attribute_of(drift, &path)).or_insert(kind);
             *known = kind.min(*known);
@@ -146,7 +151,10 @@ impl Classifier<'_> {
         // paths.
         let ignored = self.saved.ignored.get(&change.address).map_or(&[][..], Vec::as_slice);
         let paths = changed_paths(&change.before.unmark_deep(), &change.after.unmark_deep());
-        paths.into_iter().filter(|path| !ignored.iter().any(|it| path.starts_with(it))).collect()
+        paths
+            .into_iter()
+            .filter(|path| !ignored.iter().any(|prefix| path.starts_with(prefix)))
+            .collect()
     }
 
     /// Whether the configuration sets this path to a value that is not known yet. If the provider
@@ -156,10 +164,10 @@ impl Classifier<'_> {
         let attribute = self.view.block(change).and_then(|block| block.attributes.get(name));
         let mut ignored = self.saved.ignored.get(&change.address).into_iter().flatten();
         let is_unknown = |length: usize| {
-            Path(path.0[..length].to_vec()).get(&change.after).is_some_and(|it| !it.is_known())
+            Path(path.0[..length].to_vec()).get(&change.after).is_some_and(|part| !part.is_known())
         };
-        attribute.is_some_and(|it| !it.computed)
-            && !ignored.any(|it| path.starts_with(it))
+        attribute.is_some_and(|attribute| !attribute.computed)
+            && !ignored.any(|prefix| path.starts_with(prefix))
             && (1..=path.0.len()).any(is_unknown)
     }
 
@@ -168,7 +176,8 @@ impl Classifier<'_> {
         let address = change.address.to_string();
         let action = change.action;
         let is_explained = |attribute: Path| self.explained.contains(&(address.clone(), attribute));
-        let follows_revert = || change.dependencies.iter().any(|it| self.reverted.contains(it));
+        let follows_revert =
+            || change.dependencies.iter().any(|dependency| self.reverted.contains(dependency));
         let whole = || vec![Path::root()];
         let attributes = match action {
             Action::NoOp if is_moved(change) || self.view.import(change).is_some() => whole(),
@@ -178,17 +187,17 @@ impl Classifier<'_> {
             Action::Update => {
                 let paths = self.planned_paths(change);
                 let all: BTreeSet<_> =
-                    paths.iter().map(|it| self.attribute_of(change, it)).collect();
+                    paths.iter().map(|path| self.attribute_of(change, path)).collect();
                 if all.is_empty() && !follows_revert() {
                     whole()
                 } else {
-                    all.into_iter().filter(|it| !is_explained(it.clone())).collect()
+                    all.into_iter().filter(|attribute| !is_explained(attribute.clone())).collect()
                 }
             }
             Action::DeleteThenCreate | Action::CreateThenDelete => {
                 let is_consequence = |path: &Path| {
                     let is_unknown =
-                        || path.get(&change.after).is_none_or(|it| !it.is_wholly_known());
+                        || path.get(&change.after).is_none_or(|after| !after.is_wholly_known());
                     is_explained(self.attribute_of(change, path))
                         || is_unknown() && follows_revert()
                 };

@@ -71,11 +71,13 @@ impl ConfigurationEdit {
         let real = drift.after.unmark_deep();
         let Some(PathStep::Attribute(name)) = path.0.first() else { return None };
         let attribute = schema.attributes.get(name);
-        if attribute.is_some_and(|it| !it.required && !it.optional) && &**name != "tags_all" {
+        if attribute.is_some_and(|attribute| !attribute.required && !attribute.optional)
+            && &**name != "tags_all"
+        {
             return None;
         }
-        let is_map =
-            attribute.is_some_and(|it| matches!(it.ty, AttributeType::Plain(Type::Map(_))));
+        let is_map = attribute
+            .is_some_and(|attribute| matches!(attribute.ty, AttributeType::Plain(Type::Map(_))));
         let key = match path.0.get(1) {
             Some(PathStep::Key(key)) if is_map => Some(&**key),
             _ => None,

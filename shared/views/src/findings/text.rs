@@ -42,7 +42,7 @@ pub fn write_text_with(
     quiet: QuietFindings,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    for finding in findings.iter().filter(|it| it.needs_attention()) {
+    for finding in findings.iter().filter(|finding| finding.needs_attention()) {
         let kind = finding.label();
         let since = moment(finding.since);
         let effect = match (finding.kind, finding.action) {
@@ -101,7 +101,7 @@ fn write_quiet(findings: &[Finding], quiet: QuietFindings, out: &mut dyn Write) 
     }
     writeln!(out, "  Other differences: {counts}.")?;
     for reason in QUIET_REASONS {
-        for finding in findings.iter().filter(|it| it.quiet_reason() == Some(reason)) {
+        for finding in findings.iter().filter(|finding| finding.quiet_reason() == Some(reason)) {
             writeln!(out, "    {} ({reason}), since {}", finding.title(), moment(finding.since))?;
         }
     }
@@ -111,7 +111,8 @@ fn write_quiet(findings: &[Finding], quiet: QuietFindings, out: &mut dyn Write) 
 /// For example `1 muted, 8 not managed`. `None` if all findings need attention.
 pub(crate) fn quiet_counts(findings: &[Finding]) -> Option<String> {
     let counts = QUIET_REASONS.into_iter().filter_map(|reason| {
-        let count = findings.iter().filter(|it| it.quiet_reason() == Some(reason)).count();
+        let count =
+            findings.iter().filter(|finding| finding.quiet_reason() == Some(reason)).count();
         (count > 0).then(|| format!("{count} {reason}"))
     });
     counts.reduce(|all, next| format!("{all}, {next}"))

@@ -103,7 +103,7 @@ fn identify_nested(finding: &mut Finding, saved: &SavedPlan, change: &Unconfigur
 fn unset_argument(change: &UnconfiguredChange) -> String {
     let Some(path) = change.nested.values().min() else { return format!("`{}`", change.attribute) };
     let attribute = change.difference.after.attribute(&change.attribute);
-    if attribute.is_some_and(|it| it.deep_marks().is_secret()) {
+    if attribute.is_some_and(|attribute| attribute.deep_marks().is_secret()) {
         return format!("this part of `{}`", change.attribute);
     }
     let steps = path.0.iter().take_while(|step| !matches!(step, PathStep::Key(_)));
@@ -116,11 +116,13 @@ fn unset_argument(change: &UnconfiguredChange) -> String {
 #[doc(hidden)]
 pub fn add_unconfigured(findings: &mut Vec<Finding>, unconfigured: Vec<Finding>) {
     let place = |finding: &Finding| {
-        let attribute = finding.attribute.as_deref().and_then(|it| it.split('.').next());
+        let attribute = finding.attribute.as_deref().and_then(|path| path.split('.').next());
         (finding.address.clone(), attribute.map(str::to_owned))
     };
     let places: BTreeSet<_> = unconfigured.iter().map(place).collect();
-    findings.retain(|it| it.kind != FindingKind::Unmanaged || !places.contains(&place(it)));
+    findings.retain(|finding| {
+        finding.kind != FindingKind::Unmanaged || !places.contains(&place(finding))
+    });
     findings.extend(unconfigured);
     sort(findings);
 }

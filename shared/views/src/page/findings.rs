@@ -43,7 +43,8 @@ pub(super) struct FindingList<'a> {
 impl FindingList<'_> {
     /// The findings that need attention.
     pub(super) fn urgent(&self, findings: &[Finding], budget: &mut Budget) -> Markup {
-        let urgent: Vec<&Finding> = findings.iter().filter(|it| it.needs_attention()).collect();
+        let urgent: Vec<&Finding> =
+            findings.iter().filter(|finding| finding.needs_attention()).collect();
         let (first, rest) = urgent.split_at(urgent.len().min(MAX_EXPANDED));
         html! {
             (self.list(first, budget))
@@ -55,7 +56,8 @@ impl FindingList<'_> {
 
     /// The findings that are acknowledged, muted or not managed, behind one line that counts them.
     pub(super) fn quiet(&self, findings: &[Finding], budget: &mut Budget) -> Markup {
-        let quiet: Vec<&Finding> = findings.iter().filter(|it| !it.needs_attention()).collect();
+        let quiet: Vec<&Finding> =
+            findings.iter().filter(|finding| !finding.needs_attention()).collect();
         let (shown, rest) = quiet.split_at(quiet.len().min(MAX_QUIET_FINDINGS));
         html! {
             @if let Some(counts) = quiet_counts(findings) {
@@ -99,7 +101,7 @@ impl FindingList<'_> {
                 p class="note" {
                     @if let Some(advice) = finding.advice() { strong { (advice) } " " }
                     (explanation(finding)) " First found " (time(finding.since)) "."
-                    @if let Some(event) = finding.attribution.as_ref().and_then(|it| it.event.as_ref()) {
+                    @if let Some(event) = finding.attribution.as_ref().and_then(|attribution| attribution.event.as_ref()) {
                         " CloudTrail event " code { (event) } "."
                     }
                 }
@@ -153,7 +155,7 @@ pub(super) fn totals(report: &DriftReport) -> Markup {
         @if findings().any(Finding::needs_attention) {
             ul class="totals" aria-label="Findings that need attention" {
                 @for (kind, label, meaning) in kinds {
-                    @let count = findings().filter(|it| it.label() == label && it.needs_attention()).count();
+                    @let count = findings().filter(|finding| finding.label() == label && finding.needs_attention()).count();
                     @if count > 0 {
                         li { (kind_pill(kind, &format!("{count} {label}"))) span class="y" { (meaning) } }
                     }

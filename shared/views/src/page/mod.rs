@@ -125,7 +125,7 @@ fn file_page(
         Some(_) => Sends::Form,
         None => Sends::Nothing,
     };
-    let form = decision.map(|it| decision::form(it, Choices::ApproveOrReject, None));
+    let form = decision.map(|decision| decision::form(decision, Choices::ApproveOrReject, None));
     let activity = RunActivity { headline, ..RunActivity::default() };
     let content = run_content(report, form.as_ref(), &Markup::default(), &activity, options);
     document::document(&run_title(report, &activity), sends, Updates::Never, &content)
@@ -164,11 +164,11 @@ impl Site {
         links: &[Link],
         sends: Sends,
     ) -> ServedPage {
-        let caution = activity.headline.as_ref().and_then(|it| it.caution.as_deref());
+        let caution = activity.headline.as_ref().and_then(|headline| headline.caution.as_deref());
         let mut control = activity.control.is_some().then(|| self.run_control(activity));
         // The button that retries a failed run follows its error.
         let retry = control.take_if(|_| report.tone == Tone::Bad);
-        let form = decision.map(|it| decision::form(it, choices, caution)).or(retry);
+        let form = decision.map(|decision| decision::form(decision, choices, caution)).or(retry);
         let links = html! { (self.links(links)) (control.unwrap_or_default()) };
         let content = run_content(report, form.as_ref(), &links, activity, self.options);
         self.page(&run_title(report, activity), sends, &content)
@@ -176,7 +176,11 @@ impl Site {
 }
 
 fn run_title(report: &RunReport, activity: &RunActivity) -> String {
-    let what = activity.headline.as_ref().map(|it| format!("{} · ", it.what)).unwrap_or_default();
+    let what = activity
+        .headline
+        .as_ref()
+        .map(|headline| format!("{} · ", headline.what))
+        .unwrap_or_default();
     if report.status.is_empty() {
         format!("{} · Plumbline", report.estate)
     } else {

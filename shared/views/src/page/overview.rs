@@ -13,7 +13,7 @@ pub(super) fn header(report: &RunReport, headline: Option<&Headline>, links: &Ma
         header {
             p class="brand" { "Plumbline" }
             div class="title" {
-                h1 { (headline.map_or(&report.estate, |it| &it.what)) }
+                h1 { (headline.map_or(&report.estate, |headline| &headline.what)) }
                 @if !report.status.is_empty() { span { (status(report.tone, &report.status, None)) } }
             }
             p class="sum" {
@@ -129,8 +129,9 @@ pub(super) fn verdicts(verdicts: &[Verdict], room: usize) -> Markup {
     let refusal = Refusal::from_verdicts(verdicts);
     let room = if refusal.is_some() { room / 2 } else { room };
     let share = room / stages.len();
-    let (passed, others): (Vec<_>, Vec<_>) =
-        stages.into_iter().partition(|(_, all)| all.iter().all(|it| it.outcome == Outcome::Pass));
+    let (passed, others): (Vec<_>, Vec<_>) = stages
+        .into_iter()
+        .partition(|(_, all)| all.iter().all(|verdict| verdict.outcome == Outcome::Pass));
     let list = |stages: &[(Stage, Vec<&Verdict>)]| {
         html! { ul class="stages" { @for (stage, verdicts) in stages { (stage_item(*stage, verdicts, Budget(share))) } } }
     };
@@ -183,7 +184,7 @@ fn compared(subject: &Subject<'_>) -> Markup {
 
 fn stage_item(stage: Stage, verdicts: &[&Verdict], mut budget: Budget) -> Markup {
     // Rejections are shown above the list.
-    let remarks = Vec::from_iter(verdicts.iter().filter(|it| !it.is_reject()));
+    let remarks = Vec::from_iter(verdicts.iter().filter(|verdict| !verdict.is_reject()));
     let (findings, left) = budget.fit(&remarks, |verdict| finding(verdict));
     let worst = verdicts.iter().map(|v| v.outcome).max().unwrap_or(Outcome::NotChecked);
     let (class, sign) = match worst {
@@ -225,11 +226,16 @@ pub(super) fn errors(report: &RunReport) -> Markup {
         Tone::Waiting => ("Before you approve", "caution"),
         _ => ("What went wrong", "bad"),
     };
-    messages("errors", heading, class, report.messages.iter().filter(|it| it.error))
+    messages("errors", heading, class, report.messages.iter().filter(|message| message.error))
 }
 
 pub(super) fn warnings(report: &RunReport) -> Markup {
-    messages("messages", "Messages", "waiting", report.messages.iter().filter(|it| !it.error))
+    messages(
+        "messages",
+        "Messages",
+        "waiting",
+        report.messages.iter().filter(|message| !message.error),
+    )
 }
 
 fn messages<'m>(

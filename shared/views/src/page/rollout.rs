@@ -44,8 +44,10 @@ impl Site {
     #[doc(hidden)]
     pub fn rollout_page(&self, page: &RolloutPage) -> ServedPage {
         let hash: String = page.commit.chars().take(SHORT_HASH).collect();
-        let name =
-            page.headline.as_ref().map_or_else(|| format!("Commit {hash}"), |it| it.what.clone());
+        let name = page
+            .headline
+            .as_ref()
+            .map_or_else(|| format!("Commit {hash}"), |headline| headline.what.clone());
         let mut budget = Budget(self.options.room);
         let overview = budget.spend(self.estate_table(page, &mut Budget(self.options.room / 4)));
         let failures = budget.spend(self.failures(page, &mut Budget(self.options.room / 8)));
@@ -57,7 +59,9 @@ impl Site {
         let links: Vec<Link> = page.links.iter().cloned().chain(all).collect();
         let mut plans: Vec<_> = page.estates.iter().zip(&bodies).enumerate().collect();
         // Plans that need an approval come first, and early ones after those that wait for it now.
-        plans.sort_by_key(|(_, (it, _))| (it.offer.is_none() && it.refusal.is_none(), it.is_early));
+        plans.sort_by_key(|(_, (estate, _))| {
+            (estate.offer.is_none() && estate.refusal.is_none(), estate.is_early)
+        });
         let content = html! {
             header {
                 div class="title" { h1 { (name) } (pill(page.tone, &page.status)) }
@@ -108,7 +112,8 @@ impl Site {
     /// The errors of the runs that have failed.
     fn failures(&self, page: &RolloutPage, budget: &mut Budget) -> Markup {
         let failed = page.estates.iter().filter(|estate| !estate.errors.is_empty());
-        let failed: Vec<_> = failed.filter_map(|it| Some((it.run.as_ref()?, &it.errors))).collect();
+        let failed: Vec<_> =
+            failed.filter_map(|estate| Some((estate.run.as_ref()?, &estate.errors))).collect();
         let (list, left_out) = budget.fit(&failed, |(run, errors)| {
             html! {
                 p class="note" {
@@ -127,7 +132,7 @@ impl Site {
         let has_stages = page.estates.iter().any(|estate| estate.stage.is_some());
         let columns = ["Estate", "Stage", "Status", "Changes"];
         let columns: Vec<&str> =
-            columns.into_iter().filter(|it| has_stages || *it != "Stage").collect();
+            columns.into_iter().filter(|column| has_stages || *column != "Stage").collect();
         let list = table("estates", &columns, &page.estates, budget, |estate| {
             html! {
                 tr {
@@ -163,12 +168,12 @@ impl Site {
     /// shortest interval.
     fn rollout_progress(&self, page: &RolloutPage, budget: &mut Budget) -> Markup {
         let working: Vec<_> =
-            page.estates.iter().filter(|it| it.activity.phase != RunPhase::Idle).collect();
+            page.estates.iter().filter(|estate| estate.activity.phase != RunPhase::Idle).collect();
         if working.is_empty() {
             return Markup::default();
         }
         let (applying, others): (Vec<&RolloutEstate>, Vec<_>) =
-            working.into_iter().partition(|it| it.activity.phase == RunPhase::Applying);
+            working.into_iter().partition(|estate| estate.activity.phase == RunPhase::Applying);
         let (logs, _) = budget.fit(&applying, |RolloutEstate { name, activity, .. }| {
             html! {
                 div role="group" aria-label={ "Apply of " (name) } {
@@ -185,7 +190,7 @@ impl Site {
         });
         let content = html! {
             @if !others.is_empty() {
-                p class="note" { "Planning or validating: " (names(others.iter().map(|it| &*it.name).collect())) }
+                p class="note" { "Planning or validating: " (names(others.iter().map(|estate| &*estate.name).collect())) }
             }
             (logs)
         };
@@ -194,10 +199,12 @@ impl Site {
 
     fn rollout_decision(&self, page: &RolloutPage, bodies: &Bodies) -> Markup {
         let shown = page.estates.iter().zip(bodies).filter(|(_, body)| body.is_some());
-        let offers = shown.filter_map(|(it, _)| Some((it, it.offer.as_ref()?, it.plan.as_ref()?)));
+        let offers = shown.filter_map(|(estate, _)| {
+            Some((estate, estate.offer.as_ref()?, estate.plan.as_ref()?))
+        });
         let offers: Vec<_> = offers.collect();
         let (overrides, plain): (Vec<_>, Vec<_>) =
-            offers.iter().copied().partition(|it| it.1.needs_override);
+            offers.iter().copied().partition(|offered| offered.1.needs_override);
         let mut refusals = BTreeMap::<&str, Vec<&str>>::new();
         for estate in &page.estates {
             if let Some(refusal) = &estate.refusal {
@@ -208,7 +215,8 @@ impl Site {
         if offers.is_empty() && refusals.is_empty() && rejection.0.is_empty() {
             return Markup::default();
         }
-        let mut stages: Vec<&str> = plain.iter().filter_map(|it| it.0.stage.as_deref()).collect();
+        let mut stages: Vec<&str> =
+            plain.iter().filter_map(|offered| offered.0.stage.as_deref()).collect();
         stages.dedup();
         let mut all_changes = offers.iter().flat_map(|(.., plan)| &plan.changes);
         let mut cautions = BTreeMap::<&str, Vec<&str>>::new();
@@ -218,14 +226,14 @@ impl Site {
             }
         }
         let is_dangerous = !cautions.is_empty()
-            || all_changes.any(|it| it.danger > Danger::None)
+            || all_changes.any(|change| change.danger > Danger::None)
             || !overrides.is_empty();
         html! {
             section class="next" aria-labelledby="h-next" {
                 h2 id="h-next" { "Next step" }
                 @if !offers.is_empty() {
                     @if !plain.is_empty() {
-                        p { "Review the changes of " (names(plain.iter().map(|it| &*it.0.name).collect())) " below." }
+                        p { "Review the changes of " (names(plain.iter().map(|offered| &*offered.0.name).collect())) " below." }
                     }
                     @if offers.iter().any(|(estate, ..)| estate.is_early) {
                         p { "An estate that waits for another is planned again in its turn, and asks again if its changes differ." }
@@ -247,10 +255,10 @@ impl Site {
                             } @else {
                                 (count(plain.len(), "estate"))
                                 @if !stages.is_empty() { " in " (names(stages)) }
-                                ": " (total(plain.iter().map(|it| it.2)))
+                                ": " (total(plain.iter().map(|offered| offered.2)))
                             }
                             @for (caution, estates) in cautions { " " small { "Includes the " (caution) " of " (names(estates)) } }
-                            (data_loss(offers.iter().map(|it| it.2)))
+                            (data_loss(offers.iter().map(|offered| offered.2)))
                         }
                     }
                 }
@@ -264,8 +272,10 @@ impl Site {
 
     /// The form that rejects every waiting plan that the user may decide on.
     fn rollout_rejection(&self, page: &RolloutPage) -> Markup {
-        let waiting =
-            page.estates.iter().filter_map(|it| Some((&*it.name, it.rejection.as_ref()?)));
+        let waiting = page
+            .estates
+            .iter()
+            .filter_map(|estate| Some((&*estate.name, estate.rejection.as_ref()?)));
         let (estates, fields): (Vec<&str>, Vec<&String>) = waiting.unzip();
         html! {
             @if !fields.is_empty() {

@@ -76,7 +76,8 @@ pub(super) fn render(estates: &[RolloutEstate], budget: &mut Budget) -> (Markup,
 /// of each estate.
 fn shared_section(estates: &[RolloutEstate], mut room: usize) -> (Markup, Vec<SharedNames>) {
     let plans = estates.iter().enumerate();
-    let plans = plans.filter_map(|(at, it)| Some((at, it.plan.as_ref()?, &it.fingerprints)));
+    let plans =
+        plans.filter_map(|(at, estate)| Some((at, estate.plan.as_ref()?, &estate.fingerprints)));
     let mut by_estates = BTreeMap::<_, Vec<ChangeReport>>::new();
     for SharedChange { estates, change } in shared_changes::find(plans) {
         by_estates.entry((Reverse(estates.len()), estates)).or_default().push(change);
@@ -124,7 +125,8 @@ fn body(estate: &RolloutEstate, shared: &SharedNames, budget: &mut Budget) -> Op
     let Some(plan) = &estate.plan else {
         return (messages.0.is_empty() || !budget.is_exhausted()).then_some(messages);
     };
-    let changes = list(plan.changes.iter().filter(|it| !shared.contains(&it.name())), budget);
+    let changes =
+        list(plan.changes.iter().filter(|change| !shared.contains(&change.name())), budget);
     let drift = list(plan.drift.iter(), budget);
     let outputs = budget.spend(html! {
         @for output in &plan.outputs {

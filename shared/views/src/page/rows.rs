@@ -8,7 +8,7 @@ use maud::{Markup, html};
 const MAX_DEPTH: usize = 12;
 
 pub(super) fn rows(rows: &[DiffRow]) -> Markup {
-    html! { div class="rows" { @for it in rows { (row(it)) } } }
+    html! { div class="rows" { @for diff_row in rows { (row(diff_row)) } } }
 }
 
 /// Renders as many rows as fit in the page's size budget.

@@ -44,7 +44,8 @@ fn is_context(row: &DiffRow) -> bool {
 fn common_rows(first: &ChangeReport, others: &[&ChangeReport]) -> Vec<DiffRow> {
     let mut rows = Vec::new();
     for attribute in attributes(first) {
-        let is_common = others.iter().all(|other| attributes(other).any(|it| it == attribute));
+        let is_common =
+            others.iter().all(|other| attributes(other).any(|candidate| candidate == attribute));
         rows.extend(attribute.iter().filter(|row| is_common || !is_context(row)).cloned());
     }
     if others.iter().any(|other| other.rows != first.rows) {

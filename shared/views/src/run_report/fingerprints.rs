@@ -42,7 +42,9 @@ impl Fingerprints {
                 && view.import(change).is_none()
                 && !inputs.changes.contains_key(&ChangeKey::from_change(change).to_string())
                 && !change.dependencies.iter().any(|on| writers.contains(on))
-                && [true, false].iter().all(|it| actions.at(&change.address, *it).next().is_none())
+                && [true, false]
+                    .iter()
+                    .all(|before| actions.at(&change.address, *before).next().is_none())
         };
         let changes = view.shown_changes().into_iter().filter(has_only_planned_values);
         let all = changes.filter_map(|change| {

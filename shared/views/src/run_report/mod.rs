@@ -307,7 +307,8 @@ impl RunReport {
         }
         let checked: Vec<_> = step.verdicts.iter().map(|verdict| verdict.stage).collect();
         // A resumed apply skips most stages, so any later check ends a wait for another run.
-        let ends_wait = |it: &Verdict| it.code == Some(RejectCode::Busy) && !checked.is_empty();
+        let ends_wait =
+            |verdict: &Verdict| verdict.code == Some(RejectCode::Busy) && !checked.is_empty();
         self.verdicts.retain(|verdict| !checked.contains(&verdict.stage) && !ends_wait(verdict));
         self.verdicts.extend(step.verdicts);
         // A repeated step must not duplicate its messages.

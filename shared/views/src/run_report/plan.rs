@@ -36,7 +36,13 @@ impl PlanReport {
             }
             report
         };
-        let requested = view.plan.changes.actions.all.iter().filter(|it| it.lifecycle().is_none());
+        let requested = view
+            .plan
+            .changes
+            .actions
+            .all
+            .iter()
+            .filter(|invocation| invocation.lifecycle().is_none());
         let requested = requested.map(|invocation| invocation_report(view, invocation));
         let mut plan = PlanReport {
             id: None,

@@ -116,14 +116,14 @@ fn nested_attributes_and_blocks_are_created() {
 
 #[test]
 fn a_reordered_list_shows_moves_instead_of_edits() {
-    let objects = |order: [u8; 4]| json!(order.map(|it| json!({"port": it})));
+    let objects = |order: [u8; 4]| json!(order.map(|port| json!({"port": port})));
     for (before, after, edits) in [
         (json!(["a", "b", "c"]), json!(["b", "c", "a"]), 0),
         (json!([1, 2, 3]), json!([3, 2, 1]), 0),
         (objects([1, 2, 3, 4]), objects([4, 2, 3, 1]), 0),
         (json!(["a", "b", "c"]), json!(["a", "c", "c"]), 1),
     ] {
-        let [before, after] = [before, after].map(|it| object(json!({"note": it.to_string()})));
+        let [before, after] = [before, after].map(|note| object(json!({"note": note.to_string()})));
         let plan = plan(json!([change(json!(["update"]), before, after, json!({}))]), json!([]));
         let view = PlanView::new(&plan);
         assert_eq!(text(&view).matches(" -> ").count(), edits, "{}", text(&view));
@@ -138,7 +138,7 @@ fn a_move_does_not_reveal_a_value_that_becomes_sensitive() {
     let provider = json!({"resource_schemas": {"x_vm": {"version": 0, "block": block}}});
     let schema = json!({"provider_schemas": {"registry.terraform.io/hashicorp/x": provider}});
     let [before, after] =
-        [["hunter1", "hunter2"], ["hunter2", "hunter1"]].map(|it| json!({"keys": it}));
+        [["hunter1", "hunter2"], ["hunter2", "hunter1"]].map(|keys| json!({"keys": keys}));
     let mut change = change(json!(["update"]), before, after, json!({}));
     change["change"]["after_sensitive"] = json!({"keys": [true, true]});
     let plan = json!({"timestamp": "2026-01-01T00:00:00Z", "resource_changes": [change], "resource_drift": []});

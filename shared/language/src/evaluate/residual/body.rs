@@ -68,9 +68,10 @@ impl Reducer<'_> {
     /// The blocks that a `dynamic` block generates, or one unknown value if their number is
     /// unknown.
     fn generated(&mut self, block: &Block, locals: Locals<'_>) -> Option<Vec<Residual>> {
-        let argument = |name: &str| block.body.attribute(name).map(|it| &it.expression);
+        let argument =
+            |name: &str| block.body.attribute(name).map(|attribute| &attribute.expression);
         let content = block.body.blocks.iter().find(|block| &*block.type_name == "content")?;
-        let name = argument("iterator").and_then(|it| it.as_keyword());
+        let name = argument("iterator").and_then(|iterator| iterator.as_keyword());
         let name = name.unwrap_or(block.produced_type());
         let collection = self.reduce(argument("for_each")?, locals);
         let mut blocks = Vec::new();
@@ -78,7 +79,8 @@ impl Reducer<'_> {
             let iterator = Residual::object([("key".into(), key), ("value".into(), value)].into());
             self.bound.push((name.into(), iterator.pending));
             let frame = Frame::new(Binding::Iterator { name, value: iterator.value }, locals);
-            let labels = argument("labels").map(|it| self.reduce(it, Locals::Within(&frame)));
+            let labels =
+                argument("labels").map(|labels| self.reduce(labels, Locals::Within(&frame)));
             blocks.push(self.block(&content.body, labels, Locals::Within(&frame)));
             self.bound.pop();
         }

@@ -58,7 +58,8 @@ impl Digester {
     ) -> Digester {
         let directories = [(working, "\0cwd"), (starting, "\0start"), (home, "\0home")].into_iter();
         let directories = directories.filter_map(|(directory, placeholder)| {
-            let directory = directory.filter(|it| it.is_absolute() && it.parent().is_some())?;
+            let directory =
+                directory.filter(|path| path.is_absolute() && path.parent().is_some())?;
             Some((directory.to_str()?.to_owned(), placeholder))
         });
         Digester { secrets, directories: directories.collect(), collections: RefCell::default() }
@@ -95,8 +96,9 @@ impl Digester {
             }
             Kind::Map(_, members) | Kind::Object(members) => {
                 self.collection(Arc::as_ptr(members).addr(), value, || {
-                    let named =
-                        members.iter().map(|(name, it)| Digest::new(name, [self.value(it)]));
+                    let named = members
+                        .iter()
+                        .map(|(name, member)| Digest::new(name, [self.value(member)]));
                     Digest::new("mapping", named)
                 })
             }

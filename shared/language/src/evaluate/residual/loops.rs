@@ -62,7 +62,8 @@ impl Reducer<'_> {
             let frame = Frame::new(binding, locals);
             let inner = Locals::Within(&frame);
             let condition = head.condition.map(|condition| self.reduce(condition, inner));
-            let holds = condition.as_ref().map_or(Some(true), |it| it.value.as_bool());
+            let holds =
+                condition.as_ref().map_or(Some(true), |condition| condition.value.as_bool());
             if let Some(condition) = condition.filter(|_| holds.is_none()) {
                 undecided.extend([Residual::known(Value::number(results.len())), condition]);
             }
@@ -115,7 +116,9 @@ impl Reducer<'_> {
         }
         let mut groups = BTreeMap::<_, Vec<_>>::new();
         members.for_each(|(name, value)| groups.entry(name).or_default().push(value));
-        Residual::object(groups.into_iter().map(|(name, it)| (name, Residual::tuple(it))).collect())
+        Residual::object(
+            groups.into_iter().map(|(name, group)| (name, Residual::tuple(group))).collect(),
+        )
     }
 
     pub(super) fn template_for(&mut self, node: &TemplateFor, locals: Locals<'_>) -> Residual {

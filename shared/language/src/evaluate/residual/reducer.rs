@@ -119,7 +119,7 @@ impl<'a> Reducer<'a> {
             }
             ExpressionKind::Index(index) => {
                 let [collection, key] =
-                    [&index.collection, &index.key].map(|it| self.reduce(it, locals));
+                    [&index.collection, &index.key].map(|operand| self.reduce(operand, locals));
                 match key_name(&key.value) {
                     Some(name) => collection.member(&name),
                     None => self.operation("index", &[collection, key]),
@@ -129,7 +129,8 @@ impl<'a> Reducer<'a> {
                 self.conditional([&node.condition, &node.then, &node.otherwise], locals)
             }
             ExpressionKind::Binary(node) => {
-                let operands = [&node.left, &node.right].map(|it| self.reduce(it, locals));
+                let operands =
+                    [&node.left, &node.right].map(|operand| self.reduce(operand, locals));
                 self.operation(node.operator.symbol(), &operands)
             }
             ExpressionKind::Unary(node) => {
@@ -149,7 +150,10 @@ impl<'a> Reducer<'a> {
 
     /// An unknown value that depends on the whole of each operand.
     pub(super) fn operation(&self, name: &str, operands: &[Residual]) -> Residual {
-        Residual::unknown(Pending::new(name, operands.iter().map(|it| self.digester.digest(it))))
+        Residual::unknown(Pending::new(
+            name,
+            operands.iter().map(|operand| self.digester.digest(operand)),
+        ))
     }
 
     fn traversal(&mut self, traversal: &Arc<Traversal>, locals: Locals<'_>) -> Residual {
@@ -169,7 +173,10 @@ impl<'a> Reducer<'a> {
 
     fn bound_name(&self, name: &str, value: Value) -> Residual {
         let binding = self.bound.iter().rfind(|(bound, _)| **bound == *name);
-        Residual { value, pending: binding.map_or(Pending::NOTHING, |(_, it)| it.clone()) }
+        Residual {
+            value,
+            pending: binding.map_or(Pending::NOTHING, |(_, pending)| pending.clone()),
+        }
     }
 
     fn conditional(&mut self, operands: [&Expression; 3], locals: Locals<'_>) -> Residual {
@@ -178,7 +185,7 @@ impl<'a> Reducer<'a> {
         match condition.value.as_bool() {
             Some(holds) => self.reduce(if holds { then } else { otherwise }, locals),
             None => {
-                let [then, otherwise] = [then, otherwise].map(|it| self.reduce(it, locals));
+                let [then, otherwise] = [then, otherwise].map(|branch| self.reduce(branch, locals));
                 self.operation("if", &[condition, then, otherwise])
             }
         }

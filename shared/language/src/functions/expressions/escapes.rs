@@ -16,11 +16,12 @@ pub(super) fn decode(text: &str) -> (usize, Option<u32>) {
         [b'x', ..] => text.get(1..3).map_or((1, None), |digits| (3, code_point(digits, 16))),
         // Any other single digit would be a backreference, which the syntax does not have.
         [b'0', ..] | [b'1'..=b'7', b'0'..=b'7', ..] => {
-            let length = bytes.iter().take(3).take_while(|it| matches!(it, b'0'..=b'7')).count();
+            let length =
+                bytes.iter().take(3).take_while(|byte| matches!(byte, b'0'..=b'7')).count();
             (length, code_point(&text[..length], 8))
         }
         [letter, ..] if letter.is_ascii_alphanumeric() => {
-            (1, CONTROLS.iter().find(|(it, _)| *it == letter).map(|(_, code)| u32::from(*code)))
+            (1, CONTROLS.iter().find(|(name, _)| *name == letter).map(|(_, code)| u32::from(*code)))
         }
         [sign, ..] if sign.is_ascii() => (1, Some(sign.into())),
         _ => (text.chars().next().map_or(0, char::len_utf8), None),

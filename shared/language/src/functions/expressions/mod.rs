@@ -89,7 +89,8 @@ fn match_value(
     copied: &mut usize,
 ) -> Result<Value, Failure> {
     let numbers = program.groups.len().min(1)..=program.groups.len();
-    *copied += numbers.clone().filter_map(|it| search.group(it)).map(str::len).sum::<usize>();
+    *copied +=
+        numbers.clone().filter_map(|number| search.group(number)).map(str::len).sum::<usize>();
     check_length(*copied)?;
     let group = |number| search.group(number).map_or(Value::null(Type::String), Value::string);
     let names = program.groups.iter().flatten().map(String::as_str);

@@ -96,7 +96,8 @@ impl Program {
 
     /// The approximate size in memory.
     pub(super) fn bytes(&self) -> usize {
-        let classes = self.classes.iter().map(|it| size_of_val(it) + size_of_val(it.ranges()));
+        let classes =
+            self.classes.iter().map(|class| size_of_val(class) + size_of_val(class.ranges()));
         size_of::<Program>() + size_of_val(self.steps.as_slice()) + classes.sum::<usize>()
     }
 
@@ -125,7 +126,7 @@ impl Program {
             }
             Kind::Repeat(repetition, inner) => self.repeat(*repetition, inner, next),
             Kind::Sequence(nodes) => {
-                nodes.iter().try_rfold(next, |next, it| self.compile(it, next))
+                nodes.iter().try_rfold(next, |next, node| self.compile(node, next))
             }
             Kind::Choice(nodes) => {
                 let Some((head, others)) = nodes.split_first() else { return Ok(next) };

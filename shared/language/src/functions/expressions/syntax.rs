@@ -119,7 +119,7 @@ impl<'p> Parser<'p> {
                 }
             }
             if self.ranges > MAX_RANGES
-                || self.group.items.last().is_some_and(|it| it.height > MAX_HEIGHT)
+                || self.group.items.last().is_some_and(|node| node.height > MAX_HEIGHT)
             {
                 return Err(PatternError::TooLarge);
             }
@@ -306,7 +306,7 @@ impl<'p> Parser<'p> {
 
     /// Consumes a class such as `\d` or `\p{Greek}`, if one is next.
     fn escaped_class(&mut self) -> Result<Option<ClassUnicode>, PatternError> {
-        if let Some(letter) = self.rest().strip_prefix('\\').and_then(|it| it.chars().next())
+        if let Some(letter) = self.rest().strip_prefix('\\').and_then(|rest| rest.chars().next())
             && let Some(class) = classes::perl(letter.to_ascii_lowercase())
         {
             self.at += 2;
@@ -376,7 +376,7 @@ impl<'p> Parser<'p> {
                 return Err(PatternError::TooLarge);
             }
             if let Some((name, _)) =
-                self.rest().strip_prefix("[:").and_then(|it| it.split_once(":]"))
+                self.rest().strip_prefix("[:").and_then(|rest| rest.split_once(":]"))
             {
                 self.at += name.len() + "[::]".len();
                 let Some(class) = self.named_class(name, classes::posix) else {

@@ -46,16 +46,16 @@ impl Node {
             Kind::Capture(_, child) | Kind::Repeat(_, child) => std::slice::from_ref(&**child),
             Kind::Sequence(children) | Kind::Choice(children) => children.as_slice(),
         };
-        let height = children.iter().map(|it| it.height).max().unwrap_or(0) + 1;
-        let mut copies = children.iter().map(|it| it.copies).max().unwrap_or(1);
+        let height = children.iter().map(|child| child.height).max().unwrap_or(0) + 1;
+        let mut copies = children.iter().map(|child| child.copies).max().unwrap_or(1);
         if let Kind::Repeat(Repetition { min, max, .. }, _) = kind {
             copies = copies.saturating_mul(max.unwrap_or(min.max(1))).max(1);
         }
         let may_be_empty = match kind {
             Kind::Class(_) => false,
             Kind::Repeat(Repetition { min: 0, .. }, _) => true,
-            Kind::Choice(_) => children.iter().any(|it| it.may_be_empty),
-            _ => children.iter().all(|it| it.may_be_empty),
+            Kind::Choice(_) => children.iter().any(|child| child.may_be_empty),
+            _ => children.iter().all(|child| child.may_be_empty),
         };
         Node { kind, height, copies, may_be_empty }
     }

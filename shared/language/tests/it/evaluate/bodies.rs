@@ -235,7 +235,8 @@ fn dynamic_blocks_nest() {
     );
     let scope = Constants::new();
     let found = references_in_body(&scope.parse_body(&text.replace("[1, 2]", "var.list")), &schema);
-    let found: Vec<String> = found.into_iter().map(|it| it.unwrap().to_string()).collect();
+    let found: Vec<String> =
+        found.into_iter().map(|reference| reference.unwrap().to_string()).collect();
     assert_eq!(found, ["var.list"]);
 }
 

@@ -118,7 +118,8 @@ fn dynamic_blocks() {
     );
     let scope = Constants::new();
     let references = references_in_body(&parse(&scope, text), &schema());
-    let names: Vec<String> = references.into_iter().flatten().map(|it| it.to_string()).collect();
+    let names: Vec<String> =
+        references.into_iter().flatten().map(|reference| reference.to_string()).collect();
     assert_eq!(names, ["var.list"]);
     let unexpected =
         r#"{"dynamic": {"rule": {"for_each": [], "contents": {}, "content": {"prot": 1}}}}"#;

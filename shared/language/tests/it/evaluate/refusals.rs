@@ -66,7 +66,10 @@ fn nested(open: &str, inner: &str, close: &str, depth: usize) -> String {
 #[track_caller]
 fn assert_uncaught(expression: &str, says: &str) {
     let result = evaluate(&format!("try({expression}, 0)"));
-    assert!(result.as_ref().is_err_and(|it| it.contains(says)), "{expression:.200}: {result:?}");
+    assert!(
+        result.as_ref().is_err_and(|error| error.contains(says)),
+        "{expression:.200}: {result:?}"
+    );
 }
 
 #[test]

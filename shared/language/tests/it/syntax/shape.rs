@@ -71,7 +71,10 @@ pub(super) fn shape(expression: &Expression) -> String {
             parts.value_variable,
             shape(&parts.collection),
             shape(&parts.value),
-            parts.condition.as_ref().map_or_else(String::new, |it| format!(" if {}", shape(it))),
+            parts
+                .condition
+                .as_ref()
+                .map_or_else(String::new, |condition| format!(" if {}", shape(condition))),
         ),
         ExpressionKind::ForObject(parts) => format!(
             "(for {}{} {} {} => {}{}{})",
@@ -81,7 +84,10 @@ pub(super) fn shape(expression: &Expression) -> String {
             shape(&parts.key),
             shape(&parts.value),
             if parts.grouping { "..." } else { "" },
-            parts.condition.as_ref().map_or_else(String::new, |it| format!(" if {}", shape(it))),
+            parts
+                .condition
+                .as_ref()
+                .map_or_else(String::new, |condition| format!(" if {}", shape(condition))),
         ),
         ExpressionKind::Parentheses(inner) => format!("[{}]", shape(inner)),
         ExpressionKind::Invalid => "!".into(),

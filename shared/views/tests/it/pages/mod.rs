@@ -88,7 +88,7 @@ fn a_small_plan_is_open_and_has_no_filters_or_graph() {
             page.matches(" open><summary><span class=\"s\"").count(),
             if is_small { changes } else { 0 }
         );
-        assert_eq!(["id=\"q\"", "id=\"h-graph\""].map(|it| page.contains(it)), [!is_small; 2]);
+        assert_eq!(["id=\"q\"", "id=\"h-graph\""].map(|id| page.contains(id)), [!is_small; 2]);
     }
 }
 

@@ -61,7 +61,7 @@ fn rollout(title: &str) -> RolloutPage {
     ];
     estates.extend(
         ["network", "data", "app"]
-            .map(|it| estate("production", it, "queued (after stage staging)")),
+            .map(|name| estate("production", name, "queued (after stage staging)")),
     );
     let commit = "1a2b3c4".into();
     let headline = Some(headline(title, "ada"));
@@ -81,7 +81,7 @@ pub(super) fn rollout_page(title: &str) -> String {
 
 pub(super) fn home_page(title: &str) -> String {
     let mut runs: Vec<RunRow> =
-        rollout(title).estates.into_iter().filter_map(|it| it.run).collect();
+        rollout(title).estates.into_iter().filter_map(|estate| estate.run).collect();
     for run in &mut runs[1..] {
         run.status = "queued (after another run)".into();
         run.changes = String::new();
@@ -92,15 +92,17 @@ pub(super) fn home_page(title: &str) -> String {
         ..EstateRow::default()
     };
     let estates: Vec<EstateRow> = runs.iter().map(estate).collect();
-    let applied =
-        estates.iter().map(|it| (it.name.clone(), "5d6e7f8, 1 commit behind".into())).collect();
+    let applied = estates
+        .iter()
+        .map(|estate| (estate.name.clone(), "5d6e7f8, 1 commit behind".into()))
+        .collect();
     let row = |headline, commit: &str, turn, runs| RolloutRow {
         headline,
         commit: Some(commit.into()),
         turn,
         runs,
     };
-    let done = ["staging-app", "production-app"].map(|it| run(it, "applied", Tone::Good, 5));
+    let done = ["staging-app", "production-app"].map(|name| run(name, "applied", Tone::Good, 5));
     let failed = run("staging-app", "failed (apply)", Tone::Bad, 6);
     let rollouts = vec![
         row(headline(title, "ada"), "1a2b3c4", Turn::User, runs),

@@ -156,7 +156,9 @@ impl<'t> Parser<'t> {
             };
             let value =
                 if has_value { self.block_value(indent, parent)? } else { Value::dynamic_null() };
-            self.builder.insert(&mut entries, &key, value).map_err(|it| start.locate(it))?;
+            self.builder
+                .insert(&mut entries, &key, value)
+                .map_err(|failure| start.locate(failure))?;
         }
         Ok(Value::object(entries))
     }
@@ -210,15 +212,15 @@ impl<'t> Parser<'t> {
     ) -> Result<Node<'t>, Failure> {
         let start = self.cursor;
         match start.peek() {
-            Some('[') => {
-                self.collection(properties, Collection::Sequence, |it| it.flow_sequence(indent))
-            }
-            Some('{') => {
-                self.collection(properties, Collection::Mapping, |it| it.flow_mapping(indent))
-            }
-            Some('*') if properties.is_empty() => {
-                self.builder.alias(anchor_name(&mut self.cursor)?).map_err(|it| start.locate(it))
-            }
+            Some('[') => self.collection(properties, Collection::Sequence, |parser| {
+                parser.flow_sequence(indent)
+            }),
+            Some('{') => self
+                .collection(properties, Collection::Mapping, |parser| parser.flow_mapping(indent)),
+            Some('*') if properties.is_empty() => self
+                .builder
+                .alias(anchor_name(&mut self.cursor)?)
+                .map_err(|failure| start.locate(failure)),
             Some(',' | ']' | '}' | ':') if context == Context::Flow || start.at_word(":") => {
                 self.scalar(properties, |_| Ok(Scalar::default()))
             }
@@ -276,7 +278,7 @@ impl<'t> Parser<'t> {
             } else {
                 is_explicit.then(Value::dynamic_null)
             };
-            add(&mut self.builder, node, value).map_err(|it| start.locate(it))?;
+            add(&mut self.builder, node, value).map_err(|failure| start.locate(failure))?;
             if !self.cursor.eat(',') && self.cursor.peek() != Some(closer) {
                 return Err(self.cursor.expected(&format!("a comma or {closer}")));
             }
@@ -290,7 +292,8 @@ impl<'t> Parser<'t> {
     ) -> Result<Node<'t>, Failure> {
         let start = self.cursor;
         let scalar = read(&mut self.cursor)?;
-        let value = resolve(&scalar, properties.tag.as_deref()).map_err(|it| start.locate(it))?;
+        let value =
+            resolve(&scalar, properties.tag.as_deref()).map_err(|failure| start.locate(failure))?;
         Ok(Node::Scalar(value, properties))
     }
 
@@ -300,7 +303,7 @@ impl<'t> Parser<'t> {
         kind: Collection,
         read: impl FnOnce(&mut Self) -> Result<Value, Failure>,
     ) -> Result<Node<'t>, Failure> {
-        self.builder.open(&properties, kind).map_err(|it| self.cursor.locate(it))?;
+        self.builder.open(&properties, kind).map_err(|failure| self.cursor.locate(failure))?;
         let value = stacker::maybe_grow(64 << 10, 1 << 20, || read(self))?;
         Ok(self.builder.close(properties, value))
     }
