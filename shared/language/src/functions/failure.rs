@@ -1,6 +1,7 @@
 //! The errors of function calls.
 
 use values::convert::ConversionError;
+use values::json::JsonError;
 
 /// Why a call failed. The message uses Terraform's wording and has no full stop, because the caller
 /// puts it into a diagnostic.
@@ -75,6 +76,12 @@ impl From<ConversionError> for Failure {
             argument: None,
             message: error.message,
         }
+    }
+}
+
+impl From<JsonError> for Failure {
+    fn from(JsonError(message): JsonError) -> Failure {
+        Failure::other(message)
     }
 }
 

@@ -5,7 +5,8 @@
 
 mod plain;
 mod plan;
-mod reader;
+#[doc(hidden)]
+pub mod reader;
 mod typed;
 mod types;
 mod writer;
@@ -23,7 +24,7 @@ pub const MAX_DEPTH: usize = 10_000;
 #[error("{0}")]
 pub struct JsonError(pub String);
 
-type Result<T> = std::result::Result<T, JsonError>;
+type Result<T, E = JsonError> = std::result::Result<T, E>;
 
 fn error<T>(message: impl Into<String>) -> Result<T> {
     Err(JsonError(message.into()))

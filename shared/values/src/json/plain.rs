@@ -49,7 +49,7 @@ pub(super) fn write_plain(out: &mut String, value: &Value) -> Result<()> {
     })
 }
 
-/// Reads JSON as `jsondecode` does: objects become objects, arrays tuples.
+/// Reads JSON without a type: objects become objects, arrays tuples.
 ///
 /// # Errors
 /// Fails with Terraform's message if the text is not JSON.
@@ -94,7 +94,7 @@ fn read_plain(r: &mut Reader<'_>) -> Result<Value> {
         Start::String => Value::string(r.string()?),
         Start::Array => {
             let mut items = Vec::new();
-            r.array(|r, _| {
+            r.array(|r, _| -> Result<()> {
                 items.push(read_plain(r)?);
                 Ok(())
             })?;
@@ -102,7 +102,7 @@ fn read_plain(r: &mut Reader<'_>) -> Result<Value> {
         }
         Start::Object => {
             let mut items = BTreeMap::new();
-            r.object(|r, name| {
+            r.object(|r, name| -> Result<()> {
                 items.insert(key(&name), read_plain(r)?);
                 Ok(())
             })?;

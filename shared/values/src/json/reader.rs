@@ -1,3 +1,6 @@
+//! The grammar of JSON, with the error messages of Go's `encoding/json`. The caller builds the
+//! values.
+
 use super::{JsonError, MAX_DEPTH, Result, error};
 use crate::quote::quoted_char;
 use crate::stack::deep;
@@ -5,7 +8,7 @@ use std::borrow::Cow;
 
 /// The kind of a JSON value, judged by its first byte.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Start {
+pub enum Start {
     Null,
     Bool,
     Number,
@@ -15,21 +18,33 @@ pub(super) enum Start {
 }
 
 /// A single-pass JSON reader.
-pub(super) struct Reader<'a> {
+pub struct Reader<'a> {
     bytes: &'a [u8],
     at: usize,
     depth: usize,
+    max_depth: usize,
 }
 
 impl<'a> Reader<'a> {
-    pub(super) fn new(bytes: &'a [u8]) -> Reader<'a> {
-        Reader { bytes, at: 0, depth: 0 }
+    pub fn new(bytes: &'a [u8]) -> Reader<'a> {
+        Reader::with_max_depth(bytes, MAX_DEPTH)
     }
 
-    fn space(&mut self) {
+    pub fn with_max_depth(bytes: &'a [u8], max_depth: usize) -> Reader<'a> {
+        Reader { bytes, at: 0, depth: 0, max_depth }
+    }
+
+    /// The offset of the next byte. After a syntax error, that is the invalid byte or the end.
+    pub fn position(&self) -> usize {
+        self.at
+    }
+
+    /// Skips whitespace, and returns the next byte without consuming it.
+    pub fn skip_whitespace(&mut self) -> Option<u8> {
         while matches!(self.bytes.get(self.at), Some(b' ' | b'\n' | b'\r' | b'\t')) {
             self.at += 1;
         }
+        self.bytes.get(self.at).copied()
     }
 
     /// Returns an error that names the next character.
@@ -44,11 +59,19 @@ impl<'a> Reader<'a> {
 
     /// Skips whitespace and peeks at the next byte. Fails with "EOF" at the end of the input.
     fn peek(&mut self) -> Result<u8> {
-        self.space();
-        self.bytes.get(self.at).copied().ok_or_else(|| JsonError("EOF".into()))
+        self.skip_whitespace().ok_or_else(|| JsonError("EOF".into()))
     }
 
-    pub(super) fn start(&mut self) -> Result<Start> {
+    /// Skips whitespace, and consumes the next byte if it is the expected one.
+    fn eat(&mut self, expected: u8) -> Result<bool> {
+        let is_next = self.peek()? == expected;
+        if is_next {
+            self.at += 1;
+        }
+        Ok(is_next)
+    }
+
+    pub fn start(&mut self) -> Result<Start> {
         Ok(match self.peek()? {
             b'n' => Start::Null,
             b't' | b'f' => Start::Bool,
@@ -73,10 +96,10 @@ impl<'a> Reader<'a> {
         }
         Ok(())
     }
-    pub(super) fn null(&mut self) -> Result<()> {
+    pub fn null(&mut self) -> Result<()> {
         self.literal("null")
     }
-    pub(super) fn bool(&mut self) -> Result<bool> {
+    pub fn bool(&mut self) -> Result<bool> {
         match self.peek()? {
             b't' => self.literal("true").map(|()| true),
             _ => self.literal("false").map(|()| false),
@@ -84,7 +107,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a number and returns its text unchanged.
-    pub(super) fn number(&mut self) -> Result<&'a str> {
+    pub fn number(&mut self) -> Result<&'a str> {
         let from = self.at;
         if self.bytes.get(self.at) == Some(&b'-') {
             self.at += 1;
@@ -114,7 +137,9 @@ impl<'a> Reader<'a> {
         if self.at > from { Ok(()) } else { self.unexpected(context) }
     }
 
-    pub(super) fn string(&mut self) -> Result<Cow<'a, str>> {
+    /// Reads a string from its opening quote. Invalid UTF-8 and unpaired surrogates become the
+    /// replacement character.
+    pub fn string(&mut self) -> Result<Cow<'a, str>> {
         self.at += 1;
         let mut out: Option<String> = None;
         loop {
@@ -193,36 +218,44 @@ impl<'a> Reader<'a> {
         Ok(value)
     }
 
-    fn nested<T>(&mut self, f: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
-        if self.depth >= MAX_DEPTH {
-            return error("exceeded max depth");
+    fn nested<E: From<JsonError>>(
+        &mut self,
+        read: impl FnOnce(&mut Self) -> Result<(), E>,
+    ) -> Result<(), E> {
+        if self.depth >= self.max_depth {
+            return Err(JsonError("exceeded max depth".into()).into());
         }
         self.depth += 1;
-        let result = deep(|| f(self));
+        let result = deep(|| read(self));
         self.depth -= 1;
         result
     }
 
+    /// Reads the comma or closing bracket after an item, and returns whether it was a comma.
+    fn has_more(&mut self, closing: u8, context: &str) -> Result<bool> {
+        if self.eat(b',')? {
+            Ok(true)
+        } else if self.eat(closing)? {
+            Ok(false)
+        } else {
+            self.unexpected(context)
+        }
+    }
+
     /// Reads an array, calling `item` to read each element.
-    pub(super) fn array(
+    pub fn array<E: From<JsonError>>(
         &mut self,
-        mut item: impl FnMut(&mut Self, usize) -> Result<()>,
-    ) -> Result<()> {
+        mut item: impl FnMut(&mut Self, usize) -> Result<(), E>,
+    ) -> Result<(), E> {
         self.nested(|r| {
             r.at += 1;
-            if r.peek()? == b']' {
-                r.at += 1;
+            if r.eat(b']')? {
                 return Ok(());
             }
             for i in 0.. {
                 item(r, i)?;
-                match r.peek()? {
-                    b',' => r.at += 1,
-                    b']' => {
-                        r.at += 1;
-                        break;
-                    }
-                    _ => return r.unexpected(" after array element"),
+                if !r.has_more(b']', " after array element")? {
+                    break;
                 }
             }
             Ok(())
@@ -230,36 +263,32 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads an object, calling `item` to read the value of each property.
-    pub(super) fn object(
+    pub fn object<E: From<JsonError>>(
         &mut self,
-        mut item: impl FnMut(&mut Self, Cow<'a, str>) -> Result<()>,
-    ) -> Result<()> {
+        mut item: impl FnMut(&mut Self, Cow<'a, str>) -> Result<(), E>,
+    ) -> Result<(), E> {
         self.nested(|r| {
             r.at += 1;
-            if r.peek()? == b'}' {
-                r.at += 1;
+            if r.eat(b'}')? {
                 return Ok(());
             }
             loop {
-                if r.peek()? != b'"' {
-                    return r.unexpected(" looking for beginning of object key string");
-                }
-                let key = r.string()?;
-                if r.peek()? != b':' {
-                    return r.unexpected(" after object key");
-                }
-                r.at += 1;
+                let key = r.key()?;
                 item(r, key)?;
-                match r.peek()? {
-                    b',' => r.at += 1,
-                    b'}' => {
-                        r.at += 1;
-                        return Ok(());
-                    }
-                    _ => return r.unexpected(" after object key:value pair"),
+                if !r.has_more(b'}', " after object key:value pair")? {
+                    return Ok(());
                 }
             }
         })
+    }
+
+    /// Reads a property's name and the colon after it.
+    fn key(&mut self) -> Result<Cow<'a, str>> {
+        if self.peek()? != b'"' {
+            return self.unexpected(" looking for beginning of object key string");
+        }
+        let key = self.string()?;
+        if self.eat(b':')? { Ok(key) } else { self.unexpected(" after object key") }
     }
 
     /// Skips a value and returns its text.
@@ -279,7 +308,6 @@ impl<'a> Reader<'a> {
 
     /// Fails with `message` unless only whitespace remains.
     pub(super) fn end(&mut self, message: &str) -> Result<()> {
-        self.space();
-        if self.at == self.bytes.len() { Ok(()) } else { error(message) }
+        if self.skip_whitespace().is_none() { Ok(()) } else { error(message) }
     }
 }

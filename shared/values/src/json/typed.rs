@@ -117,7 +117,7 @@ fn read(r: &mut Reader<'_>, ty: &Type, path: &mut Vec<PathStep>) -> Result<Value
         (Type::String, _) => fail(path, "string is required"),
         (Type::List(t) | Type::Set(t), Start::Array) => {
             let mut items = Vec::new();
-            r.array(|r, i| {
+            r.array(|r, i| -> Result<()> {
                 path.push(PathStep::Index(i));
                 items.push(read(r, t, path)?);
                 path.pop();
@@ -135,7 +135,7 @@ fn read(r: &mut Reader<'_>, ty: &Type, path: &mut Vec<PathStep>) -> Result<Value
         (Type::Set(_), _) => fail(path, "a set is required"),
         (Type::Map(t), Start::Object) => {
             let mut items = BTreeMap::new();
-            r.object(|r, name| {
+            r.object(|r, name| -> Result<()> {
                 let name = key(&name);
                 path.push(PathStep::Key(name.clone()));
                 items.insert(name, read(r, t, path)?);

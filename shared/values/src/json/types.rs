@@ -104,7 +104,7 @@ fn read_complex(r: &mut Reader<'_>) -> Result<Type> {
             (1, "map") => ty = Some(Type::map(read_type(r)?)),
             (1, "tuple") if r.start()? == Start::Array => {
                 let mut items = Vec::new();
-                r.array(|r, _| {
+                r.array(|r, _| -> Result<()> {
                     items.push(read_type(r)?);
                     Ok(())
                 })?;
@@ -112,7 +112,7 @@ fn read_complex(r: &mut Reader<'_>) -> Result<Type> {
             }
             (1, "object") if r.start()? == Start::Object => {
                 let mut attributes: BTreeMap<Arc<str>, Type> = BTreeMap::new();
-                r.object(|r, name| {
+                r.object(|r, name| -> Result<()> {
                     attributes.insert(Arc::from(name.as_ref()), read_type(r)?);
                     Ok(())
                 })?;

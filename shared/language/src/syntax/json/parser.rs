@@ -1,8 +1,14 @@
 //! A recursive-descent JSON parser with error recovery.
 //!
 //! An invalid value is replaced by [`ExpressionKind::Invalid`].
+//!
+//! [`Reader`] decodes only the strings and numbers. It cannot parse the structure, because it stops
+//! at the first error with Go's message, and a configuration needs HCL's diagnostics and spans.
 
+use std::borrow::Cow;
 use std::sync::Arc;
+
+use values::json::reader::Reader;
 
 use super::JsonString;
 use super::scanner::{Scanner, Token, TokenKind};
@@ -306,80 +312,12 @@ impl Parser<'_> {
 
 /// Whether a number token follows JSON's grammar.
 fn is_number(text: &str) -> bool {
-    let digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-    let unsigned = text.strip_prefix('-').unwrap_or(text);
-    let (mantissa, exponent) = match unsigned.split_once(['e', 'E']) {
-        Some((mantissa, exponent)) => (mantissa, Some(exponent)),
-        None => (unsigned, None),
-    };
-    let (whole, fraction) = match mantissa.split_once('.') {
-        Some((whole, fraction)) => (whole, Some(fraction)),
-        None => (mantissa, None),
-    };
-    let exponent = exponent.map(|text| text.strip_prefix(['+', '-']).unwrap_or(text));
-    digits(whole)
-        && (whole == "0" || !whole.starts_with('0'))
-        && fraction.is_none_or(digits)
-        && exponent.is_none_or(digits)
+    Reader::new(text.as_bytes()).number().is_ok_and(|number| number == text)
 }
 
 /// Decodes a string token, replacing invalid UTF-8 and unpaired surrogates. An error is the offset
 /// just after the first invalid byte.
-fn decode_string(token: &[u8]) -> Result<String, usize> {
-    let mut bytes = Vec::with_capacity(token.len());
-    let mut at = 1;
-    loop {
-        match token.get(at) {
-            None => return Err(token.len()),
-            Some(b'"') => break,
-            Some(0..32) => return Err(at + 1),
-            Some(b'\\') => {
-                let escaped = *token.get(at + 1).ok_or(token.len())?;
-                at += 2;
-                let plain = match escaped {
-                    b'"' | b'\\' | b'/' => escaped,
-                    b'b' => 8,
-                    b'f' => 12,
-                    b'n' => b'\n',
-                    b'r' => b'\r',
-                    b't' => b'\t',
-                    b'u' => {
-                        let character = unicode_escape(token, &mut at)?;
-                        bytes.extend(character.encode_utf8(&mut [0; 4]).bytes());
-                        continue;
-                    }
-                    _ => return Err(at),
-                };
-                bytes.push(plain);
-            }
-            Some(byte) => {
-                bytes.push(*byte);
-                at += 1;
-            }
-        }
-    }
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
-}
-
-/// The character of an escape whose digits begin at `at`.
-fn unicode_escape(token: &[u8], at: &mut usize) -> Result<char, usize> {
-    let high = code_unit(token, *at)?;
-    *at += 4;
-    if let 0xd800..0xdc00 = high
-        && token.get(*at..*at + 2) == Some(b"\\u")
-        && let Ok(low @ 0xdc00..0xe000) = code_unit(token, *at + 2)
-    {
-        *at += 6;
-        let code = 0x10000 + ((high - 0xd800) << 10) + (low - 0xdc00);
-        return Ok(char::from_u32(code).unwrap_or(char::REPLACEMENT_CHARACTER));
-    }
-    Ok(char::from_u32(high).unwrap_or(char::REPLACEMENT_CHARACTER))
-}
-
-fn code_unit(token: &[u8], at: usize) -> Result<u32, usize> {
-    (at..at + 4).try_fold(0, |code, at| {
-        let byte = token.get(at).ok_or(token.len())?;
-        let digit = char::from(*byte).to_digit(16).ok_or(at + 1)?;
-        Ok(code * 16 + digit)
-    })
+fn decode_string(token: &[u8]) -> Result<Cow<'_, str>, usize> {
+    let mut reader = Reader::new(token);
+    reader.string().map_err(|_| token.len().min(reader.position() + 1))
 }
