@@ -2,11 +2,12 @@
 
 use crate::command_table::{self, Command, FlagEntry, GLOBAL};
 use crate::reporter::{to_stderr, usage_error};
+use language::rendering::wrap_prose;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::io::Write as _;
 
-/// The width of the help text, in characters.
+/// The width of the help text, which is ASCII.
 const WIDTH: usize = 110;
 /// The column at which a flag's description starts.
 const COLUMN: usize = 25;
@@ -53,7 +54,7 @@ pub(super) fn without_command() -> u8 {
 }
 
 fn about(command: &Command) -> String {
-    let description = wrapped(&command.description(), WIDTH, 0);
+    let description = wrap_prose(&command.description(), WIDTH);
     let mut text =
         format!("Usage: plumb [global options] {}\n\n{description}\n", command.synopsis());
     if command.usage.ends_with(" RUN") {
@@ -138,24 +139,6 @@ fn listing(title: &str, commands: impl Iterator<Item = &'static Command>) -> Str
 
 /// Wraps text at spaces and indents every line but the first. Lines that start with a space are not
 /// wrapped.
-pub(super) fn wrapped(text: &str, width: usize, indent: usize) -> String {
-    let mut lines = Vec::new();
-    for paragraph in text.split('\n') {
-        if paragraph.starts_with(' ') {
-            lines.push(paragraph.to_owned());
-            continue;
-        }
-        let mut line = String::new();
-        for word in paragraph.split(' ') {
-            if !line.is_empty() && line.chars().count() + 1 + word.chars().count() > width {
-                lines.push(std::mem::take(&mut line));
-            }
-            if !line.is_empty() {
-                line.push(' ');
-            }
-            line.push_str(word);
-        }
-        lines.push(line);
-    }
-    lines.join(&format!("\n{:indent$}", ""))
+fn wrapped(text: &str, width: usize, indent: usize) -> String {
+    wrap_prose(text, width).replace('\n', &format!("\n{:indent$}", ""))
 }
