@@ -263,7 +263,8 @@ pub(super) fn problem_of(error: &SourceError) -> String {
     }
 }
 
-/// Decodes a path, user name or password. Invalid escapes stay as they are.
+/// Decodes a path, user name or password. Unlike `percent_decoded`, it keeps invalid escapes and
+/// replaces invalid UTF-8. Unlike [`query_decoded`], it keeps `+`.
 fn unescaped(text: &str) -> String {
     percent_decode_str(text).decode_utf8_lossy().into_owned()
 }

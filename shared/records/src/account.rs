@@ -8,6 +8,7 @@ use std::sync::Arc;
 use thiserror::Error;
 
 use crate::Method;
+use values::quote::percent_decoded;
 
 /// One call to a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -116,5 +117,5 @@ fn escaped(text: &str) -> String {
 
 /// The inverse of [`escaped`]; any other escape is rejected.
 fn unescaped(text: &str) -> Option<Arc<str>> {
-    crate::percent::decode(text).filter(|plain| escaped(plain) == text).map(Arc::from)
+    percent_decoded(text).filter(|plain| escaped(plain) == text).map(Arc::from)
 }

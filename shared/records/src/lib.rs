@@ -49,7 +49,6 @@ mod key;
 pub mod kubernetes;
 mod memory;
 mod method;
-mod percent;
 mod record_store;
 mod remedy;
 #[cfg(feature = "s3")]

@@ -8,7 +8,9 @@ use super::failure::Failure;
 use super::limits::{LONGEST_STRING, check_length};
 use super::network::cidrcontains;
 use flate2::read::MultiGzDecoder;
+use percent_encoding::percent_decode_str;
 use std::io::Read as _;
+use values::quote::has_valid_escapes;
 use values::{Type, Value};
 
 const STR: Parameter = Parameter::string("str");
@@ -51,23 +53,11 @@ fn base64gunzip(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value,
 }
 
 fn urldecode(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
-    let mut bytes = Vec::new();
-    let mut rest = text(a, 0).as_bytes();
-    while let Some((&byte, after)) = rest.split_first() {
-        rest = after;
-        match byte {
-            b'+' => bytes.push(b' '),
-            b'%' => {
-                let escaped = rest.get(..2).and_then(|digits| hex::decode(digits).ok());
-                bytes.extend(escaped.ok_or_else(|| {
-                    Failure::other("a percent sign must be followed by two hexadecimal digits")
-                })?);
-                rest = &rest[2..];
-            }
-            byte => bytes.push(byte),
-        }
+    let encoded = text(a, 0).replace('+', " ");
+    if !has_valid_escapes(&encoded) {
+        return Err(Failure::other("a percent sign must be followed by two hexadecimal digits"));
     }
-    string(bytes)
+    string(percent_decode_str(&encoded).collect())
 }
 
 fn string(bytes: Vec<u8>) -> Result<Value, Failure> {

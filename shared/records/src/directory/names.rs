@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 
 use crate::key::segment_fault;
 use crate::{Key, KeyFault, StoreError};
+use values::quote::percent_decoded;
 
 /// The maximum length of a file name on common file systems, in bytes.
 const MAX_FILE_NAME_LENGTH: usize = 255;
@@ -105,7 +106,7 @@ pub(super) fn folder_of(prefix: &str, kind: Kind) -> Option<(PathBuf, &str, &str
 pub(super) fn parse(name: &Path, is_folder: bool, kind: Kind) -> Option<Name> {
     let name = name.to_str()?;
     let stem = if is_folder { name } else { name.strip_suffix(kind.suffix())? };
-    let segment = crate::percent::decode(stem)?;
+    let segment = percent_decoded(stem)?;
     if segment_fault(&segment).is_some() || segment.contains('/') {
         return None;
     }

@@ -8,6 +8,7 @@ use super::connection::S3Connection;
 use super::probe_keys::is_probe;
 use crate::key::segment_fault;
 use crate::{Key, MAX_KEY_LENGTH, StoreError, Version};
+use values::quote::percent_decoded;
 
 /// The most keys that S3 returns in one page.
 pub(super) const PAGE_SIZE: i32 = 1000;
@@ -110,7 +111,7 @@ pub(super) fn may_begin_a_key(prefix: &str) -> bool {
 /// Decodes URL-encoded text in which `+` is a space. Returns `None` for an invalid escape or
 /// invalid UTF-8.
 fn decoded(text: &str) -> Option<String> {
-    crate::percent::decode(&text.replace('+', " "))
+    percent_decoded(&text.replace('+', " "))
 }
 
 #[cfg(test)]

@@ -140,7 +140,7 @@ fn escape(cursor: &mut Cursor) -> Option<char> {
 }
 
 /// Reads a character that is written as a number of hexadecimal digits, at most eight.
-pub(super) fn code_point(cursor: &mut Cursor, digits: usize) -> Option<char> {
+fn code_point(cursor: &mut Cursor, digits: usize) -> Option<char> {
     let code = (0..digits).try_fold(0, |code, _| Some(code * 16 + cursor.take()?.to_digit(16)?))?;
     char::from_u32(code)
 }

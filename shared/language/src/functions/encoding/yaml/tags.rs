@@ -1,9 +1,9 @@
 //! Reads tags, and the directives that precede a document and define tag handles.
 
 use super::cursor::{Context, Cursor, is_name, is_separator, is_white};
-use super::scalars::code_point;
 use crate::functions::failure::Failure;
 use std::collections::HashMap;
+use values::quote::percent_decoded;
 
 /// The prefix of YAML's standard tags.
 pub(super) const STANDARD: &str = "tag:yaml.org,2002:";
@@ -89,10 +89,6 @@ fn handle<'t>(cursor: &mut Cursor<'t>) -> Option<&'t str> {
 
 /// Reads at least one character of a URI, and decodes percent escapes.
 fn uri(cursor: &mut Cursor) -> Option<String> {
-    let mut bytes = Vec::new();
-    while let Some(c) = cursor.take_if(|c| c.is_ascii_graphic() && !"\"#<>\\^`{|}".contains(c)) {
-        let c = if c == '%' { code_point(cursor, 2)? } else { c };
-        bytes.push(u8::try_from(c).ok()?);
-    }
-    String::from_utf8(bytes).ok().filter(|uri| !uri.is_empty())
+    let encoded = cursor.take_while(|c| c.is_ascii_graphic() && !"\"#<>\\^`{|}".contains(c));
+    percent_decoded(encoded).filter(|uri| !uri.is_empty())
 }
