@@ -31,7 +31,9 @@ impl Audience for RunReader {
             }
             Remedy::Dismiss(address) => format!("{submit} -dismiss={}", shell_quoted(&address)),
             // A run has no way to accept drift, so it can only be planned again.
-            Remedy::PlanAgain | Remedy::PlanAgainOrAccept(_) => Remedy::PlanAgain.default_text(self),
+            Remedy::PlanAgain | Remedy::PlanAgainOrAccept(_) => {
+                Remedy::PlanAgain.default_text(self)
+            }
             Remedy::AwaitOtherRun => "wait for that run, then this run continues".to_owned(),
             Remedy::SettleAndApply => {
                 "this run settles that run's unfinished changes, then applies this plan if it is still valid".to_owned()

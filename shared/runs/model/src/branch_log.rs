@@ -264,7 +264,9 @@ impl BranchLog {
     pub fn append(&mut self, mut moves: Vec<Move>) {
         if moves.first().is_some_and(|first| first.before == self.head()) {
             self.drop_first(self.surplus(LARGEST));
-            self.deliveries.iter().for_each(|delivery| name_pusher(&mut moves, delivery));
+            for delivery in &self.deliveries {
+                name_pusher(&mut moves, delivery);
+            }
             self.moves.extend(moves);
         }
     }
@@ -283,8 +285,12 @@ impl BranchLog {
             && let Some(later) = self.since(&last.after)
         {
             log.start.clone_from(&first.before);
-            earlier.iter_mut().for_each(|step| step.is_earlier = true);
-            self.deliveries.iter().for_each(|delivery| name_pusher(&mut earlier, delivery));
+            for step in &mut earlier {
+                step.is_earlier = true;
+            }
+            for delivery in &self.deliveries {
+                name_pusher(&mut earlier, delivery);
+            }
             log.moves = [&earlier[..], later].concat();
         }
         log
@@ -345,5 +351,7 @@ fn name_pusher(moves: &mut [Move], Delivery { before, after, pusher, authors }: 
         people.remove(named);
     }
     people.insert(pusher.clone());
-    moves.iter_mut().for_each(|step| step.pushers.extend(people.iter().cloned()));
+    for step in moves {
+        step.pushers.extend(people.iter().cloned());
+    }
 }

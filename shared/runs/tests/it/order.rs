@@ -192,7 +192,8 @@ impl World {
         let changed: BTreeSet<String> =
             changed_outputs.iter().map(|output| (*output).to_owned()).collect();
         self.change(run, |state| {
-            (state.status, state.order.changed_outputs) = (status, changed.clone())
+            state.status = status;
+            state.order.changed_outputs.clone_from(&changed);
         })
         .await;
     }
@@ -380,7 +381,8 @@ async fn only_a_used_output_plans_downstream() {
     world.check(&service).await;
     world
         .change(&service, |state| {
-            (state.status, state.task_token) = (Status::WaitingForApproval, Some("t".into()))
+            state.status = Status::WaitingForApproval;
+            state.task_token = Some("t".into());
         })
         .await;
     world.end(&world.admitted("network", "c2").await, Status::Applied, &["other"]).await;
@@ -474,7 +476,8 @@ async fn a_pull_request_changes_no_dependencies_and_starts_nothing() {
         world.begin("service", "p1", Mode::Plan, Author::Login("eve".into()), json!({})).await;
     world
         .change(&preview, |state| {
-            (state.mode, state.order.read) = (Mode::Deploy, [estate("network")].into())
+            state.mode = Mode::Deploy;
+            state.order.read = [estate("network")].into();
         })
         .await;
     world.end(&preview, Status::Told, &["x"]).await;

@@ -72,8 +72,11 @@ impl Ledger {
     /// A webhook that starts a run shows that the estate followed the branch at that push.
     fn confirm_push(&mut self, run: &RunFacts, reach: Reach) {
         if matches!(run.trigger, Trigger::Push | Trigger::NewBranch) {
-            let own = |change: &&mut Change| change.push == run.commit && reach.contains(change);
-            self.changes.iter_mut().filter(own).for_each(|change| change.is_expected = true);
+            for change in &mut self.changes {
+                if change.push == run.commit && reach.contains(change) {
+                    change.is_expected = true;
+                }
+            }
         }
         if run.trigger == Trigger::NewBranch {
             self.take_for_push(run);

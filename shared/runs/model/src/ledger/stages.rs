@@ -80,8 +80,8 @@ impl MissedPush {
         let is_for_both = |(fix, fixed): &(String, ChangedPaths)| {
             // A fix of the earlier stage's separate files must also reach this stage's.
             let is_shared = fixed.without(own).is_empty() || separate.is_empty();
-            plan.get(&**fix)
-                .is_some_and(|files| files.overlaps(if is_shared { own } else { &separate }))
+            let required = if is_shared { own } else { &separate };
+            plan.get(&**fix).is_some_and(|files| files.overlaps(required))
         };
         !self.is_dropped && self.fixes.iter().all(is_for_both)
     }

@@ -60,11 +60,11 @@ impl Recorder {
         let prefix = value.refinement().and_then(|known| known.string_prefix.as_deref());
         match value.as_str().or_else(|| Some(prefix?.rsplit_once('/')?.0)) {
             Some(text) => self.add_argument(text),
-            None => value
-                .elements()
-                .into_iter()
-                .flatten()
-                .for_each(|element| self.add_arguments(element.1)),
+            None => {
+                for (_, element) in value.elements().into_iter().flatten() {
+                    self.add_arguments(element);
+                }
+            }
         }
     }
 

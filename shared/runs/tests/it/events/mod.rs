@@ -153,7 +153,7 @@ impl World {
         let resource = |(address, attributes): &(String, Value)| {
             let (rest, name) = address.rsplit_once('.').unwrap();
             let (module, ty) =
-                rest.rsplit_once('.').map_or((None, rest), |parts| (Some(parts.0), parts.1));
+                rest.rsplit_once('.').map_or((None, rest), |(module, ty)| (Some(module), ty));
             let marked = attributes.get("sensitive");
             let marked = Vec::from_iter(
                 marked.map(|attribute| json!([{"type": "get_attr", "value": attribute}])),
@@ -232,9 +232,10 @@ impl World {
         let deployment = self.scene.environment.deployment().await.unwrap();
         let windows = Windows::new(&self.states, &deployment, &self.machine);
         let open = self.machine.windows.lock().unwrap().clone();
-        for (name, (window, _)) in
-            open.into_iter().filter(|entry| entry.1.1 <= self.clock.seconds())
-        {
+        for (name, (window, due)) in open {
+            if due > self.clock.seconds() {
+                continue;
+            }
             let answer = windows.handle(&window).await.unwrap();
             let mut open = self.machine.windows.lock().unwrap();
             open.remove(&name);
@@ -256,7 +257,7 @@ impl World {
         loop {
             let mut started = self.poll().await;
             assert!(started.len() <= 1, "{started:?}");
-            let next = self.machine.windows.lock().unwrap().values().map(|window| window.1).min();
+            let next = self.machine.windows.lock().unwrap().values().map(|(_, due)| *due).min();
             match next.filter(|next| started.is_empty() && *next < end) {
                 Some(next) => self.clock.advance((next - self.clock.seconds()).max(0)),
                 None => return started.pop(),

@@ -168,7 +168,9 @@ async fn a_download_waits_for_the_rate_limit_and_a_failed_one_holds_up_no_other_
     rig.archive('a', FILES);
     let network = rig.begin_a("network").await;
     let service = rig.begin_a("service").await;
-    (0..4).for_each(|_| rig.host.once("archive", response(503, &[], &json!({}))));
+    for _ in 0..4 {
+        rig.host.once("archive", response(503, &[], &json!({})));
+    }
     assert!(rig.fetch(&network).await.unwrap_err().is_retryable());
     let message = json!({"message": {"error": "This archive has been requested too many times. Try again later."}});
     rig.host.once("archive", response(429, &[("retry-after", "42")], &message));

@@ -244,7 +244,9 @@ async fn a_channel_that_stays_away_fails_no_execution_and_its_url_is_never_shown
     assert!(text.starts_with("cannot notify chat/everything: the webhook returned 404"), "{text}");
     assert!(!text.contains("chat.example") && delivery.is_none());
 
-    (0..2).for_each(|_| rig.host.once("everything", response(429, &[], &json!("rate_limited"))));
+    for _ in 0..2 {
+        rig.host.once("everything", response(429, &[], &json!("rate_limited")));
+    }
     let delivery = rig.announce("service", Mode::Deploy, Status::Failed, "ada").await.1.unwrap();
     rig.clock.advance(16 * 60);
     assert_eq!(rig.deliver(&delivery).await.unwrap(), None);

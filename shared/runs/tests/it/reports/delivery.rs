@@ -126,7 +126,9 @@ async fn retries_end_and_a_missing_permission_gets_none() {
     assert!(failure.unwrap().problem.contains("permission") && delivery.is_none());
     assert_eq!(rig.host.comments().len(), 1);
 
-    (0..3).for_each(|_| rig.host.once("/statuses/", secondary_limit(&[])));
+    for _ in 0..3 {
+        rig.host.once("/statuses/", secondary_limit(&[]));
+    }
     let delivery = rig.notify(&rig.pull_request().await, Status::Told).await.1.unwrap();
     assert!(rig.deliver(&delivery).await.unwrap().is_some());
     rig.clock.advance(7 * 60 * 60);

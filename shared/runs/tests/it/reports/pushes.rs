@@ -52,7 +52,9 @@ async fn a_push_that_cannot_be_compared_is_retried_or_planned() {
     rig.archive('b', FILES);
     rig.head('b');
     let run = rig.push("network", 'a', 'b').await;
-    (0..4).for_each(|_| rig.host.once("compare", response(502, &[], &json!({}))));
+    for _ in 0..4 {
+        rig.host.once("compare", response(502, &[], &json!({})));
+    }
     assert!(rig.fetch(&run).await.unwrap_err().is_retryable());
     // The host no longer has the previous commit.
     success(rig.fetch(&run).await.unwrap());

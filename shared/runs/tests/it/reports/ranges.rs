@@ -75,8 +75,11 @@ async fn the_commits_of_a_long_range_are_read_in_pages_or_are_unknown() {
 async fn a_short_outage_is_retried_and_a_long_one_is_an_error() {
     let rig = rig(GITLAB).await;
     rig.follows('a', 'b', &[("a.tf", "a.tf")]);
-    let fail =
-        |times| (0..times).for_each(|_| rig.host.once("compare", response(502, &[], &json!({}))));
+    let fail = |times| {
+        for _ in 0..times {
+            rig.host.once("compare", response(502, &[], &json!({})));
+        }
+    };
     fail(3);
     assert_eq!(range(&rig, 'a', 'b').await.unwrap().order, CommitOrder::Ahead);
     fail(4);

@@ -84,7 +84,9 @@ fn a_change_of_a_file_that_no_plan_has_read_yet_is_applied_despite_an_outage() {
         // Both webhooks arrive before the estate is known to read the file that the second changes.
         let pushes =
             [team.move_branch("ada", moved), team.push("ada", "ada", team.with(OPEN, 1, 3))];
-        pushes.into_iter().for_each(|push| drop(team.deliver(push)));
+        for push in pushes {
+            team.deliver(push);
+        }
         while team.machine.at(&Stage::FollowUp).is_empty() {
             assert!(team.step());
         }

@@ -217,11 +217,8 @@ impl Hosted {
             (HostKind::GitLab, Some(_)) => gitlab::merged_result(position(&commit.sha)),
             _ => commit.sha.clone(),
         };
-        self.successes
-            .iter()
-            .filter(|success| success.0 == sha)
-            .map(|success| success.1.clone())
-            .collect()
+        let successes = self.successes.iter().filter(|(commit, _)| commit == sha);
+        successes.map(|(_, context)| context.clone()).collect()
     }
 
     fn lacks_commit_in(&self, url: &str) -> bool {

@@ -67,8 +67,8 @@ impl Machine {
         };
         let all = self.0.lock().unwrap();
         all.iter()
-            .filter(|execution| is_ready(execution.1))
-            .map(|execution| (execution.0.clone(), execution.1.clone()))
+            .filter(|(_, next)| is_ready(next))
+            .map(|(name, next)| (name.clone(), next.clone()))
             .collect()
     }
 
@@ -78,8 +78,8 @@ impl Machine {
             |next: &Next| matches!(next, Next::Reconcile(_) | Next::Run(_, Stage::Fetch));
         self.ready()
             .into_iter()
-            .filter(|execution| is_unfetched(&execution.1))
-            .map(|execution| execution.0)
+            .filter(|(_, next)| is_unfetched(next))
+            .map(|(name, _)| name)
             .collect()
     }
 

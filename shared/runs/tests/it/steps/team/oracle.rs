@@ -176,7 +176,9 @@ impl Oracle {
         if !removed.is_empty() {
             self.examined.retain(|commit| !removed.contains(commit));
             self.rewritten.extend(removed.into_iter().chain([git.head]));
-            (0..ESTATES.len()).for_each(|estate| self.left_branch(estate));
+            for estate in 0..ESTATES.len() {
+                self.left_branch(estate);
+            }
         }
         for (estate, history) in self.estates.iter_mut().enumerate() {
             history.holds.pushed(git.tree(git.head)[estate]);
@@ -542,7 +544,9 @@ impl Oracle {
         self.count(if was_applying { "stopped applies" } else { "cancelled runs" });
         self.history(&run.id).is_cancelled = !was_applying;
         // A stop also holds the estates whose runs it blocks.
-        (0..ESTATES.len()).for_each(|estate| self.left_branch(estate));
+        for estate in 0..ESTATES.len() {
+            self.left_branch(estate);
+        }
         self.declined(run, "stopped");
         self.estates[run.estate].contents.is_destroyed |= run.is_destroy && was_applying;
         self.estates[run.estate].stopped.push(run.clone());

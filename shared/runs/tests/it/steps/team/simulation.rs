@@ -136,7 +136,9 @@ impl Team {
         for run in self.waiting() {
             self.oracle.check_waiting(&self.describe(&run));
         }
-        (0..ESTATES.len()).for_each(|estate| self.check_converged(estate));
+        for estate in 0..ESTATES.len() {
+            self.check_converged(estate);
+        }
         self.oracle.check_comments();
         self.oracle.rested();
     }
@@ -228,7 +230,9 @@ fn every_estate_converges_on_its_branch_or_needs_a_person() {
     let mut reached = BTreeMap::<String, usize>::new();
     for (situations, failure) in results {
         failures.extend(failure);
-        situations.into_iter().for_each(|situation| *reached.entry(situation).or_default() += 1);
+        for situation in situations {
+            *reached.entry(situation).or_default() += 1;
+        }
     }
     for (situation, seeds) in &reached {
         eprintln!("{seeds:>5} seeds: {situation}");

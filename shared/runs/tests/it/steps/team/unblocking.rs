@@ -64,17 +64,23 @@ fn check(undone: usize, changed: usize, decision: Decision) {
 
 #[test]
 fn a_blocked_commit_stays_blocked_until_it_is_applied_upstream() {
-    (0..2).for_each(|undone| check(undone, 1, Decision::RejectBefore));
+    for undone in 0..2 {
+        check(undone, 1, Decision::RejectBefore);
+    }
 }
 
 #[test]
 fn a_rejection_after_the_rollback_blocks_the_commit_downstream() {
-    (0..2).for_each(|undone| check(undone, 1, Decision::RejectAfter));
+    for undone in 0..2 {
+        check(undone, 1, Decision::RejectAfter);
+    }
 }
 
 #[test]
 fn a_plan_that_the_rollback_has_made_stale_blocks_the_commit_downstream() {
-    (0..2).for_each(|resource| check(resource, resource, Decision::ApproveAfter));
+    for resource in 0..2 {
+        check(resource, resource, Decision::ApproveAfter);
+    }
 }
 
 /// Pushes a change of these estates, and rejects it upstream.

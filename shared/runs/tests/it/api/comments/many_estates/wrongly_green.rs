@@ -21,7 +21,9 @@ async fn a_deployment_that_comments_during_the_write_is_found_even_if_a_listing_
         let host = fleet.host.clone();
         fleet.host.during("/statuses/", async move {
             host.add_comment(OF_ANOTHER);
-            (0..failures).for_each(|_| host.once(LISTING, response(502, &[], &json!({}))));
+            for _ in 0..failures {
+                host.once(LISTING, response(502, &[], &json!({})));
+            }
         });
         fleet.report(run, Status::Told, Some(1)).await;
         assert_eq!(fleet.states(), ["success", "failure"], "{failures} failures");
@@ -86,7 +88,9 @@ async fn a_failure_is_written_while_comments_are_unavailable_and_once_more_after
                 fleet.host.add_comment(OF_ANOTHER);
             }
             let run = &fleet.propose("a").await[0];
-            (0..failures).for_each(|_| fleet.host.once(request, response(502, &[], &json!({}))));
+            for _ in 0..failures {
+                fleet.host.once(request, response(502, &[], &json!({})));
+            }
             fleet.report(run, Status::Failed, Some(1)).await;
             if !fails_around_its_comment(&fleet) {
                 wrong.push((request, estates, has_namesake));
@@ -123,7 +127,9 @@ async fn a_refused_comment_is_not_tried_again_for_each_estate() {
     let fleet = fleet(GITHUB, 5).await;
     let runs = fleet.propose("a").await;
     let posting = LISTING.replace("GET", "POST");
-    (0..5).for_each(|_| fleet.host.once(&posting, response(403, &[], &json!({}))));
+    for _ in 0..5 {
+        fleet.host.once(&posting, response(403, &[], &json!({})));
+    }
     for run in &runs[..4] {
         fleet.try_to_report(run, Status::Failed, Some(plan("e", 1))).await;
     }

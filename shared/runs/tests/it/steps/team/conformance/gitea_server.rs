@@ -52,8 +52,9 @@ fn variable(name: &str) -> String {
 fn receive(mut stream: &TcpStream) -> ApiRequest {
     let mut reader = BufReader::new(stream);
     let lines = reader.by_ref().lines().map(Result::unwrap).skip(1);
-    let header =
-        |line: String| line.split_once(": ").map(|parts| (parts.0.to_lowercase(), parts.1.into()));
+    let header = |line: String| {
+        line.split_once(": ").map(|(name, value)| (name.to_lowercase(), value.into()))
+    };
     let headers: BTreeMap<String, String> = lines.map_while(header).collect();
     let mut body = vec![0; headers["content-length"].parse().unwrap()];
     reader.read_exact(&mut body).unwrap();

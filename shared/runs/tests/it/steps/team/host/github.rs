@@ -151,8 +151,12 @@ fn comparison(hosted: &Hosted, range: &str, query: &Query) -> Value {
     } else {
         &added[added.len().saturating_sub(MAX_COMMITS)..]
     };
-    let files = (git.diff(base, head).statuses().into_iter())
-        .take(if query.page_number() == 1 { MAX_FILES } else { 0 })
+    let file_limit = if query.page_number() == 1 { MAX_FILES } else { 0 };
+    let files = git
+        .diff(base, head)
+        .statuses()
+        .into_iter()
+        .take(file_limit)
         .map(|(name, status)| json!({"filename": name, "status": status}));
     json!({
         "ahead_by": added.len(), "behind_by": removed.len(), "total_commits": added.len(),

@@ -326,8 +326,9 @@ impl Team {
         let layout = self.layout();
         let resource = self.one_of(&[0, 0, 1]);
         let mut tree = before;
-        (0..ESTATES.len())
-            .for_each(|estate| layout.set(&mut tree, estate, resource, self.new_input()));
+        for estate in 0..ESTATES.len() {
+            layout.set(&mut tree, estate, resource, self.new_input());
+        }
         self.push_directly(tree);
         self.pass_time(self.one_of(&[0, 4, 12, 20]));
         if self.pick(2) == 0 {

@@ -61,9 +61,11 @@ impl Team {
             let other = self.pick(ESTATES.len());
             match self.pick(5) {
                 0 => tree = self.edit_one(tree, other),
-                1 => (0..2).for_each(|resource| {
-                    self.layout().set(&mut tree, other, resource, before[other][resource])
-                }),
+                1 => {
+                    for (resource, input) in before[other].into_iter().enumerate() {
+                        self.layout().set(&mut tree, other, resource, input);
+                    }
+                }
                 _ => {
                     last = self.add_unrelated(last);
                     continue;
