@@ -113,10 +113,12 @@ impl Disk {
 
 impl From<std::fs::FileType> for FileKind {
     fn from(ty: std::fs::FileType) -> FileKind {
-        match (ty.is_file(), ty.is_dir()) {
-            (true, _) => FileKind::File,
-            (_, true) => FileKind::Directory,
-            _ => FileKind::Other,
+        if ty.is_file() {
+            FileKind::File
+        } else if ty.is_dir() {
+            FileKind::Directory
+        } else {
+            FileKind::Other
         }
     }
 }

@@ -290,11 +290,10 @@ impl VersionConstraint {
     }
 
     fn admits_prerelease(&self, version: &Version) -> bool {
-        match (version.prerelease.is_empty(), self.version.prerelease.is_empty()) {
-            (true, _) => true,
-            (false, true) => false,
-            (false, false) => version.compare_segments(&self.version).is_eq(),
+        if version.prerelease.is_empty() {
+            return true;
         }
+        !self.version.prerelease.is_empty() && version.compare_segments(&self.version).is_eq()
     }
 }
 

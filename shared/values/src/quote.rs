@@ -55,8 +55,10 @@ pub fn has_valid_escapes(text: &str) -> bool {
 /// Decodes one segment of a URL's path. Returns `None` if an escape is invalid or the result is not
 /// UTF-8.
 pub fn percent_decoded(text: &str) -> Option<String> {
-    let decoded = percent_decode_str(text).decode_utf8().ok();
-    decoded.filter(|_| has_valid_escapes(text)).map(String::from)
+    if !has_valid_escapes(text) {
+        return None;
+    }
+    percent_decode_str(text).decode_utf8().ok().map(String::from)
 }
 
 /// Decodes a name or value of a URL's query, in which `+` is a space. Invalid escapes stay as they

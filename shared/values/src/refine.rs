@@ -67,9 +67,8 @@ impl Refiner {
         if self.ty() != Type::Number {
             return self;
         }
-        let narrower = self.known.number_min.as_ref().is_none_or(|old| match inclusive {
-            true if !old.inclusive => *value > old.value,
-            _ => *value >= old.value,
+        let narrower = self.known.number_min.as_ref().is_none_or(|old| {
+            if inclusive && !old.inclusive { *value > old.value } else { *value >= old.value }
         });
         if narrower && *value != Number::infinity(true) {
             self.known.number_min = Some(Bound { value: value.clone(), inclusive });
@@ -82,9 +81,8 @@ impl Refiner {
         if self.ty() != Type::Number {
             return self;
         }
-        let narrower = self.known.number_max.as_ref().is_none_or(|old| match inclusive {
-            true if !old.inclusive => *value < old.value,
-            _ => *value <= old.value,
+        let narrower = self.known.number_max.as_ref().is_none_or(|old| {
+            if inclusive && !old.inclusive { *value < old.value } else { *value <= old.value }
         });
         if narrower && *value != Number::infinity(false) {
             self.known.number_max = Some(Bound { value: value.clone(), inclusive });

@@ -82,7 +82,10 @@ pub fn mark(result: Value) -> Value {
 fn mark_output(step: PathStep, output: &Value) -> Value {
     let Some(text) = subject(output).and(output.as_str()) else { return output.clone() };
     // An element of a collection cannot change its type.
-    let typed = text.split_once(BEFORE_TYPE).filter(|_| matches!(step, PathStep::Attribute(_)));
+    let typed = match step {
+        PathStep::Attribute(_) => text.split_once(BEFORE_TYPE),
+        _ => None,
+    };
     let ty = typed.and_then(|(_, json)| type_from_json(json.as_bytes()).ok());
     retyped(output, &ty.unwrap_or(Type::String))
 }

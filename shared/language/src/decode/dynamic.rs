@@ -216,7 +216,10 @@ impl<'b> Generator<'b> {
                     .push(Diagnostic::error("Unsupported block type", detail).at(nested.type_span));
             }
         }
-        for_each.map(|argument| &argument.expression).filter(|_| !evaluator.has_failed_since(start))
+        if evaluator.has_failed_since(start) {
+            return None;
+        }
+        for_each.map(|argument| &argument.expression)
     }
 
     fn collection(

@@ -189,7 +189,7 @@ impl Evaluator<'_> {
         match result {
             Ok(value) => {
                 let is_secret = value.marks().is_secret() && value.as_str().is_some();
-                if let Some(scope) = self.scope.filter(|_| is_secret) {
+                if is_secret && let Some(scope) = self.scope {
                     scope.observe_secret(&value);
                 }
                 self.account_for(value, expression.span)
@@ -226,23 +226,23 @@ impl Evaluator<'_> {
         let ty = value.ty();
         let expandable =
             matches!(ty, Type::Tuple(_) | Type::List(_) | Type::Set(_) | Type::Dynamic);
-        let refusal = match (expandable, value.is_null()) {
-            (false, _) => "must be of a tuple, list, or set type",
-            (true, true) => "must not be null",
-            (true, false) => {
-                let Some(elements) = value.as_slice() else {
-                    self.log_postponed(plain, locals);
-                    return None;
-                };
-                if elements.iter().any(|element| self.refuse_withheld(element, last, locals)) {
-                    return None;
-                }
-                arguments.extend(elements.iter().map(|element| {
-                    Argument::Element(element.clone().with_marks(value.marks()), last)
-                }));
-                return Some(arguments);
+        if expandable && !value.is_null() {
+            let Some(elements) = value.as_slice() else {
+                self.log_postponed(plain, locals);
+                return None;
+            };
+            if elements.iter().any(|element| self.refuse_withheld(element, last, locals)) {
+                return None;
             }
-        };
+            arguments.extend(
+                elements.iter().map(|element| {
+                    Argument::Element(element.clone().with_marks(value.marks()), last)
+                }),
+            );
+            return Some(arguments);
+        }
+        let refusal =
+            if expandable { "must not be null" } else { "must be of a tuple, list, or set type" };
         self.fail(
             Diagnostic::error(
                 "Invalid expanding argument value",

@@ -288,7 +288,7 @@ impl Evaluator<'_> {
             !matches!(collection.ty(), Type::Set(_))
                 && (!is_large || self.reads.is_of_resource(*open))
         });
-        if let Some(open) = open.filter(|_| is_large) {
+        if is_large && let Some(open) = open {
             self.reads.narrow(open, ReadStep::ANY);
         }
         let read = open.and_then(|open| self.reads.narrow_to_keys(open));

@@ -21,7 +21,8 @@ impl Evaluator<'_> {
         let key = self.evaluate(&node.key, locals);
         let narrowed = self.narrow_by_key(open, &key);
         match index(&collection, &key, node.bracket_span) {
-            Ok(value) => Tracked { value, open: open.filter(|_| narrowed) },
+            Ok(value) if narrowed => Tracked { value, open },
+            Ok(value) => Tracked { value, open: None },
             Err(error) => {
                 self.fail(*error, expression, locals);
                 Value::dynamic().into()

@@ -108,7 +108,7 @@ impl Evaluator<'_> {
         // Templates are parsed again for every call, so their nodes never recur. A splat's current
         // item is not a reference, so the cache could not detect that it has changed.
         let is_eligible = self.template_depth == 0 && locals.item().is_none();
-        let scope = self.scope.filter(|_| is_eligible);
+        let scope = if is_eligible { self.scope } else { None };
         let (Some(node), Some(scope), Some(memo)) =
             (node_address(expression), scope, scope.and_then(Scope::memo))
         else {

@@ -33,7 +33,7 @@ impl<'a> ReferenceCheck<'a> {
             Some(scope) => scope.parse(traversal),
             None => Reference::parse(traversal),
         };
-        let second = parsed.is_err().then(|| Reference::with_empty_name(traversal)).flatten();
+        let second = if parsed.is_err() { Reference::with_empty_name(traversal) } else { None };
         self.add_parsed(parsed);
         if let Some(second) = second {
             let before = self.errors.len();

@@ -41,8 +41,9 @@ impl Evaluator<'_> {
             }
         }
         let marks = path.marks();
-        let Some(name) = path.as_str().filter(|_| vars.is_known()) else {
-            return Ok(Value::dynamic().with_marks(marks | vars.deep_marks()));
+        let name = match path.as_str() {
+            Some(name) if vars.is_known() => name,
+            _ => return Ok(Value::dynamic().with_marks(marks | vars.deep_marks())),
         };
         let text = self.read_text(scope, site, name, marks)?;
         let template = parse(scope, name, text.as_bytes())?;
@@ -121,8 +122,9 @@ impl Evaluator<'_> {
             return Err(Failure::argument(index, "argument must not be null"));
         }
         let marks = template.marks() | vars.deep_marks();
-        let Some(text) = template.as_str().filter(|_| vars.is_known()) else {
-            return Ok(Value::dynamic().with_marks(marks));
+        let text = match template.as_str() {
+            Some(text) if vars.is_known() => text,
+            _ => return Ok(Value::dynamic().with_marks(marks)),
         };
         let rendered = parse(scope, "<templatestring argument>", text.as_bytes())
             .and_then(|parsed| self.render(&parsed, &vars.unmark_deep()));

@@ -98,12 +98,8 @@ fn to(a: &[Value], want: &Type) -> Result<Value, Failure> {
     let invalid = || {
         let marks = value.deep_marks();
         let got = value.ty();
-        let hidden = match (marks.is_ephemeral(), marks.is_secret()) {
-            (true, _) => Some("ephemeral"),
-            (_, true) => Some("sensitive"),
-            _ => None,
-        };
-        if let Some(hidden) = hidden {
+        if marks.is_ephemeral() || marks.is_secret() {
+            let hidden = if marks.is_ephemeral() { "ephemeral" } else { "sensitive" };
             let got = got.friendly_name();
             let want = want.friendly_constraint_name();
             let message = format!("cannot convert this {hidden} {got} to {want}");

@@ -165,7 +165,7 @@ impl Rest<'_> {
     }
     fn digits(&self, count: usize) -> Option<i64> {
         let digits = self.0.get(..count)?;
-        digits.bytes().all(|b| b.is_ascii_digit()).then(|| digits.parse().ok()).flatten()
+        if digits.bytes().all(|b| b.is_ascii_digit()) { digits.parse().ok() } else { None }
     }
     /// Parses a two-digit number. As in Terraform, the error for one that is out of range describes
     /// the text after it.
@@ -210,7 +210,7 @@ fn parse(text: &str, syntax: Syntax) -> Result<Time, Failure> {
     let day = rest.two("day of month", 0, 99)?;
     rest.literal("T")?;
     // Terraform reports a one-digit hour only if the rest of the timestamp is valid.
-    let short_hour = rest.digits(1).filter(|_| rest.digits(2).is_none());
+    let short_hour = if rest.digits(2).is_none() { rest.digits(1) } else { None };
     let hour = match short_hour {
         Some(hour) => {
             rest.0 = rest.0.get(1..).unwrap_or_default();
@@ -246,8 +246,9 @@ fn parse(text: &str, syntax: Syntax) -> Result<Time, Failure> {
                 _ => return Err(rest.refuse("UTC offset")),
             };
             let part = |from: usize| Rest(zone.get(from..).unwrap_or_default()).digits(2);
-            let parts = part(1).zip(part(4)).filter(|_| zone.get(3..4) == Some(":"));
-            let (hours, minutes) = parts.ok_or_else(|| rest.refuse("UTC offset"))?;
+            let (Some(hours), Some(":"), Some(minutes)) = (part(1), zone.get(3..4), part(4)) else {
+                return Err(rest.refuse("UTC offset"));
+            };
             rest.0 = zone.get(6..).unwrap_or_default();
             if hours > 24 || minutes > 60 {
                 return Err(rest.refuse("UTC offset"));

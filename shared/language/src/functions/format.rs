@@ -379,10 +379,12 @@ fn write_integer(verb: &Verb<'_>, integer: &IBig, out: &mut String) {
     let missing = verb.width.unwrap_or(0).saturating_sub(length);
     let mut left = 0;
     let mut right = 0;
-    match (verb.minus, verb.zero && verb.precision.is_none()) {
-        (true, _) => right = missing,
-        (false, true) => zeros = missing,
-        (false, false) => left = missing,
+    if verb.minus {
+        right = missing;
+    } else if verb.zero && verb.precision.is_none() {
+        zeros = missing;
+    } else {
+        left = missing;
     }
     out.push_str(&" ".repeat(left));
     out.push_str(sign);
@@ -409,10 +411,12 @@ fn write_float(verb: &Verb<'_>, number: &Number, out: &mut String) {
     };
     let missing = verb.width.unwrap_or(0).saturating_sub(sign.len() + digits.len());
     let spaces = " ".repeat(missing);
-    match (verb.zero && !number.is_infinite(), verb.minus) {
-        (true, _) => out.extend([sign, &"0".repeat(missing), digits]),
-        (_, true) => out.extend([sign, digits, &spaces]),
-        _ => out.extend([&spaces, sign, digits]),
+    if verb.zero && !number.is_infinite() {
+        out.extend([sign, &"0".repeat(missing), digits]);
+    } else if verb.minus {
+        out.extend([sign, digits, &spaces]);
+    } else {
+        out.extend([&spaces, sign, digits]);
     }
 }
 

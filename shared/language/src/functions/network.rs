@@ -69,8 +69,10 @@ impl Network {
     /// is still decimal.
     fn parse(text: &str) -> Option<Network> {
         let (address, bits) = text.split_once('/')?;
-        let plain = !bits.is_empty() && bits.bytes().all(|b| b.is_ascii_digit());
-        let bits: u32 = bits.parse().ok().filter(|_| plain)?;
+        if !bits.bytes().all(|b| b.is_ascii_digit()) {
+            return None;
+        }
+        let bits: u32 = bits.parse().ok()?;
         let (address, width) = match parse_v4(address) {
             Some(v4) => (u128::from(v4), 32),
             None => (parse_v6(address)?, 128),
@@ -222,8 +224,12 @@ fn cidrsubnet(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, F
     let most = added.map_or(u128::MAX, |added| u128::MAX.checked_shr(128 - added).unwrap_or(0));
     // A negative number is checked by its absolute value, and inserted as two's complement.
     let fits = u128::from(low_bits(&subnet)) <= most;
-    let shifted = || subnet.clone() << (network.width - bits) as usize;
-    let Some(address) = fits.then(|| network.with_bits(shifted())).flatten() else {
+    let address = if fits {
+        network.with_bits(subnet.clone() << (network.width - bits) as usize)
+    } else {
+        None
+    };
+    let Some(address) = address else {
         return Err(Failure::other(format!(
             "prefix extension of {extension} does not accommodate a subnet numbered {subnet}"
         )));

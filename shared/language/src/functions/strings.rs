@@ -232,11 +232,13 @@ fn startswith(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, 
         return Ok(Value::bool(text(a, 0).starts_with(prefix)));
     };
     let known = s.refinement().and_then(|r| r.string_prefix.as_deref()).unwrap_or_default();
-    Ok(match known.starts_with(prefix) {
-        true => Value::bool(true),
-        false if !known.is_empty() && known.len() >= prefix.len() => Value::bool(false),
-        false => Value::unknown(ty.clone()),
-    })
+    if known.starts_with(prefix) {
+        Ok(Value::bool(true))
+    } else if !known.is_empty() && known.len() >= prefix.len() {
+        Ok(Value::bool(false))
+    } else {
+        Ok(Value::unknown(ty.clone()))
+    }
 }
 
 fn substr(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {

@@ -46,7 +46,10 @@ impl EarlyScope<'_> {
     /// state.
     pub fn resolve_storage(&self) -> Result<Option<Storage>, Diagnostics> {
         let mut storage = self.module.settings.storage.clone();
-        let body = match storage.as_mut().filter(|_| self.module.has_computed_storage()) {
+        if !self.module.has_computed_storage() {
+            return Ok(storage);
+        }
+        let body = match &mut storage {
             Some(Storage::Backend(backend)) => &mut backend.config,
             Some(Storage::Cloud(cloud)) => &mut cloud.config,
             None => return Ok(storage),

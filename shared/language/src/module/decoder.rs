@@ -191,7 +191,7 @@ impl<'s> Decoder<'s> {
                     }
                     None => wanted.push(attribute),
                 }
-            } else if let Some(expected) = block_type(&attribute.name).filter(|_| json) {
+            } else if json && let Some(expected) = block_type(&attribute.name) {
                 blocks.extend(unpack(&attribute, expected.labels, &mut unpacking));
             } else {
                 body.attributes.push(attribute);
@@ -378,7 +378,7 @@ impl<'s> Decoder<'s> {
         // In JSON, `true` and `null` are values, not names.
         let is_value = matches!(expression.kind, ExpressionKind::Literal(_))
             && self.sources.name(expression.span.file).ends_with(".json");
-        let traversal = static_traversal(expression).filter(|_| !is_value);
+        let traversal = if is_value { None } else { static_traversal(expression) };
         if traversal.is_none() {
             self.error("Invalid expression", STATIC_REFERENCE, expression.span);
         }

@@ -23,13 +23,13 @@ impl Decoder<'_> {
         expression: &Expression,
         argument: &str,
     ) -> Option<ProviderReference> {
-        match self.split_key(expression).filter(|_| self.dialect == Dialect::OpenTofu) {
-            Some((block, key)) => {
-                let reference = self.provider_reference(&block, argument)?;
-                Some(ProviderReference { key: Some(key), ..reference })
-            }
-            None => self.provider_reference(expression, argument),
+        if self.dialect == Dialect::OpenTofu
+            && let Some((block, key)) = self.split_key(expression)
+        {
+            let reference = self.provider_reference(&block, argument)?;
+            return Some(ProviderReference { key: Some(key), ..reference });
         }
+        self.provider_reference(expression, argument)
     }
 
     /// Splits `aws.by_region[key]` into the reference and the key.
@@ -40,7 +40,7 @@ impl Decoder<'_> {
             }
             ExpressionKind::JsonString(text) => {
                 let (inner, diagnostics) = text.expression(self.sources);
-                return self.split_key(&inner).filter(|_| !diagnostics.has_errors());
+                return if diagnostics.has_errors() { None } else { self.split_key(&inner) };
             }
             _ => {}
         }
@@ -100,7 +100,8 @@ pub(super) fn validate(configuration: &Configuration) -> Diagnostics {
                     check.refuse(&block.provider_config(), "List blocks", block.span)
                 }
                 (mode, Some(reference)) => {
-                    let for_each = block.for_each().filter(|_| mode == ResourceMode::Managed);
+                    let for_each =
+                        if mode == ResourceMode::Managed { block.for_each() } else { None };
                     check.reference("resource", reference, for_each);
                 }
                 (_, None) => {}
@@ -200,8 +201,11 @@ impl Check<'_> {
                 match &subject {
                     Subject::Path(_) | Subject::Terraform(_) => {}
                     Subject::Local(_) | Subject::Variable(_) => {
-                        let defined = definition(self.configuration, &path, &subject);
-                        pending.extend(defined.filter(|_| seen.insert((path.clone(), subject))));
+                        if let Some(defined) = definition(self.configuration, &path, &subject)
+                            && seen.insert((path.clone(), subject))
+                        {
+                            pending.push(defined);
+                        }
                     }
                     _ => {
                         let detail = "The for_each of a provider block depends on this. It can use only variables, locals and functions, because provider instances must be known before anything is read.";

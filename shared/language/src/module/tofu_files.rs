@@ -19,15 +19,19 @@ pub(super) fn unread(files: &dyn FileSystem, root: &ModuleNode) -> Diagnostics {
             (&**child, is_local && matches!(child.source, Some(ModuleSource::Local(_))))
         }));
         let directory = &node.module.directory;
-        let Some(call) = node.call_span.filter(|_| seen.insert(directory)) else { continue };
+        let Some(call) = node.call_span else { continue };
+        if !seen.insert(directory) {
+            continue;
+        }
         let names = file_names(files, directory).unwrap_or_default();
         let replaces_nothing = |name: &&String| {
             MODULE_FILES.iter().any(|(terraform, opentofu)| {
-                let base = name.strip_suffix(opentofu).filter(|_| !name.starts_with('.'));
+                let base = name.strip_suffix(opentofu);
                 base.is_some_and(|base| !names.contains(&format!("{base}{terraform}")))
             })
         };
-        let Some(name) = names.iter().find(replaces_nothing) else { continue };
+        let mut visible = names.iter().filter(|name| !name.starts_with('.'));
+        let Some(name) = visible.find(replaces_nothing) else { continue };
         let summary = "Module has files that only OpenTofu reads";
         let detail = format!(
             "{} is not read, because the root module has neither .tofu files nor a lock file from OpenTofu. {HOW_TO_SELECT_OPENTOFU} To skip such files as Terraform does, set dialect = \"terraform\".",

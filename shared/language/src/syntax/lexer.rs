@@ -425,7 +425,7 @@ impl<'t> Lexer<'t> {
                 && self.byte(start + 1).is_ascii()
                 && matches!(self.byte(start + 2), b'\r' | b'\n');
             let length = length + usize::from(takes_last);
-            if let Some(heredoc) = self.heredocs.last_mut().filter(|_| !bare) {
+            if !bare && let Some(heredoc) = self.heredocs.last_mut() {
                 heredoc.at_line_start = false;
             }
             return self.token(TokenKind::StringLiteral, start, start + length);

@@ -218,12 +218,8 @@ fn message_of(
 ) -> Option<String> {
     let expression = &rule.error_message;
     let marks = value.deep_marks();
-    let cause = match (marks.is_sensitive(), marks.is_ephemeral()) {
-        (true, _) => Some(Cause::Sensitive),
-        (false, true) => Some(Cause::Ephemeral),
-        (false, false) => None,
-    };
-    if let Some(cause) = cause {
+    if marks.is_sensitive() || marks.is_ephemeral() {
+        let cause = if marks.is_sensitive() { Cause::Sensitive } else { Cause::Ephemeral };
         let mut hidden = words.hidden(cause).at(expression.span);
         if words == RuleWords::Assertion {
             hidden = hidden.with_values(evaluation.describe(expression, None));

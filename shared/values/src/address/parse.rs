@@ -59,12 +59,12 @@ impl<'a> Scanner<'a> {
         Ok(name)
     }
     fn dot(&mut self, before: &str) -> Scan<()> {
-        match self.take('.') {
-            true => Ok(()),
-            false if self.rest.is_empty() => {
-                Err(format!("expected {before}, but the address ends"))
-            }
-            false => Err(format!("expected a dot and {before} at {:?}", self.rest)),
+        if self.take('.') {
+            Ok(())
+        } else if self.rest.is_empty() {
+            Err(format!("expected {before}, but the address ends"))
+        } else {
+            Err(format!("expected a dot and {before} at {:?}", self.rest))
         }
     }
     /// Reads the quoted string in `["…"]`. The opening bracket has already been consumed.
@@ -112,7 +112,7 @@ impl<'a> Scanner<'a> {
         } else {
             let end = self.rest.find(']').ok_or("a closing bracket is missing")?;
             let digits = self.rest[..end].trim();
-            let index = digits.parse::<u64>().ok().filter(|_| !digits.starts_with('+'));
+            let index = if digits.starts_with('+') { None } else { digits.parse::<u64>().ok() };
             self.rest = &self.rest[end..];
             InstanceKey::Int(index.ok_or_else(|| {
                 format!("an instance key must be a whole number or a quoted string, not {digits}")

@@ -79,9 +79,9 @@ fn write_number(out: &mut Vec<u8>, n: &Number) -> Result<()> {
     if let Some(i) = n.to_i64() {
         return io(encode::write_sint(out, i));
     }
-    match n.to_f64_exact().filter(|_| !n.is_integer()) {
-        Some(f) => io(encode::write_f64(out, f)),
-        None => io(encode::write_str(out, &n.to_string())),
+    match n.to_f64_exact() {
+        Some(f) if !n.is_integer() => io(encode::write_f64(out, f)),
+        _ => io(encode::write_str(out, &n.to_string())),
     }
 }
 

@@ -368,10 +368,12 @@ impl Number {
     }
 
     fn signum(&self) -> i8 {
-        match (self.is_zero(), self.is_negative()) {
-            (true, _) => 0,
-            (false, true) => -1,
-            (false, false) => 1,
+        if self.is_zero() {
+            0
+        } else if self.is_negative() {
+            -1
+        } else {
+            1
         }
     }
 }

@@ -77,7 +77,8 @@ impl Reducer<'_> {
 
     /// Follows a template, since it may read other files, and need not use all its variables.
     fn template_call(&mut self, name: &str, text: &str, variables: &Residual) -> Option<Residual> {
-        let members = variables.members().filter(|_| self.template_depth < MAX_TEMPLATE_DEPTH);
+        let members =
+            if self.template_depth < MAX_TEMPLATE_DEPTH { variables.members() } else { None };
         let Some(members) = members else {
             let text = Residual::known(Value::string(text));
             return Some(self.operation("render", &[text, variables.clone()]));

@@ -36,9 +36,12 @@ impl Reducer<'_> {
         };
         let is_set = matches!(collection.value.kind(), Kind::Set(..));
         let pair = |(at, (key, _)): (usize, (Value, Value))| {
-            let name = key_name(&key).filter(|_| !is_set).unwrap_or_else(|| position(at));
-            let element = collection.member(&name);
-            [if is_set { element.clone() } else { Residual::known(key) }, element]
+            if is_set {
+                let element = collection.member(&position(at));
+                return [element.clone(), element];
+            }
+            let name = key_name(&key).unwrap_or_else(|| position(at));
+            [Residual::known(key), collection.member(&name)]
         };
         all.into_iter().enumerate().map(pair).collect()
     }
@@ -64,7 +67,9 @@ impl Reducer<'_> {
             let condition = head.condition.map(|condition| self.reduce(condition, inner));
             let holds =
                 condition.as_ref().map_or(Some(true), |condition| condition.value.as_bool());
-            if let Some(condition) = condition.filter(|_| holds.is_none()) {
+            if holds.is_none()
+                && let Some(condition) = condition
+            {
                 undecided.extend([Residual::known(Value::number(results.len())), condition]);
             }
             if holds != Some(false) {
@@ -105,10 +110,10 @@ impl Reducer<'_> {
         };
         let all = self.iterate(&head, [&node.key, &node.value], locals);
         let names = all.results.iter().map(|[key, _]| key_name(&key.value));
-        let Some(names) = names.collect::<Option<Vec<_>>>().filter(|_| all.undecided.is_empty())
-        else {
-            return self
-                .undecided_loop(if node.grouping { "for groups" } else { "for object" }, all);
+        let names: Option<Vec<_>> = if all.undecided.is_empty() { names.collect() } else { None };
+        let Some(names) = names else {
+            let operation = if node.grouping { "for groups" } else { "for object" };
+            return self.undecided_loop(operation, all);
         };
         let members = names.into_iter().zip(all.results.into_iter().map(|[_, value]| value));
         if !node.grouping {

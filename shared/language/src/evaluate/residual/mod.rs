@@ -164,7 +164,8 @@ impl Residual {
             _ => false,
         };
         let whole = Residual::known(value);
-        let pending = match whole.members().filter(|_| is_aligned) {
+        let members = if is_aligned { whole.members() } else { None };
+        let pending = match members {
             Some(members) => Pending::of_members(members.into_iter().map(|(name, member)| {
                 let from = self.member(&name);
                 (name, with_stack(|| from.converted(member.value, digester)).pending)

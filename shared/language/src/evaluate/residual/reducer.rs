@@ -63,7 +63,10 @@ impl<'a> Reducer<'a> {
     }
 
     pub(super) fn reduce(&mut self, expression: &Expression, locals: Locals<'_>) -> Residual {
-        let node = node_address(expression).filter(|_| self.is_shared(expression, locals));
+        let node = match node_address(expression) {
+            Some(node) if self.is_shared(expression, locals) => Some(node),
+            _ => None,
+        };
         if let Some(node) = node
             && let Some((_, residual)) = self.cache.0.borrow().get(&node)
         {
@@ -160,7 +163,8 @@ impl<'a> Reducer<'a> {
         if let Lookup::Local(value, _) = locals.find(&traversal.root) {
             return follow(self.bound_name(&traversal.root, value.clone()), &traversal.steps);
         }
-        let reference = self.scope.parse(traversal).ok().filter(|_| self.template_depth == 0);
+        let reference =
+            if self.template_depth == 0 { self.scope.parse(traversal).ok() } else { None };
         let value = reference.as_ref().and_then(|reference| self.scope.value(reference).ok());
         match reference.zip(value) {
             Some((reference, value)) => {

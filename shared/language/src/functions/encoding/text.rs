@@ -206,9 +206,10 @@ impl Encoding {
             Kind::Web(_) if self.has_undefined_control(text) => None,
             Kind::Web(encoding) if encoding == web::EUC_JP => encode_euc_jp(text),
             Kind::Web(encoding) => encode_web(encoding, text),
-            Kind::Bytes(limit) => {
-                text.chars().map(|c| u8::try_from(c).ok().filter(|_| (c as u32) < limit)).collect()
-            }
+            Kind::Bytes(limit) => text
+                .chars()
+                .map(|c| u8::try_from(c).ok().filter(|byte| u32::from(*byte) < limit))
+                .collect(),
             Kind::Turkish => text
                 .chars()
                 .map(|c| match TURKISH.iter().find(|(_, t)| *t == c) {

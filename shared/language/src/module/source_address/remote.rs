@@ -71,10 +71,12 @@ impl fmt::Display for RemoteModule {
 }
 
 fn joined(outer: &str, inner: &str) -> Result<String, SourceError> {
-    match (outer.is_empty(), inner.is_empty()) {
-        (true, _) => subdirectory(inner),
-        (_, true) => subdirectory(outer),
-        _ => subdirectory(&clean(&format!("{outer}/{inner}"))),
+    if outer.is_empty() {
+        subdirectory(inner)
+    } else if inner.is_empty() {
+        subdirectory(outer)
+    } else {
+        subdirectory(&clean(&format!("{outer}/{inner}")))
     }
 }
 

@@ -44,7 +44,7 @@ impl JsonString {
         // Errors are dropped: to the caller, the string is then simply not a reference.
         let (traversal, errors) =
             parse_traversal(&Sources::new(), file, self.text.as_bytes(), start);
-        traversal.filter(|_| !errors.has_errors()).map(Arc::new)
+        if errors.has_errors() { None } else { traversal.map(Arc::new) }
     }
 
     /// Parses the text as an expression in the native syntax.

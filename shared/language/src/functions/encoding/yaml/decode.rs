@@ -60,7 +60,7 @@ fn check_stray_marks(text: &str) -> Result<(), Failure> {
     });
     let Some(at) = stray else { return Ok(()) };
     let mut cursor = Cursor::new(&text[..at]);
-    cursor.take_while(|_| true);
+    while cursor.take().is_some() {}
     Err(cursor.locate(Failure::limit(
         "Terraform may drop characters after this stray byte order mark (U+FEFF); remove it, for \
          example with replace(TEXT, \"\\uFEFF\", \"\")",

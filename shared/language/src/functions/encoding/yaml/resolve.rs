@@ -49,7 +49,7 @@ pub(super) fn to_string(scalar: &Value) -> Result<Value, Failure> {
 fn tagged(Scalar { text, style }: &Scalar, tag: Tag) -> Result<Option<Value>, Failure> {
     let as_text = || Some(Value::string(text));
     Ok(match (tag, Appearance::classify(text, *style)) {
-        (Tag::Binary, _) => as_text().filter(|_| base64::decode(text).is_ok()),
+        (Tag::Binary, _) => base64::decode(text).is_ok().then(|| Value::string(text)),
         (Tag::String, _) | (_, Appearance::QuotedValue) => as_text(),
         (_, Appearance::Keyword(value)) => Some(value),
         (_, Appearance::Number) | (Tag::Number, _) => {
@@ -149,7 +149,10 @@ fn prefixed_integer(text: &str) -> Option<Number> {
         ("0x" | "0X", digits) => (16, digits),
         _ => return None,
     };
-    let size = u64::from_str_radix(digits, radix).ok().filter(|_| is_digits(digits, radix))?;
+    if !is_digits(digits, radix) {
+        return None;
+    }
+    let size = u64::from_str_radix(digits, radix).ok()?;
     Some(Number::from_integer(match text.chars().next() {
         Some('-') => 0i64.checked_sub_unsigned(size)?.into(),
         Some('+') => i64::try_from(size).ok()?.into(),

@@ -49,21 +49,27 @@ impl<'t> Directives<'t> {
         let handle = handle(cursor)?;
         cursor.take_if(is_white)?;
         cursor.take_while(is_white);
-        let prefix = uri(cursor).filter(|_| cursor.peek().is_none_or(is_separator))?;
+        let prefix = uri(cursor)?;
+        if !cursor.peek().is_none_or(is_separator) {
+            return None;
+        }
         self.prefixes.insert(handle, prefix).is_none().then_some(())
     }
 
     /// Reads a tag and returns its full name. Terraform does not support the lone `!`.
     pub(super) fn tag(&self, cursor: &mut Cursor) -> Result<String, Failure> {
         let start = *cursor;
-        let name = self.full_name(cursor).filter(|_| cursor.peek().is_none_or(is_separator));
-        name.ok_or_else(|| start.error("invalid tag; if this is meant as text, put it in quotes"))
+        match self.full_name(cursor) {
+            Some(name) if cursor.peek().is_none_or(is_separator) => Ok(name),
+            _ => Err(start.error("invalid tag; if this is meant as text, put it in quotes")),
+        }
     }
 
     fn full_name(&self, cursor: &mut Cursor) -> Option<String> {
         let handle = handle(cursor)?;
         if handle == "!" && cursor.eat('<') {
-            return uri(cursor).filter(|_| cursor.eat('>'));
+            let name = uri(cursor)?;
+            return cursor.eat('>').then_some(name);
         }
         let prefix = match (self.prefixes.get(handle), handle) {
             (Some(prefix), _) => prefix.as_str(),
