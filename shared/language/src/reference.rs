@@ -248,7 +248,8 @@ fn invalid(detail: impl Into<String>, span: Span) -> Box<Diagnostic> {
 
 impl Parser<'_> {
     fn next_is(&self, wanted: &str) -> bool {
-        matches!(self.traversal.steps.first(), Some(TraversalStep::Attribute { name, .. }) if &**name == wanted)
+        let next = self.traversal.steps.first();
+        matches!(next, Some(TraversalStep::Attribute { name, .. }) if &**name == wanted)
     }
 
     fn done(&self, subject: Subject, span: Span, consumed: usize) -> Reference {

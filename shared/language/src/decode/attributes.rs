@@ -66,7 +66,10 @@ pub(super) fn value(
 fn holds_secrets(attribute: &Attribute) -> bool {
     attribute.sensitive
         || attribute.write_only
-        || matches!(&attribute.ty, AttributeType::Nested(nested) if nested.attributes.values().any(holds_secrets))
+        || match &attribute.ty {
+            AttributeType::Nested(nested) => nested.attributes.values().any(holds_secrets),
+            AttributeType::Plain(_) => false,
+        }
 }
 
 /// The type that a nested attribute is converted to. Its optional and computed attributes may be

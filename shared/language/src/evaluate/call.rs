@@ -139,15 +139,14 @@ impl Evaluator<'_> {
             }
             _ => {
                 let start = self.diagnostics.len();
-                let values: Vec<Value> = (0..arguments.len())
-                    .map(|at| {
-                        let tracked = self.argument(&site, at, function);
-                        if at == 0 {
-                            *first = tracked.open;
-                        }
-                        tracked.value
-                    })
-                    .collect();
+                let mut values = Vec::with_capacity(arguments.len());
+                for at in 0..arguments.len() {
+                    let Tracked { value, open } = self.argument(&site, at, function);
+                    if at == 0 {
+                        *first = open;
+                    }
+                    values.push(value);
+                }
                 let writes = function.returns == ParameterType::String
                     || function.name.starts_with("format");
                 if self.has_failed_since(start)

@@ -301,19 +301,18 @@ fn parse_duration(text: &str) -> Result<i128, Failure> {
     if rest.is_empty() {
         return Err(invalid());
     }
-    let is_number = |c: char| c == '.' || c.is_ascii_digit();
-    let digits = |s: &str| s.find(|c: char| !c.is_ascii_digit()).unwrap_or(s.len());
     let mut total = 0i128;
     while !rest.is_empty() {
-        let (whole, after) = rest.split_at(digits(rest));
+        let (whole, after) = split_digits(rest);
         let (fraction, after) = match after.strip_prefix('.') {
-            Some(after) => after.split_at(digits(after)),
+            Some(after) => split_digits(after),
             None => ("", after),
         };
         if whole.is_empty() && fraction.is_empty() {
             return Err(invalid());
         }
-        let (unit_name, after) = after.split_at(after.find(is_number).unwrap_or(after.len()));
+        let next_number = after.find(|c: char| c == '.' || c.is_ascii_digit());
+        let (unit_name, after) = after.split_at(next_number.unwrap_or(after.len()));
         let unit: i128 = match unit_name {
             "" => {
                 let message = format!("time: missing unit in duration {}", quoted(text));
@@ -352,6 +351,11 @@ fn parse_duration(text: &str) -> Result<i128, Failure> {
         (false, LONGEST) => Err(invalid()),
         (false, total) => Ok(total),
     }
+}
+
+/// Splits a text after its leading digits.
+fn split_digits(text: &str) -> (&str, &str) {
+    text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()))
 }
 
 const MONTHS: [&str; 12] = [
@@ -432,21 +436,20 @@ fn date_verb(token: &str, verb: char, time: Time, civil: &Civil) -> Result<Strin
         2 => Ok(format!("{number:02}")),
         _ => Err(format!(": {name} must either be \"{verb}\" or \"{verb}{verb}\"")),
     };
-    let name =
-        |names: &[&str], index: usize| names.get(index).copied().unwrap_or_default().to_owned();
-    let short = |name: String| name.get(..3).map(str::to_owned).unwrap_or(name);
+    let month = MONTHS.get(civil.month - 1).copied().unwrap_or_default();
+    let weekday = DAYS.get(civil.weekday).copied().unwrap_or_default();
     match (verb, token.len()) {
         ('Y', 2) => Ok(format!("{:02}", civil.year % 100)),
         ('Y', 4) => Ok(format!("{:04}", civil.year)),
         ('Y', _) => Err(": year must either be \"YY\" or \"YYYY\"".into()),
         ('M', 1) => Ok(civil.month.to_string()),
         ('M', 2) => Ok(format!("{:02}", civil.month)),
-        ('M', 3) => Ok(short(name(&MONTHS, civil.month - 1))),
-        ('M', 4) => Ok(name(&MONTHS, civil.month - 1)),
+        ('M', 3) => Ok(month.chars().take(3).collect()),
+        ('M', 4) => Ok(month.to_owned()),
         ('M', _) => Err(": month must be \"M\", \"MM\", \"MMM\", or \"MMMM\"".into()),
         ('D', _) => plain_or_padded(civil.day, "day of month"),
-        ('E', 3) => Ok(short(name(&DAYS, civil.weekday))),
-        ('E', 4) => Ok(name(&DAYS, civil.weekday)),
+        ('E', 3) => Ok(weekday.chars().take(3).collect()),
+        ('E', 4) => Ok(weekday.to_owned()),
         ('E', _) => Err(": day of week must either be \"EEE\" or \"EEEE\"".into()),
         ('h', _) => plain_or_padded(civil.hour, "24-hour"),
         ('H', _) => plain_or_padded((civil.hour + 11) % 12 + 1, "12-hour"),

@@ -4,7 +4,7 @@ use super::FunctionContext;
 use super::arguments::text;
 use super::call::{Function, Parameter, ParameterType};
 use super::failure::Failure;
-use super::limits::{LONGEST_STRING, check_length, conversion_failure};
+use super::limits::{check_length, conversion_failure};
 use dashu_int::IBig;
 use unicode_segmentation::UnicodeSegmentation;
 use values::convert::convert;
@@ -158,6 +158,24 @@ struct Verb<'f> {
     argument: usize,
 }
 
+impl Verb<'_> {
+    /// The error for a value that this verb cannot format.
+    fn unsupported(&self, reason: &str) -> Failure {
+        let verb = quoted(self.raw);
+        Failure::other(format!("unsupported value for {verb} at {}: {reason}", self.offset))
+    }
+
+    fn convert(&self, value: &Value, ty: &Type) -> Result<Value, Failure> {
+        convert(value, ty)
+            .map_err(|error| conversion_failure(value, ty, self.unsupported(&error.message)))
+    }
+
+    fn number(&self, value: &Value) -> Result<Number, Failure> {
+        let converted = self.convert(value, &Type::Number)?;
+        converted.as_number().cloned().ok_or_else(|| self.unsupported("a number is required"))
+    }
+}
+
 fn render(format: &str, values: &[Value]) -> Result<String, Failure> {
     let mut out = String::with_capacity(format.len());
     let mut at = 0;
@@ -207,7 +225,7 @@ fn parse_verb(format: &str, start: usize, next: usize) -> Result<Verb<'_>, Failu
         argument: next,
     };
     let mut at = start + 1;
-    let peek = |at: usize| format.get(at..).and_then(|r| r.chars().next());
+    let peek = |at: usize| char_at(format, at);
     loop {
         match peek(at) {
             Some('0') => verb.zero = true,
@@ -219,23 +237,14 @@ fn parse_verb(format: &str, start: usize, next: usize) -> Result<Verb<'_>, Failu
         }
         at += 1;
     }
-    let digits = |at: &mut usize| {
-        let mut number = None;
-        while let Some(digit) = peek(*at).and_then(|c| c.to_digit(10)) {
-            number =
-                Some(number.unwrap_or(0usize).saturating_mul(10).saturating_add(digit as usize));
-            *at += 1;
-        }
-        number
-    };
-    verb.width = digits(&mut at);
+    verb.width = read_decimal(format, &mut at);
     if peek(at) == Some('.') {
         at += 1;
-        verb.precision = Some(digits(&mut at).unwrap_or(0));
+        verb.precision = Some(read_decimal(format, &mut at).unwrap_or(0));
     }
     if peek(at) == Some('[') && peek(at + 1).is_none_or(|c| matches!(c, '1'..='9')) {
         at += 1;
-        verb.argument = digits(&mut at).unwrap_or(0);
+        verb.argument = read_decimal(format, &mut at).unwrap_or(0);
         if peek(at) == Some(']') {
             at += 1;
         } else {
@@ -250,11 +259,26 @@ fn parse_verb(format: &str, start: usize, next: usize) -> Result<Verb<'_>, Failu
     }
     verb.raw = format.get(start..=at).unwrap_or_default();
     let longest = verb.width.unwrap_or(0).max(verb.precision.unwrap_or(0));
-    if longest > LONGEST_STRING { check_length(longest).map(|()| verb) } else { Ok(verb) }
+    check_length(longest)?;
+    Ok(verb)
+}
+
+fn char_at(format: &str, at: usize) -> Option<char> {
+    format.get(at..)?.chars().next()
+}
+
+/// Reads the digits at `at`, if there are any, and moves past them.
+fn read_decimal(format: &str, at: &mut usize) -> Option<usize> {
+    let mut number = None;
+    while let Some(digit) = char_at(format, *at).and_then(|c| c.to_digit(10)) {
+        number = Some(number.unwrap_or(0usize).saturating_mul(10).saturating_add(digit as usize));
+        *at += 1;
+    }
+    number
 }
 
 fn unexpected(format: &str, at: usize) -> Failure {
-    match format.get(at..).and_then(|r| r.chars().next()) {
+    match char_at(format, at) {
         Some(c) => Failure::other(format!(
             "unrecognized format character {} at offset {at}",
             quoted_char(c)
@@ -266,13 +290,6 @@ fn unexpected(format: &str, at: usize) -> Failure {
 }
 
 fn write_verb(verb: &Verb<'_>, values: &[Value], out: &mut String) -> Result<(), Failure> {
-    let refuse = |what: &str| {
-        Failure::other(format!(
-            "unsupported value for {} at {}: {what}",
-            quoted(verb.raw),
-            verb.offset
-        ))
-    };
     let Some(value) = verb.argument.checked_sub(1).and_then(|i| values.get(i)) else {
         return Err(Failure::other(format!(
             "not enough arguments for {} at {}: need index {} but have {} total",
@@ -283,38 +300,30 @@ fn write_verb(verb: &Verb<'_>, values: &[Value], out: &mut String) -> Result<(),
         )));
     };
     if verb.mode != 'v' && value.is_null() {
-        return Err(refuse("null value cannot be formatted"));
+        return Err(verb.unsupported("null value cannot be formatted"));
     }
-    let to = |ty: &Type| {
-        convert(value, ty).map_err(|e| conversion_failure(value, ty, refuse(&e.message)))
-    };
-    let number = |value: &Value| match value.as_number() {
-        Some(n) => Ok(n.clone()),
-        None => Err(refuse("a number is required")),
-    };
     match verb.mode {
         'v' => {
             let shown = match (verb.sharp, value.as_str(), value.as_number()) {
                 (false, Some(s), _) => s.to_owned(),
                 (false, _, Some(n)) => n.format(NumberFormat::General, None),
-                _ => {
-                    values::json::to_json(value, &value.ty()).map_err(|e| refuse(&e.to_string()))?
-                }
+                _ => values::json::to_json(value, &value.ty())
+                    .map_err(|e| verb.unsupported(&e.to_string()))?,
             };
             pad(verb, &shown, out);
         }
         't' => {
-            let shown = to(&Type::Bool)?;
+            let shown = verb.convert(value, &Type::Bool)?;
             out.push_str(if shown.as_bool() == Some(true) { "true" } else { "false" });
         }
         'b' | 'd' | 'o' | 'x' | 'X' => {
-            let integer = number(&to(&Type::Number)?)?.to_integer();
-            let integer = integer.ok_or_else(|| refuse("an integer is required"))?;
+            let integer = verb.number(value)?.to_integer();
+            let integer = integer.ok_or_else(|| verb.unsupported("an integer is required"))?;
             write_integer(verb, &integer, out);
         }
-        'e' | 'E' | 'f' | 'g' | 'G' => write_float(verb, &number(&to(&Type::Number)?)?, out),
+        'e' | 'E' | 'f' | 'g' | 'G' => write_float(verb, &verb.number(value)?, out),
         's' | 'q' => {
-            let converted = to(&Type::String)?;
+            let converted = verb.convert(value, &Type::String)?;
             let whole = converted.as_str().unwrap_or_default();
             let shown = match verb.precision {
                 Some(n) if n > 0 => {
@@ -327,7 +336,7 @@ fn write_verb(verb: &Verb<'_>, values: &[Value], out: &mut String) -> Result<(),
                 's' => pad(verb, shown, out),
                 _ => {
                     let json = values::json::to_json(&Value::string(shown), &Type::String);
-                    pad(verb, &json.map_err(|e| refuse(&e.to_string()))?, out);
+                    pad(verb, &json.map_err(|e| verb.unsupported(&e.to_string()))?, out);
                 }
             }
         }

@@ -374,29 +374,33 @@ fn bounds(a: &[Value]) -> Result<(Option<usize>, Option<usize>), Failure> {
         (Type::Tuple(types), _) => Some(types.len()),
         (_, items) => items.map(<[Value]>::len),
     };
-    let bound = |index: usize, name: &str| -> Result<Option<usize>, Failure> {
-        if !a.get(index).is_some_and(Value::is_known) {
-            return Ok(None);
-        }
-        let refuse = |message: String| Failure::argument(index, message);
-        let i = integer(a, index).map_err(|e| refuse(format!("invalid {name}: {}", e.message)))?;
-        let i =
-            usize::try_from(i).map_err(|_| refuse(format!("{name} must not be less than zero")))?;
-        match length {
-            Some(length) if i > length => {
-                Err(refuse(format!("{name} must not be greater than the length of the list")))
-            }
-            _ => Ok(Some(i)),
-        }
-    };
-    let start = bound(1, "start index")?;
-    let end = bound(2, "end index")?;
+    let start = bound(a, 1, "start index", length)?;
+    let end = bound(a, 2, "end index", length)?;
     match (start, end) {
         (Some(start), Some(end)) if start > end => {
             Err(Failure::argument(1, "start index must not be greater than end index"))
         }
         bounds => Ok(bounds),
     }
+}
+
+/// The argument at `index` as a position in a list of this length, or `None` if it is unknown.
+fn bound(
+    a: &[Value],
+    index: usize,
+    name: &str,
+    length: Option<usize>,
+) -> Result<Option<usize>, Failure> {
+    if !a.get(index).is_some_and(Value::is_known) {
+        return Ok(None);
+    }
+    let refuse = |message: String| Failure::argument(index, message);
+    let i = integer(a, index).map_err(|e| refuse(format!("invalid {name}: {}", e.message)))?;
+    let i = usize::try_from(i).map_err(|_| refuse(format!("{name} must not be less than zero")))?;
+    if length.is_some_and(|length| i > length) {
+        return Err(refuse(format!("{name} must not be greater than the length of the list")));
+    }
+    Ok(Some(i))
 }
 
 fn slice_type(a: &[Value]) -> Result<Type, Failure> {

@@ -129,26 +129,25 @@ fn setproduct_type(a: &[Value]) -> Result<Type, Failure> {
 fn setproduct(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let marks = a.iter().fold(Marks::NONE, |m, v| m | v.marks());
     let combination = ty.element().cloned().unwrap_or(Type::Dynamic);
-    let of = |items| match ty {
+    let collection = |items| match ty {
         Type::Set(_) => Value::set(combination.clone(), items),
         _ => Value::list(combination.clone(), items),
     };
-    let certain_length = |v: &Value| {
-        let items = v.as_slice()?;
-        let set = matches!(v.ty(), Type::Set(_));
-        (!set || items.len() < 2 || v.is_wholly_known()).then_some(items.len())
-    };
     if !a.iter().all(|v| certain_length(v).is_some()) {
-        return Ok(unknown_product(a, ty).unwrap_or_else(|| of(Vec::new())).with_marks(marks));
+        let product = unknown_product(a, ty).unwrap_or_else(|| collection(Vec::new()));
+        return Ok(product.with_marks(marks));
     }
     let total = a.iter().filter_map(certain_length).fold(1usize, usize::saturating_mul);
     check_count(total.saturating_mul(a.len()))?;
-    let Type::Tuple(types) = &combination else { return Ok(of(Vec::new()).with_marks(marks)) };
+    let Type::Tuple(types) = &combination else {
+        return Ok(collection(Vec::new()).with_marks(marks));
+    };
     let mut sources = Vec::with_capacity(a.len());
     for (i, (value, ty)) in a.iter().zip(types.iter()).enumerate() {
-        let each = |v| convert(v, ty).map_err(|e| Failure::from(e).at(i));
         let items = value.as_slice().unwrap_or_default();
-        sources.push(items.iter().map(each).collect::<Result<Vec<Value>, Failure>>()?);
+        let converted: Result<Vec<Value>, _> =
+            items.iter().map(|element| convert(element, ty)).collect();
+        sources.push(converted.map_err(|error| Failure::from(error).at(i))?);
     }
     let mut products = Vec::with_capacity(total);
     for n in 0..total {
@@ -161,7 +160,14 @@ fn setproduct(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, 
         members.reverse();
         products.push(Value::tuple(members));
     }
-    Ok(of(products).with_marks(marks))
+    Ok(collection(products).with_marks(marks))
+}
+
+/// The length of a sequence, unless it is unknown or a set whose unknown elements may be equal.
+fn certain_length(sequence: &Value) -> Option<usize> {
+    let length = sequence.as_slice()?.len();
+    let is_set = matches!(sequence.ty(), Type::Set(_));
+    (!is_set || length < 2 || sequence.is_wholly_known()).then_some(length)
 }
 
 /// The unknown result of `setproduct` if an argument's length is unknown, with bounds on its length

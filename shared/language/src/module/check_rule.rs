@@ -62,9 +62,8 @@ impl Decoder<'_> {
         let kind = block.type_name.clone();
         let rule = self.check_rule(block)?;
         for expression in [&rule.condition, &rule.error_message] {
-            let names_itself = references_in(expression).into_iter().flatten().any(
-                |reference| matches!(&reference.subject, Subject::Resource(named) if named == address),
-            );
+            let mut references = references_in(expression).into_iter().flatten();
+            let names_itself = references.any(|reference| { matches!(&reference.subject, Subject::Resource(named) if named == address) });
             if names_itself {
                 self.error(
                     format!("Invalid reference in {kind}"),
@@ -80,9 +79,8 @@ impl Decoder<'_> {
     pub(super) fn validation_rule(&mut self, block: Block, variable: &str) -> Option<CheckRule> {
         let rule = self.check_rule(block)?;
         let is_given = !matches!(rule.condition.kind, ExpressionKind::Invalid);
-        let names_variable = references_in(&rule.condition).into_iter().flatten().any(
-            |reference| matches!(&reference.subject, Subject::Variable(name) if &**name == variable),
-        );
+        let mut references = references_in(&rule.condition).into_iter().flatten();
+        let names_variable = references.any(|reference| { matches!(&reference.subject, Subject::Variable(name) if &**name == variable) });
         if is_given && !names_variable {
             self.error(
                 "Invalid variable validation condition",

@@ -81,9 +81,10 @@ impl EarlyScope<'_> {
         expression: &Expression,
     ) -> Result<Option<String>, Diagnostics> {
         let (value, diagnostics) = self.evaluate(expression, &Type::String);
-        let (summary, problem) = if diagnostics.has_errors() {
+        if diagnostics.has_errors() {
             return Err(diagnostics);
-        } else if !value.is_known() {
+        }
+        let (summary, problem) = if !value.is_known() {
             (
                 "Dynamic value in static context",
                 "is needed before anything is planned, so it can use only variables, locals and functions",

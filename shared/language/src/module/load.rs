@@ -165,14 +165,15 @@ fn read_files(
     let mut names = dialect.select_files(&all, &MODULE_FILES);
     names.extend(all.into_iter().filter(|name| queries == Queries::Read && is_query_file(name)));
     names.sort_by_key(|name| (is_override(name), name.clone()));
-    let read = |name: String| {
+    let mut contents = Vec::new();
+    for name in names {
         let text = files.read(&directory.join(&name)).ok();
-        (name, text)
-    };
+        contents.push((name, text));
+    }
     let texts = ModuleTexts {
         is_opentofu: dialect == Dialect::OpenTofu,
         directory: directory.to_owned(),
-        files: names.into_iter().map(read).collect(),
+        files: contents,
     };
     let decode = |texts: &ModuleTexts| {
         let mut decoded = Vec::new();

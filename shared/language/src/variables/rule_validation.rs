@@ -72,12 +72,12 @@ fn unbound_names(
             Subject::Resource(_) | Subject::ModuleCall(_) | Subject::SelfObject
         ) && scope.check(&reference).has_errors()
     });
-    let is_unbound = |name: &Arc<Traversal>| {
-        all || scope.parse(name).is_err() && !ALWAYS_BOUND.contains(&&*name.root)
-    };
-    let error = |name: Arc<Traversal>| {
-        let detail = format!("There is no variable named {:?}.", name.root);
-        Diagnostic::error("Unknown variable", detail).at(name.root_span)
-    };
-    traversals_in(expression).into_iter().filter(is_unbound).map(error).collect()
+    let mut errors = Diagnostics::new();
+    for name in traversals_in(expression) {
+        if all || scope.parse(&name).is_err() && !ALWAYS_BOUND.contains(&&*name.root) {
+            let detail = format!("There is no variable named {:?}.", name.root);
+            errors.push(Diagnostic::error("Unknown variable", detail).at(name.root_span));
+        }
+    }
+    errors
 }

@@ -120,10 +120,11 @@ impl Reducer<'_> {
             return Residual::object(members.collect());
         }
         let mut groups = BTreeMap::<_, Vec<_>>::new();
-        members.for_each(|(name, value)| groups.entry(name).or_default().push(value));
-        Residual::object(
-            groups.into_iter().map(|(name, group)| (name, Residual::tuple(group))).collect(),
-        )
+        for (name, value) in members {
+            groups.entry(name).or_default().push(value);
+        }
+        let tuples = groups.into_iter().map(|(name, group)| (name, Residual::tuple(group)));
+        Residual::object(tuples.collect())
     }
 
     pub(super) fn template_for(&mut self, node: &TemplateFor, locals: Locals<'_>) -> Residual {

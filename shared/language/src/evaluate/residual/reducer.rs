@@ -153,10 +153,8 @@ impl<'a> Reducer<'a> {
 
     /// An unknown value that depends on the whole of each operand.
     pub(super) fn operation(&self, name: &str, operands: &[Residual]) -> Residual {
-        Residual::unknown(Pending::new(
-            name,
-            operands.iter().map(|operand| self.digester.digest(operand)),
-        ))
+        let digests = operands.iter().map(|operand| self.digester.digest(operand));
+        Residual::unknown(Pending::new(name, digests))
     }
 
     fn traversal(&mut self, traversal: &Arc<Traversal>, locals: Locals<'_>) -> Residual {
@@ -177,10 +175,8 @@ impl<'a> Reducer<'a> {
 
     fn bound_name(&self, name: &str, value: Value) -> Residual {
         let binding = self.bound.iter().rfind(|(bound, _)| **bound == *name);
-        Residual {
-            value,
-            pending: binding.map_or(Pending::NOTHING, |(_, pending)| pending.clone()),
-        }
+        let pending = binding.map_or(Pending::NOTHING, |(_, pending)| pending.clone());
+        Residual { value, pending }
     }
 
     fn conditional(&mut self, operands: [&Expression; 3], locals: Locals<'_>) -> Residual {

@@ -111,29 +111,26 @@ impl<'a> UnderTest<'a> {
 type Children = IndexMap<Arc<str>, Arc<ModuleNode>>;
 
 fn without(children: &Children, overridden: &[(ModulePath, &Override)]) -> Children {
-    let replaced = |node: &Arc<ModuleNode>| -> Arc<ModuleNode> {
-        let own = overridden.iter().find(|(path, _)| *path == node.path);
-        let beneath = || {
-            overridden.iter().any(|(path, _)| {
-                path.0.len() > node.path.0.len() && path.0[..node.path.0.len()] == *node.path.0
-            })
-        };
-        let (module, children) = match own {
-            Some((_, found)) => (Arc::new(outputs_only_stub(&node.module, found)), Children::new()),
-            None if beneath() => {
-                (node.module.clone(), with_stack(|| without(&node.children, overridden)))
-            }
-            None => return node.clone(),
-        };
-        Arc::new(ModuleNode {
-            path: node.path.clone(),
-            module,
-            children,
-            source: node.source.clone(),
-            call_span: node.call_span,
-        })
+    children.iter().map(|(name, node)| (name.clone(), with_stubs(node, overridden))).collect()
+}
+
+/// The module, with a stub in place of itself or of each overridden module beneath it.
+fn with_stubs(node: &Arc<ModuleNode>, overridden: &[(ModulePath, &Override)]) -> Arc<ModuleNode> {
+    let own = overridden.iter().find(|(path, _)| *path == node.path);
+    let (module, children) = match own {
+        Some((_, own)) => (Arc::new(outputs_only_stub(&node.module, own)), Children::new()),
+        None if overridden.iter().any(|(path, _)| path.0.starts_with(&node.path.0)) => {
+            (node.module.clone(), with_stack(|| without(&node.children, overridden)))
+        }
+        None => return node.clone(),
     };
-    children.iter().map(|(name, node)| (name.clone(), replaced(node))).collect()
+    Arc::new(ModuleNode {
+        path: node.path.clone(),
+        module,
+        children,
+        source: node.source.clone(),
+        call_span: node.call_span,
+    })
 }
 
 /// A stub of a module that accepts the same variables and returns the override's outputs. Outputs

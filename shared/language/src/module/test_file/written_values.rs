@@ -17,10 +17,6 @@ pub(in crate::module) fn written(value: &Value, span: Span) -> Option<Expression
 }
 
 fn kind(value: &Value, span: Span) -> Option<ExpressionKind> {
-    let items = |items: &mut dyn Iterator<Item = &Value>| {
-        let items: Option<Arc<[Expression]>> = items.map(|item| written(item, span)).collect();
-        items.map(ExpressionKind::Tuple)
-    };
     Some(match value.kind() {
         Kind::Null(_) => ExpressionKind::Literal(Literal::Null),
         Kind::Bool(value) => ExpressionKind::Literal(Literal::Bool(*value)),
@@ -29,15 +25,18 @@ fn kind(value: &Value, span: Span) -> Option<ExpressionKind> {
         Kind::Unknown(..) => return None,
         _ => match (value.as_map(), value.as_slice()) {
             (Some(map), _) => {
-                let item = |(name, value): (&Arc<str>, &Value)| {
+                let mut items = Vec::new();
+                for (name, value) in map {
                     let key = Expression { kind: text_kind(name.clone(), span), span };
                     let key = ObjectKey { expression: key, force_expression: false };
-                    Some(ObjectItem { key, value: written(value, span)? })
-                };
-                let items: Option<Arc<[ObjectItem]>> = map.iter().map(item).collect();
-                ExpressionKind::Object(items?)
+                    items.push(ObjectItem { key, value: written(value, span)? });
+                }
+                ExpressionKind::Object(items.into())
             }
-            (None, Some(elements)) => items(&mut elements.iter())?,
+            (None, Some(elements)) => {
+                let items = elements.iter().map(|element| written(element, span));
+                ExpressionKind::Tuple(items.collect::<Option<_>>()?)
+            }
             (None, None) => return None,
         },
     })

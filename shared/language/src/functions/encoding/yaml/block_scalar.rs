@@ -25,11 +25,11 @@ pub(super) fn read(cursor: &mut Cursor, indent: usize) -> Result<Scalar, Failure
     let mut previous = "";
     while let Some(line) = next_line(cursor, margin) {
         if !line.is_empty() {
-            text.push_str(if can_fold(previous) && can_fold(line) {
-                fold(&breaks)
+            if can_fold(previous) && can_fold(line) {
+                text.push_str(fold(&breaks));
             } else {
-                &breaks
-            });
+                text.push_str(&breaks);
+            }
             text.push_str(line);
             breaks.clear();
             previous = line;
