@@ -17,7 +17,7 @@ use std::io::{self, Read};
 use std::path::{Component, Path, PathBuf};
 
 /// The most bytes to read from a pipe or a device, which may never end.
-const LONGEST_STREAM: u64 = 64 << 20;
+const MAX_STREAM_BYTES: u64 = 64 << 20;
 
 /// Reads configuration files, and the files that functions such as `file` name.
 ///
@@ -129,9 +129,11 @@ impl FileSystem for Disk {
         let mut content = Vec::new();
         if file.metadata()?.is_file() {
             file.read_to_end(&mut content)?;
-        } else if file.take(LONGEST_STREAM + 1).read_to_end(&mut content)? as u64 > LONGEST_STREAM {
+        } else if file.take(MAX_STREAM_BYTES + 1).read_to_end(&mut content)? as u64
+            > MAX_STREAM_BYTES
+        {
             let detail =
-                format!("it is not a regular file, and is longer than {LONGEST_STREAM} bytes");
+                format!("it is not a regular file, and is longer than {MAX_STREAM_BYTES} bytes");
             return Err(io::Error::new(io::ErrorKind::FileTooLarge, detail));
         }
         Ok(content)

@@ -73,12 +73,12 @@ type Read = (Type, Option<Defaults>);
 const MAX_DEPTH: usize = 256;
 
 /// The most values that a default may contain, after its nested defaults are filled in.
-const LARGEST_DEFAULT: u32 = 1 << 16;
+const MAX_VALUES_IN_DEFAULT: u32 = 1 << 16;
 
 const PRIMITIVES: [&str; 3] = ["bool", "string", "number"];
 
 fn is_too_large(default: &Value, nested: Option<&Defaults>) -> bool {
-    nested.is_some_and(|nested| nested.apply(default).extent().values > LARGEST_DEFAULT)
+    nested.is_some_and(|nested| nested.apply(default).extent().values > MAX_VALUES_IN_DEFAULT)
 }
 
 impl Reader {
@@ -234,7 +234,7 @@ impl Reader {
 self.kind = FailureKind::Limit;
                         let detail = format!(
                             "Including its nested defaults, this default value exceeds the limit of \
-                             {LARGEST_DEFAULT} elements."
+                             {MAX_VALUES_IN_DEFAULT} elements."
                         );
                         self.errors.push(Diagnostic::error("Result too large", detail).at(span));
                     }

@@ -31,7 +31,7 @@ pub(crate) fn compatible_releases() -> impl Iterator<Item = Version> {
 pub(crate) const NEWEST_KNOWN_MINOR: u64 = 16;
 /// Patch releases add no syntax, so any patch number up to this one is accepted for the newer
 /// versions.
-const HIGHEST_PATCH: u64 = 99;
+const MAX_PATCH: u64 = 99;
 
 /// The releases after [`COMPATIBLE_TERRAFORM_VERSION`] that a module may require, with a warning.
 pub(crate) fn newer_known_releases() -> impl Iterator<Item = Version> {
@@ -39,7 +39,7 @@ pub(crate) fn newer_known_releases() -> impl Iterator<Item = Version> {
     let (minor, patch) =
         implemented.map_or((0, 0), |version| (version.segment(1), version.segment(2)));
     let all = (minor..=NEWEST_KNOWN_MINOR)
-        .flat_map(|minor| (0..=HIGHEST_PATCH).map(move |patch| (minor, patch)));
+        .flat_map(|minor| (0..=MAX_PATCH).map(move |patch| (minor, patch)));
     all.filter(move |release| *release > (minor, patch)).map(|(minor, patch)| Version {
         segments: vec![1, minor, patch],
         prerelease: String::new(),

@@ -10,7 +10,7 @@ use values::{Extent, Number, Value};
 /// The approximate limit on all intermediate values of one evaluation, in bytes.
 const MAX_BYTES: usize = 512 << 20;
 /// The longest string that a template may produce, in bytes. Functions have the same limit.
-pub(super) const LONGEST_TEXT: usize = 64 << 20;
+pub(super) const MAX_TEXT_BYTES: usize = 64 << 20;
 /// The limit on the number of values nested in a value, and of types nested in its type.
 const MAX_PARTS: u32 = 1 << 25;
 const REPEATED: &str = "which exceeds the memory limit. A repeated value counts each time it appears: refer only to \
@@ -79,11 +79,11 @@ impl Evaluator<'_> {
     /// Counts `piece` bytes that a template appends to its `text` bytes so far. Reports an error
     /// and returns false if that exceeds a limit.
     pub(super) fn may_add_text(&mut self, text: usize, piece: usize, place: Span) -> bool {
-        if text + piece <= LONGEST_TEXT {
+        if text + piece <= MAX_TEXT_BYTES {
             return self.spend(piece, place);
         }
         self.refuse_once(
-            format!("The result of this template exceeds the limit of {LONGEST_TEXT} bytes."),
+            format!("The result of this template exceeds the limit of {MAX_TEXT_BYTES} bytes."),
             place,
         );
         false

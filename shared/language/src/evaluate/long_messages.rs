@@ -6,19 +6,20 @@
 use crate::diagnostics::Diagnostic;
 
 /// The longest string that a message shows, in bytes.
-pub(super) const LONGEST_STRING: usize = 4 << 10;
+pub(super) const MAX_SHOWN_STRING_BYTES: usize = 4 << 10;
 /// The longest message, in bytes.
-const LONGEST_DETAIL: usize = 4 * LONGEST_STRING;
+const MAX_DETAIL_BYTES: usize = 4 * MAX_SHOWN_STRING_BYTES;
 
 /// Replaces the long values in a diagnostic's detail by their sizes.
 pub(super) fn shorten(mut diagnostic: Diagnostic) -> Diagnostic {
-    if diagnostic.detail.len() <= LONGEST_STRING {
+    if diagnostic.detail.len() <= MAX_SHOWN_STRING_BYTES {
         return diagnostic;
     }
     let mut detail = without_long_strings(&diagnostic.detail);
-    if detail.len() > LONGEST_DETAIL {
+    if detail.len() > MAX_DETAIL_BYTES {
         // The value is not quoted. What precedes the first colon names the function or parameter.
-        let kept = detail.find(": ").filter(|at| *at < LONGEST_STRING).map_or(0, |at| at + 2);
+        let kept =
+            detail.find(": ").filter(|at| *at < MAX_SHOWN_STRING_BYTES).map_or(0, |at| at + 2);
         detail = format!("{}(a message of {} bytes)", &detail[..kept], detail.len() - kept);
     }
     diagnostic.detail = detail;
@@ -29,7 +30,7 @@ fn without_long_strings(mut text: &str) -> String {
     let mut result = String::new();
     while let Some((before, string, after)) = next_quoted(text) {
         result.push_str(before);
-        if string.len() > LONGEST_STRING {
+        if string.len() > MAX_SHOWN_STRING_BYTES {
             result.push_str(&format!("(a string of about {} bytes)", string.len() - 2));
         } else {
             result.push_str(string);

@@ -134,7 +134,7 @@ fn summary(value: &Value) -> String {
         Kind::Unknown(..) => "(not yet known)".into(),
         Kind::Bool(value) => value.to_string(),
         Kind::Number(number) => short_number(number),
-        Kind::String(text) if text.len() > long_messages::LONGEST_STRING => {
+        Kind::String(text) if text.len() > long_messages::MAX_SHOWN_STRING_BYTES => {
             format!("a string of {} bytes", text.len())
         }
         Kind::String(text) => quote(text),

@@ -9,7 +9,7 @@ use crate::diagnostics::Diagnostic;
 use crate::syntax::ast::{Expression, Template, TemplateFor, TemplatePart};
 
 /// The longest known prefix, in bytes, that is kept as a refinement of an unknown string.
-const LONGEST_PREFIX: usize = 128;
+const MAX_PREFIX_BYTES: usize = 128;
 
 impl Evaluator<'_> {
     pub(super) fn template(
@@ -70,7 +70,7 @@ impl Evaluator<'_> {
         }
         let mut unknown = Value::unknown(Type::String).refine().not_null();
         if !failed {
-            let mut end = text.len().min(LONGEST_PREFIX);
+            let mut end = text.len().min(MAX_PREFIX_BYTES);
             while !text.is_char_boundary(end) {
                 end -= 1;
             }

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use values::{Type, Value};
 
-use super::allowance::LONGEST_TEXT;
+use super::allowance::MAX_TEXT_BYTES;
 use super::{Evaluator, Locals};
 use crate::diagnostics::Diagnostic;
 use crate::syntax::ast::{Expression, ExpressionKind, FunctionCall, with_stack};
@@ -86,7 +86,7 @@ pub fn type_text(ty: &Type) -> String {
 }
 
 fn write_type(ty: &Type, indent: usize, out: &mut String) {
-    if out.len() > LONGEST_TEXT {
+    if out.len() > MAX_TEXT_BYTES {
         out.push('…');
     } else {
         with_stack(|| write_level(ty, indent, out));

@@ -289,7 +289,7 @@ fn timecmp(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Fail
 
 /// Parses a duration such as `1h30m` into nanoseconds.
 fn parse_duration(text: &str) -> Result<i128, Failure> {
-    const LONGEST: i128 = 1 << 63;
+    const MAX_NANOSECONDS: i128 = 1 << 63;
     let invalid = || Failure::other(format!("time: invalid duration {}", quoted(text)));
     let (negative, mut rest) = match text.strip_prefix(['-', '+']) {
         Some(rest) => (text.starts_with('-'), rest),
@@ -333,7 +333,7 @@ fn parse_duration(text: &str) -> Result<i128, Failure> {
         };
         let whole: i128 =
             if whole.is_empty() { 0 } else { whole.parse().map_err(|_| invalid())? };
-        if whole > LONGEST {
+        if whole > MAX_NANOSECONDS {
             return Err(invalid());
         }
         // The order of these operations is Go's, because it decides how the result is rounded.
@@ -341,14 +341,14 @@ fn parse_duration(text: &str) -> Result<i128, Failure> {
         let scale = 10u64.pow(fraction.len() as u32) as f64;
         let part = fraction.parse().unwrap_or(0.0) * (unit as f64 / scale);
         total += whole * unit + part as i128;
-        if total > LONGEST {
+        if total > MAX_NANOSECONDS {
             return Err(invalid());
         }
         rest = after;
     }
     match (negative, total) {
         (true, total) => Ok(-total),
-        (false, LONGEST) => Err(invalid()),
+        (false, MAX_NANOSECONDS) => Err(invalid()),
         (false, total) => Ok(total),
     }
 }

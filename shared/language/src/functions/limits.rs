@@ -6,15 +6,15 @@ use values::{Number, Type, Value};
 
 /// The longest string that a function may return, in bytes. A longer one is almost certainly a
 /// mistake, such as a huge width, and could exhaust memory.
-pub(super) const LONGEST_STRING: usize = 64 << 20;
+pub(super) const MAX_STRING_BYTES: usize = 64 << 20;
 /// The most elements that a function may generate from smaller arguments.
 pub(super) const MAX_ELEMENTS: usize = 1 << 20;
 
 /// Fails if a string result of this length would exceed the limit.
 pub(super) fn check_length(bytes: usize) -> Result<(), Failure> {
-    if bytes > LONGEST_STRING {
+    if bytes > MAX_STRING_BYTES {
         return Err(Failure::limit(format!(
-            "the result would be {bytes} bytes long, but the limit for strings is {LONGEST_STRING} bytes"
+            "the result would be {bytes} bytes long, but the limit for strings is {MAX_STRING_BYTES} bytes"
         )));
     }
     Ok(())

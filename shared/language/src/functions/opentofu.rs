@@ -5,7 +5,7 @@ use super::arguments::text;
 use super::call::{Function, Parameter, ParameterType};
 use super::encoding::decode_base64;
 use super::failure::Failure;
-use super::limits::{LONGEST_STRING, check_length};
+use super::limits::{MAX_STRING_BYTES, check_length};
 use super::network::cidrcontains;
 use flate2::read::MultiGzDecoder;
 use percent_encoding::percent_decode_str;
@@ -45,7 +45,7 @@ fn base64gunzip(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value,
     })?;
     let mut bytes = Vec::new();
     MultiGzDecoder::new(compressed.as_slice())
-        .take(LONGEST_STRING as u64 + 1)
+        .take(MAX_STRING_BYTES as u64 + 1)
         .read_to_end(&mut bytes)
         .map_err(|error| Failure::other(format!("failed to gunzip the data: {error}")))?;
     check_length(bytes.len())?;

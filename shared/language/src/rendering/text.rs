@@ -142,13 +142,13 @@ fn code(text: &mut String, snippet: &SnippetView, paint: Paint) {
 
 /// The most bytes of a source line to show before, in and after the underlined part. A file that is
 /// not configuration may have lines of several megabytes.
-const LONGEST: usize = 2_000;
+const MAX_SNIPPET_PART_BYTES: usize = 2_000;
 
 /// Cuts off the start of the last line if it is too long.
 fn last_of_line(text: &str) -> Cow<'_, str> {
     let line = text.rfind('\n').map_or(0, |at| at + 1);
-    if text.len() - line > LONGEST {
-        let from = boundary(text, text.len() - LONGEST);
+    if text.len() - line > MAX_SNIPPET_PART_BYTES {
+        let from = boundary(text, text.len() - MAX_SNIPPET_PART_BYTES);
         format!("{}…{}", &text[..line], &text[from..]).into()
     } else {
         text.into()
@@ -157,12 +157,12 @@ fn last_of_line(text: &str) -> Cow<'_, str> {
 
 /// Cuts off the end of each line that is too long.
 fn starts_of_lines(text: &str) -> Cow<'_, str> {
-    if text.split('\n').all(|line| line.len() <= LONGEST) {
+    if text.split('\n').all(|line| line.len() <= MAX_SNIPPET_PART_BYTES) {
         return text.into();
     }
     let cut = |line: &str| {
-        if line.len() > LONGEST {
-            format!("{}…", &line[..boundary(line, LONGEST)])
+        if line.len() > MAX_SNIPPET_PART_BYTES {
+            format!("{}…", &line[..boundary(line, MAX_SNIPPET_PART_BYTES)])
         } else {
             line.to_owned()
         }

@@ -2,7 +2,7 @@
 
 use super::bits::Bits;
 use super::huffman::{Code, Symbol};
-use super::matches::{LONGEST, Token};
+use super::matches::{MAX_MATCH_LENGTH, Token};
 use std::iter::repeat_n;
 
 /// The first three bits of a block that is not the last.
@@ -11,7 +11,7 @@ const FIXED: usize = 0b010;
 const DYNAMIC: usize = 0b100;
 const END_OF_BLOCK: usize = 256;
 const FIRST_LENGTH: usize = 257;
-const LONGEST_LENGTH: usize = 285;
+const MAX_LENGTH_SYMBOL: usize = 285;
 /// The fixed Huffman code for literals and lengths, as runs of (number of symbols, bits per code
 /// word).
 const FIXED_LENGTHS: [(usize, usize); 4] = [(144, 8), (112, 9), (24, 7), (8, 8)];
@@ -71,7 +71,7 @@ fn symbols(token: &Token) -> (Symbol, Option<Symbol>) {
         Token::Literal(byte) => (Symbol::plain(byte.into()), None),
         Token::Match { length, distance } => {
             let length = match length {
-                LONGEST => Symbol::plain(LONGEST_LENGTH),
+                MAX_MATCH_LENGTH => Symbol::plain(MAX_LENGTH_SYMBOL),
                 length => logarithmic(FIRST_LENGTH, length - 3, 2),
             };
             (length, Some(logarithmic(0, distance - 1, 1)))

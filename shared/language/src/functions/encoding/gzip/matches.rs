@@ -2,8 +2,8 @@
 //! here affects the output, which must equal Terraform's.
 
 const WINDOW: usize = 1 << 15;
-const SHORTEST: usize = 4;
-pub(super) const LONGEST: usize = 258;
+const MIN_MATCH_LENGTH: usize = 4;
+pub(super) const MAX_MATCH_LENGTH: usize = 258;
 /// A match of the minimum length is used only within this distance.
 const NEAR: usize = 4096;
 /// A match this long is used without checking for a longer one at the next position.
@@ -75,7 +75,7 @@ impl Tokens<'_> {
             self.older[position % WINDOW] = std::mem::replace(&mut self.newest[hash], position + 1);
         }
         self.chained = at;
-        let wanted = &self.text[at..self.text.len().min(at + LONGEST)];
+        let wanted = &self.text[at..self.text.len().min(at + MAX_MATCH_LENGTH)];
         let earlier = |position: &usize| self.older[position % WINDOW].checked_sub(1);
         let chain = std::iter::successors(self.newest[hash].checked_sub(1), earlier);
         let horizon = self.horizon(at);
@@ -83,7 +83,8 @@ impl Tokens<'_> {
         for from in chain.take_while(|from| *from >= horizon).take(CANDIDATES) {
             let length = wanted.iter().zip(&self.text[from..]).take_while(|(a, b)| a == b).count();
             let distance = at - from;
-            let worthwhile = length > SHORTEST || (length == SHORTEST && distance <= NEAR);
+            let worthwhile =
+                length > MIN_MATCH_LENGTH || (length == MIN_MATCH_LENGTH && distance <= NEAR);
             if worthwhile && best.is_none_or(|best| length > best.length()) {
                 best = Some(Token::Match { length, distance });
                 if length >= EXCELLENT {
@@ -98,7 +99,7 @@ impl Tokens<'_> {
     /// drops the first as soon as it needs more lookahead. Just after that, it can reach back
     /// slightly less than a full window.
     fn horizon(&self, at: usize) -> usize {
-        let last_needed = (at + SHORTEST + LONGEST).min(self.text.len()) - 1;
+        let last_needed = (at + MIN_MATCH_LENGTH + MAX_MATCH_LENGTH).min(self.text.len()) - 1;
         let dropped = (last_needed / WINDOW).saturating_sub(1) * WINDOW;
         dropped.max(at.saturating_sub(WINDOW))
     }

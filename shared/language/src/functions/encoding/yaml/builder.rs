@@ -10,7 +10,7 @@ use values::quote::quoted;
 
 const MAX_DEPTH: usize = 10_000;
 /// The most entries that a document's merge keys may copy. Other aliases share their values.
-const MAX_MERGED: usize = 1 << 22;
+const MAX_MERGED_ENTRIES: usize = 1 << 22;
 
 pub(super) type Entries = BTreeMap<Arc<str>, Value>;
 
@@ -127,8 +127,9 @@ impl<'t> Builder<'t> {
             Failure::other(format!("cannot merge {} into mapping", value.ty().friendly_name()))
         })?;
         self.merged += merged.len();
-        if self.merged > MAX_MERGED {
-            let problem = format!("merge keys exceed the limit of {MAX_MERGED} copied entries");
+        if self.merged > MAX_MERGED_ENTRIES {
+            let problem =
+                format!("merge keys exceed the limit of {MAX_MERGED_ENTRIES} copied entries");
             return Err(Failure::limit(problem));
         }
         entries.extend(merged.iter().map(|(key, value)| (key.clone(), value.clone())));

@@ -16,7 +16,7 @@ use crate::functions::failure::Failure;
 use values::Value;
 
 /// YAML's limit on the characters of a key that has no `?`.
-const LONGEST_IMPLICIT_KEY: usize = 1024;
+const MAX_IMPLICIT_KEY_CHARS: usize = 1024;
 const BYTE_ORDER_MARK: char = '\u{feff}';
 /// Terraform reads a document in blocks of whole characters, with at most this many bytes.
 const BLOCK: usize = 512;
@@ -324,7 +324,7 @@ fn at_block_key(start: Cursor) -> bool {
 }
 
 fn fits_implicit_key(start: Cursor, colon: Cursor) -> bool {
-    colon.line == start.line && colon.column <= start.column + LONGEST_IMPLICIT_KEY
+    colon.line == start.line && colon.column <= start.column + MAX_IMPLICIT_KEY_CHARS
 }
 
 /// Reads `&name` or `*name`.

@@ -11,7 +11,7 @@ use values::{Kind, Value};
 /// The column after which long strings are broken.
 const WIDTH: usize = 80;
 /// The longest key that is written on one line with its colon, in bytes.
-const LONGEST_SIMPLE_KEY: usize = 128;
+const MAX_SIMPLE_KEY_BYTES: usize = 128;
 
 pub(in super::super) fn encode(value: &Value) -> Result<String, Failure> {
     let mut writer = Writer { out: String::new() };
@@ -112,7 +112,7 @@ impl Writer {
             if i > 0 || place != NodePosition::Item {
                 self.line(indent);
             }
-            if !key.contains(is_break) && key.len() <= LONGEST_SIMPLE_KEY {
+            if !key.contains(is_break) && key.len() <= MAX_SIMPLE_KEY_BYTES {
                 self.quoted(key, indent + 2, false);
                 self.out.push(':');
                 self.node(value, indent, NodePosition::Value)?;
