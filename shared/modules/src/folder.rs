@@ -49,10 +49,12 @@ impl Count {
         self.bytes = self.bytes.saturating_add(bytes);
         let bounds = self.bounds;
         let exceeded = |limit, unit| Err(BundleError::TooLarge { limit, unit }.into());
-        match (self.entries > bounds.entries, self.bytes > bounds.bytes) {
-            (true, _) => exceeded(bounds.entries, "entries"),
-            (_, true) => exceeded(bounds.bytes, "bytes"),
-            _ => Ok(()),
+        if self.entries > bounds.entries {
+            exceeded(bounds.entries, "entries")
+        } else if self.bytes > bounds.bytes {
+            exceeded(bounds.bytes, "bytes")
+        } else {
+            Ok(())
         }
     }
 }

@@ -42,7 +42,7 @@ pub struct GitLogin {
 }
 
 /// An HTTPS user name of this length or more is treated as a token.
-const SHORTEST_TOKEN: usize = 16;
+const MIN_TOKEN_LENGTH: usize = 16;
 
 impl GitProgram {
     /// Finds git in the environment's `PATH`, or returns `None`. Git inherits that environment, and
@@ -121,7 +121,7 @@ impl GitProgram {
             text = text.replace(&format!("{name}={value}"), &format!("{name}=***"));
         }
         if let Some((user, password)) = url.credentials() {
-            let is_token = user.len() >= SHORTEST_TOKEN && url.scheme != "ssh";
+            let is_token = user.len() >= MIN_TOKEN_LENGTH && url.scheme != "ssh";
             let token = if is_token { user } else { String::new() };
             for secret in [password, token].iter().filter(|secret| !secret.is_empty()) {
                 text = text.replace(secret.as_str(), "***");
@@ -166,7 +166,9 @@ impl GitProgram {
         }
         clone.arg("--").arg(url.with_credentials()).arg(to);
         self.run(clone, &url).await.map_err(|error| shallow_commit(error, &reference, &depth))?;
-        if let Some(reference) = reference.as_ref().filter(|_| depth.is_none()) {
+        if depth.is_none()
+            && let Some(reference) = &reference
+        {
             let mut checkout = self.command(None);
             checkout.current_dir(to).args(["checkout", "--quiet", reference, "--"]);
             self.run(checkout, &url).await?;

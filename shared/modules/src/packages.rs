@@ -28,7 +28,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// The size limit of a downloaded archive, which is held in memory.
-const LARGEST_ARCHIVE: u64 = 128 << 20;
+const MAX_ARCHIVE_BYTES: u64 = 128 << 20;
 /// The memory limit for decompressing xz, in KiB. A header can request 4 GiB; `xz -9` needs 65 MiB.
 const XZ_MEMORY: u32 = 96 << 10;
 /// The maximum number of `X-Terraform-Get` redirects.
@@ -293,13 +293,13 @@ impl PackageSources<'_> {
     async fn archive(&self, way: DownloadMethod, url: &PackageUrl) -> Result<Bytes, PackageError> {
         match way {
             DownloadMethod::S3 => {
-                self.objects.get(&ObjectLocation::from_url(url)?, LARGEST_ARCHIVE).await
+                self.objects.get(&ObjectLocation::from_url(url)?, MAX_ARCHIVE_BYTES).await
             }
             DownloadMethod::File => {
                 let path = url.unescaped_path();
                 let length = fs::metadata(&path).map(|metadata| metadata.len());
                 let content = length.and_then(|length| {
-                    if length > LARGEST_ARCHIVE {
+                    if length > MAX_ARCHIVE_BYTES {
                         Err(std::io::ErrorKind::FileTooLarge.into())
                     } else {
                         fs::read(&path)
@@ -310,7 +310,7 @@ impl PackageSources<'_> {
                 Ok(content.into())
             }
             DownloadMethod::Http | DownloadMethod::Git => {
-                http::get(&*self.clients.https(), &self.netrc, url, LARGEST_ARCHIVE).await
+                http::get(&*self.clients.https(), &self.netrc, url, MAX_ARCHIVE_BYTES).await
             }
         }
     }

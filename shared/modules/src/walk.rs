@@ -230,7 +230,7 @@ impl<'a> Walk<'a> {
     }
 
     fn refuse(&mut self, refusal: Refusal) {
-        if refusal.may_pass {
+        if refusal.is_retryable {
             self.temporary_failures += 1;
         } else {
             self.permanent_failures += 1;
@@ -464,12 +464,12 @@ type Installation = Result<(PathBuf, Option<Version>, Identity), Refusal>;
 struct Refusal {
     diagnostic: Box<Diagnostic>,
     /// Whether a retry may succeed.
-    may_pass: bool,
+    is_retryable: bool,
 }
 
 impl From<Diagnostic> for Refusal {
     fn from(diagnostic: Diagnostic) -> Refusal {
-        Refusal { diagnostic: Box::new(diagnostic), may_pass: false }
+        Refusal { diagnostic: Box::new(diagnostic), is_retryable: false }
     }
 }
 
@@ -478,8 +478,8 @@ impl Refusal {
         Diagnostic::error(summary, detail).at(call.span).into()
     }
 
-    fn retryable(self, may_pass: bool) -> Refusal {
-        Refusal { may_pass, ..self }
+    fn retryable(self, is_retryable: bool) -> Refusal {
+        Refusal { is_retryable, ..self }
     }
 }
 
@@ -498,12 +498,12 @@ fn check_for_cycle(
 ) -> Result<(), Refusal> {
     let refused = |detail: String| Err(Refusal::new(call, "Module calls itself", detail));
     let is_root = matches!(identity, Identity::Folder(folder) if folder == Path::new("."));
-    let same = |caller: &&Arc<Caller<'_>>| match &caller.source {
+    let calls_itself = caller.ancestors().any(|ancestor| match &ancestor.source {
         Some((_, known)) => known == identity,
         // The module of a test's `run` block may call the module under test.
-        None => is_root && caller.path.is_root(),
-    };
-    if caller.ancestors().any(|caller| same(&caller)) {
+        None => is_root && ancestor.path.is_root(),
+    });
+    if calls_itself {
         let what = match identity {
             Identity::Folder(folder) => folder.display().to_string(),
             Identity::Package(package) => masked(&package.to_string()),

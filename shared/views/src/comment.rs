@@ -149,7 +149,9 @@ fn push_dangerous(plan: &PlanReport, out: &mut String) {
             _ => "",
         };
         out.push_str(&format!("- {sign}**{}** {}", change.verb(), code(&change.name())));
-        if let Some(kind) = change.holds.as_deref().filter(|_| change.danger == Danger::LosesData) {
+        if change.danger == Danger::LosesData
+            && let Some(kind) = &change.holds
+        {
             out.push_str(&format!(" ({}: its data will be lost)", code(kind)));
         }
         if let Some(reason) = &change.reason {
@@ -202,16 +204,14 @@ fn cause_lines(cause: &Cause<'_>, limits: Limits) -> Vec<String> {
         return vec![finding(cause.stage, cause.message, only, limits)];
     }
     let code = |text: &str| code_within(text, limits.sentence);
-    let mut heading = format!("- **{}** {}\n", cause.stage, code(cause.message));
-    let line = |subject: &Subject<'_>| {
-        format!(
-            "{}  - {}{}",
-            std::mem::take(&mut heading),
-            code(&subject.place),
-            compared(subject, limits)
-        )
-    };
-    cause.subjects.iter().map(line).collect()
+    let mut lines = Vec::new();
+    for subject in &cause.subjects {
+        lines.push(format!("  - {}{}", code(&subject.place), compared(subject, limits)));
+    }
+    if let Some(first) = lines.first_mut() {
+        first.insert_str(0, &format!("- **{}** {}\n", cause.stage, code(cause.message)));
+    }
+    lines
 }
 
 fn finding(stage: Stage, message: &str, subject: &Subject<'_>, limits: Limits) -> String {
@@ -221,9 +221,10 @@ fn finding(stage: Stage, message: &str, subject: &Subject<'_>, limits: Limits) -
 }
 
 fn compared(subject: &Subject<'_>, limits: Limits) -> String {
-    let code = |text: &str| code_within(text, limits.sentence);
-    let text = |(was, now)| format!(": was {}, now {}", code(was), code(now));
-    subject.values.map_or_else(String::new, text)
+    let Some((was, now)) = subject.values else { return String::new() };
+    let was = code_within(was, limits.sentence);
+    let now = code_within(now, limits.sentence);
+    format!(": was {was}, now {now}")
 }
 
 fn warning(verdict: &Verdict, limits: Limits) -> String {

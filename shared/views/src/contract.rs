@@ -52,13 +52,15 @@ pub fn write_text(report: &Report, colour: Colour, out: &mut dyn Write) -> io::R
         // A directory has no settings that its guarantees depend on.
         return writeln!(out, "This kind of store has no settings to check.");
     }
-    let (template, text) = match (report.is_clean(), report.refuses()) {
-        (_, true) => ("[bold][red]{}[reset]", "Plumbline will refuse to use this store."),
-        (true, _) => ("[bold][green]{}[reset]", "The store meets all requirements."),
-        (false, _) => (
+    let (template, text) = if report.refuses() {
+        ("[bold][red]{}[reset]", "Plumbline will refuse to use this store.")
+    } else if report.is_clean() {
+        ("[bold][green]{}[reset]", "The store meets all requirements.")
+    } else {
+        (
             "[bold][yellow]{}[reset]",
             "Plumbline will use this store and print a note for each finding above.",
-        ),
+        )
     };
     writeln!(out, "\n{}", colour.paint(template, &[text]))
 }

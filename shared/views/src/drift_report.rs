@@ -227,35 +227,27 @@ impl DriftLook {
 impl EstateDrift {
     /// Summarises an estate's checks, given newest first, each with the changes that it found.
     pub fn new(estate: &str, looks: Vec<(DriftLook, Vec<ChangeReport>)>) -> EstateDrift {
-        let object_of = |change: &ChangeReport| (change.address.clone(), change.deposed.clone());
-        // The details of a check may have expired.
-        let is_known = |look: &DriftLook, changes: &[ChangeReport]| match look.outcome {
-            DriftOutcome::Clean => true,
-            DriftOutcome::Drifted => !changes.is_empty(),
-            DriftOutcome::NotChecked => false,
-        };
         let seeing: Vec<(i64, BTreeSet<_>)> = looks
             .iter()
             .filter(|(look, changes)| is_known(look, changes))
             .map(|(look, changes)| (look.at, changes.iter().map(object_of).collect()))
             .collect();
         let last = looks.iter().find(|(look, _)| look.is_checked());
-        let object = |change: &ChangeReport| {
+        let mut drifted = Vec::new();
+        for change in last.iter().flat_map(|(_, changes)| changes) {
             let name = object_of(change);
             let unbroken = seeing.iter().take_while(|(_, seen)| seen.contains(&name));
-            DriftedObject {
+            drifted.push(DriftedObject {
                 since: unbroken.last().map_or(0, |(at, _)| *at),
                 seen: seeing.iter().filter(|(_, seen)| seen.contains(&name)).count(),
                 looks: seeing.len(),
                 change: change.clone(),
-            }
-        };
-        let found = last.iter().flat_map(|(_, changes)| changes);
-        let drifted: Vec<_> = found.map(object).collect();
+            });
+        }
         let now: BTreeSet<_> = drifted.iter().map(|object| object_of(&object.change)).collect();
         let before: BTreeSet<_> = seeing.iter().flat_map(|(_, seen)| seen).collect();
-        let tells = last.is_some_and(|(look, changes)| is_known(look, changes));
-        let recovered = before.into_iter().filter(|name| tells && !now.contains(*name));
+        let is_last_known = last.is_some_and(|(look, changes)| is_known(look, changes));
+        let recovered = before.into_iter().filter(|name| is_last_known && !now.contains(*name));
         EstateDrift {
             estate: estate.to_owned(),
             recovered: recovered.map(|(address, _)| address.clone()).collect(),
@@ -299,6 +291,20 @@ impl EstateDrift {
         }
         let last = self.looks.iter().find(|look| look.is_checked());
         last.is_some_and(|look| look.outcome == DriftOutcome::Drifted)
+    }
+}
+
+/// The address and deposed key of the changed object.
+fn object_of(change: &ChangeReport) -> (String, Option<String>) {
+    (change.address.clone(), change.deposed.clone())
+}
+
+/// Whether it is known which objects had drifted at a check. Its details may have expired.
+fn is_known(look: &DriftLook, changes: &[ChangeReport]) -> bool {
+    match look.outcome {
+        DriftOutcome::Clean => true,
+        DriftOutcome::Drifted => !changes.is_empty(),
+        DriftOutcome::NotChecked => false,
     }
 }
 

@@ -24,9 +24,10 @@ pub(crate) fn changed<'a>(
     let instances = instances_after(plan);
     let mut outputs = Vec::new();
     for module in module_instances(configuration, &instances) {
-        let Some(node) = configuration.get(&module.path()).filter(|_| !module.is_root()) else {
+        if module.is_root() {
             continue;
-        };
+        }
+        let Some(node) = configuration.get(&module.path()) else { continue };
         let expressions = node.module.outputs.values().map(|output| &output.expression);
         // Instances that are deferred are missing from the plan, but may exist.
         let changed = expressions.filter(|e| plan.is_partial() || !is_null(e, &module, &instances));

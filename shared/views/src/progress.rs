@@ -21,7 +21,7 @@ use values::address::ResourceInstance;
 pub type SharedWriter = Arc<Mutex<Box<dyn Write + Send>>>;
 
 /// The maximum length of an ID in the messages about a running operation.
-const LONGEST_ID: usize = 80;
+const MAX_ID_LENGTH: usize = 80;
 
 /// A message for the log of a run.
 #[doc(hidden)]
@@ -316,11 +316,11 @@ fn name(object: &HookObject<'_>) -> String {
 /// Replaces the middle of a long id with `...`.
 fn truncated(id: &str) -> String {
     let chars: Vec<char> = id.chars().collect();
-    if chars.len() <= LONGEST_ID {
+    if chars.len() <= MAX_ID_LENGTH {
         return id.to_owned();
     }
-    let head = (LONGEST_ID - 3) / 2;
-    let tail = LONGEST_ID - 3 - head;
+    let head = (MAX_ID_LENGTH - 3) / 2;
+    let tail = MAX_ID_LENGTH - 3 - head;
     let start: String = chars[..head].iter().collect();
     let end: String = chars[chars.len() - tail..].iter().collect();
     format!("{start}...{end}")

@@ -76,7 +76,7 @@ pub fn warnings(verdicts: &[Verdict]) -> impl Iterator<Item = &Verdict> {
 /// The address of a record that has another revision than the planned one.
 fn rewritten_record(verdict: &Verdict) -> Option<&str> {
     let is_stale = verdict.stage == Stage::Records && verdict.code == Some(RejectCode::Stale);
-    verdict.address.as_deref().filter(|_| is_stale && verdict.planned.is_some())
+    if is_stale && verdict.planned.is_some() { verdict.address.as_deref() } else { None }
 }
 
 /// The address of a remote object that differs from the planned one, and is known to match its
@@ -86,7 +86,7 @@ fn changed_object(verdict: &Verdict) -> Option<&str> {
     let differs = verdict.stage == Stage::Resources && verdict.planned.is_some();
     let is_recorded =
         verdict.path.is_some() && verdict.actual.as_deref() != Some("(sensitive value)");
-    verdict.address.as_deref().filter(|_| differs && is_recorded)
+    if differs && is_recorded { verdict.address.as_deref() } else { None }
 }
 
 impl Cause<'_> {
@@ -111,7 +111,7 @@ impl<'a> Subject<'a> {
         Subject {
             place: address + verdict.path.as_deref().unwrap_or_default(),
             // The records check compares revisions, which mean nothing to a reader.
-            values: values.filter(|_| verdict.stage != Stage::Records),
+            values: if verdict.stage == Stage::Records { None } else { values },
         }
     }
 

@@ -95,7 +95,7 @@ impl<'a> Walk<'a> {
                 reference.subject,
                 Subject::CountIndex | Subject::EachKey | Subject::EachValue
             );
-            let within = within.filter(|_| repeated).cloned();
+            let within = if repeated { within.cloned() } else { None };
             if self.seen.insert((module.clone(), within.clone(), reference.to_string())) {
                 self.waiting.push(Pending { module: module.clone(), within, reference });
             }

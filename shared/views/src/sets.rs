@@ -126,32 +126,33 @@ pub fn sets_json(plan: &SavedPlan) -> Json {
 }
 
 fn set(members: &BTreeMap<ResourceInstance, SetMember>) -> Json {
-    let member = |(address, member): (&ResourceInstance, &SetMember)| {
-        let (looked_at, paths) = match shown_as(&member.looked_at) {
-            LookedAt::Whole => ("whole", Vec::new()),
-            LookedAt::Paths(paths) if paths.is_empty() => ("existence", Vec::new()),
-            LookedAt::Paths(paths) => ("paths", paths.iter().map(read).collect()),
-            LookedAt::Configuring(paths) => {
-                let path = |path: &Path| Json::object([("path", path_json(path))]);
-                ("configuring", paths.iter().map(path).collect())
-            }
-        };
-        let version =
-            if member.version.is_absent() { String::new() } else { member.version.to_string() };
-        Json::object([
-            ("address", Json::string(address.to_string())),
-            ("version", Json::string(version)),
-            ("revision", Json::string(&member.revision.0)),
-            ("looked_at", Json::string(looked_at)),
-            ("paths", Json::array(paths)),
-        ])
+    Json::array(members.iter().map(|(address, member)| set_member(address, member)).collect())
+}
+
+fn set_member(address: &ResourceInstance, member: &SetMember) -> Json {
+    let (looked_at, paths) = match shown_as(&member.looked_at) {
+        LookedAt::Whole => ("whole", Vec::new()),
+        LookedAt::Paths(paths) if paths.is_empty() => ("existence", Vec::new()),
+        LookedAt::Paths(paths) => ("paths", paths.iter().map(read).collect()),
+        LookedAt::Configuring(paths) => {
+            let path = |path: &Path| Json::object([("path", path_json(path))]);
+            ("configuring", paths.iter().map(path).collect())
+        }
     };
-    Json::array(members.iter().map(member).collect())
+    let version =
+        if member.version.is_absent() { String::new() } else { member.version.to_string() };
+    Json::object([
+        ("address", Json::string(address.to_string())),
+        ("version", Json::string(version)),
+        ("revision", Json::string(&member.revision.0)),
+        ("looked_at", Json::string(looked_at)),
+        ("paths", Json::array(paths)),
+    ])
 }
 
 fn read(read: &ReadPath) -> Json {
     let sensitive = read.planned.as_ref().is_some_and(|value| value.deep_marks().is_secret());
-    let planned = read.planned.as_ref().filter(|_| !sensitive);
+    let planned = if sensitive { None } else { read.planned.as_ref() };
     Json::object([
         ("path", path_json(&read.path)),
         ("planned", planned.map_or(Json::Null, known)),

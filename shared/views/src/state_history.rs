@@ -63,29 +63,33 @@ pub fn write_changes(changes: &[RecordChange], out: &mut dyn Write) -> io::Resul
 
 /// The states with their changes as one JSON document.
 pub fn points_json(points: &[Point]) -> Json {
-    let change = |change: &RecordChange| {
-        let action = match change.kind {
-            ChangeKind::Present => "present",
-            ChangeKind::Added => "added",
-            ChangeKind::Changed | ChangeKind::MovedFrom(_) => "changed",
-            ChangeKind::Removed => "removed",
-        };
-        json!({
-            "address": change.subject.to_string(),
-            "action": action,
-            "attributes": change.attributes,
-            "written_by": change.by.as_ref().map(|by| json!({ "run": by.run, "principal": by.principal })),
-        })
+    let history: Vec<_> = points.iter().map(point_json).collect();
+    json!({ "format_version": "1.0", "history": history })
+}
+
+fn point_json(point: &Point) -> Json {
+    json!({
+        "run": point.name,
+        "time": moment(point.time),
+        "principal": point.principal,
+        "commit": point.commit,
+        "intact": point.intact,
+        "changes": point.changes.iter().map(change_json).collect::<Vec<_>>(),
+    })
+}
+
+fn change_json(change: &RecordChange) -> Json {
+    let action = match change.kind {
+        ChangeKind::Present => "present",
+        ChangeKind::Added => "added",
+        ChangeKind::Changed | ChangeKind::MovedFrom(_) => "changed",
+        ChangeKind::Removed => "removed",
     };
-    let point = |point: &Point| {
-        json!({
-            "run": point.name,
-            "time": moment(point.time),
-            "principal": point.principal,
-            "commit": point.commit,
-            "intact": point.intact,
-            "changes": point.changes.iter().map(change).collect::<Vec<_>>(),
-        })
-    };
-    json!({ "format_version": "1.0", "history": points.iter().map(point).collect::<Vec<_>>() })
+    let writer = change.by.as_ref().map(|by| json!({ "run": by.run, "principal": by.principal }));
+    json!({
+        "address": change.subject.to_string(),
+        "action": action,
+        "attributes": change.attributes,
+        "written_by": writer,
+    })
 }

@@ -26,13 +26,9 @@ pub fn write_unified_diff(
     }
     write!(out, "--- old/{path}\n+++ new/{path}\n")?;
     for group in groups {
-        let [first, .., last] = &group[..] else {
-            if let [only] = &group[..] {
-                hunk(only, only, &group, &old, &new, out)?;
-            }
-            continue;
-        };
-        hunk(first, last, &group, &old, &new, out)?;
+        if let (Some(first), Some(last)) = (group.first(), group.last()) {
+            hunk(first, last, &group, &old, &new, out)?;
+        }
     }
     Ok(())
 }

@@ -19,49 +19,47 @@ pub(crate) fn index_json(key: &InstanceKey) -> Option<Json> {
 /// The known part of a value. Unknown attributes and map elements are left out, unknown elements of
 /// sequences are null, and so is a value that is unknown as a whole.
 pub(crate) fn known(value: &Value) -> Json {
-    let items = |e: &[Value]| Json::array(e.iter().map(known).collect());
-    let map = |e: &BTreeMap<Arc<str>, Value>| {
-        Json::object(e.iter().filter(|(_, v)| v.is_known()).map(|(k, v)| (k.clone(), known(v))))
-    };
     deep(|| match value.kind() {
         Kind::Null(_) | Kind::Unknown(..) => Json::Null,
         Kind::Bool(b) => Json::Bool(*b),
         Kind::Number(n) => Json::number(n),
         Kind::String(s) => Json::String(s.clone()),
-        Kind::List(_, e) | Kind::Set(_, e) | Kind::Tuple(e) => items(e),
-        Kind::Map(_, e) | Kind::Object(e) => map(e),
+        Kind::List(_, e) | Kind::Set(_, e) | Kind::Tuple(e) => {
+            Json::array(e.iter().map(known).collect())
+        }
+        Kind::Map(_, e) | Kind::Object(e) => {
+            let members = e.iter().filter(|(_, v)| v.is_known());
+            Json::object(members.map(|(k, v)| (k.clone(), known(v))))
+        }
     })
 }
 
 /// A known value, with its sensitive parts replaced by null.
 pub(crate) fn disclosed(value: &Value) -> Json {
-    let items = |e: &[Value]| Json::array(e.iter().map(disclosed).collect());
-    let map = |e: &BTreeMap<Arc<str>, Value>| {
-        Json::object(e.iter().map(|(k, v)| (k.clone(), disclosed(v))))
-    };
     deep(|| match value.kind() {
         _ if value.marks().is_sensitive() => Json::Null,
-        Kind::List(_, e) | Kind::Set(_, e) | Kind::Tuple(e) => items(e),
-        Kind::Map(_, e) | Kind::Object(e) => map(e),
+        Kind::List(_, e) | Kind::Set(_, e) | Kind::Tuple(e) => {
+            Json::array(e.iter().map(disclosed).collect())
+        }
+        Kind::Map(_, e) | Kind::Object(e) => {
+            Json::object(e.iter().map(|(k, v)| (k.clone(), disclosed(v))))
+        }
         _ => known(value),
     })
 }
 
 /// `true` where a value is unknown; known attributes and map elements are left out.
 pub(crate) fn unknown(value: &Value) -> Json {
-    let items = |e: &[Value]| Json::array(e.iter().map(unknown).collect());
-    let map = |e: &BTreeMap<Arc<str>, Value>| {
-        Json::object(
-            e.iter()
-                .map(|(k, v)| (k.clone(), unknown(v)))
-                .filter(|(_, unknown)| *unknown != Json::Bool(false)),
-        )
-    };
     deep(|| match value.kind() {
         Kind::Unknown(..) => Json::Bool(true),
         Kind::Null(_) | Kind::Bool(_) | Kind::Number(_) | Kind::String(_) => Json::Bool(false),
-        Kind::List(_, e) | Kind::Set(_, e) | Kind::Tuple(e) => items(e),
-        Kind::Map(_, e) | Kind::Object(e) => map(e),
+        Kind::List(_, e) | Kind::Set(_, e) | Kind::Tuple(e) => {
+            Json::array(e.iter().map(unknown).collect())
+        }
+        Kind::Map(_, e) | Kind::Object(e) => {
+            let members = e.iter().map(|(k, v)| (k.clone(), unknown(v)));
+            Json::object(members.filter(|(_, unknown)| *unknown != Json::Bool(false)))
+        }
     })
 }
 
@@ -120,17 +118,6 @@ pub(crate) fn sensitive(value: &Value, shape: Shape<'_>) -> Json {
         return Json::Bool(true);
     }
     let shape = if shape.collects_singly() { shape.element() } else { shape };
-    let map = |e: &BTreeMap<Arc<str>, Value>| {
-        let of = |key: &str| match shape {
-            Shape::Block(_) | Shape::Nested(_) => shape.attribute(key),
-            other => other.element(),
-        };
-        Json::object(
-            e.iter()
-                .map(|(k, v)| (k.clone(), sensitive(v, of(k))))
-                .filter(|(_, sensitive)| *sensitive != Json::Bool(false)),
-        )
-    };
     deep(|| match value.kind() {
         Kind::Unknown(t, _) => match t {
             Type::List(_) | Type::Set(_) | Type::Tuple(_) => Json::array(Vec::new()),
@@ -145,8 +132,19 @@ pub(crate) fn sensitive(value: &Value, shape: Shape<'_>) -> Json {
             let items: Vec<Json> = e.iter().map(|v| sensitive(v, shape.element())).collect();
             if items.iter().any(holds_true) { Json::Bool(true) } else { Json::array(items) }
         }
-        Kind::Map(_, e) | Kind::Object(e) => map(e),
+        Kind::Map(_, e) | Kind::Object(e) => sensitive_members(e, shape),
     })
+}
+
+fn sensitive_members(members: &BTreeMap<Arc<str>, Value>, shape: Shape<'_>) -> Json {
+    let members = members.iter().map(|(key, member)| {
+        let shape = match shape {
+            Shape::Block(_) | Shape::Nested(_) => shape.attribute(key),
+            other => other.element(),
+        };
+        (key.clone(), sensitive(member, shape))
+    });
+    Json::object(members.filter(|(_, sensitive)| *sensitive != Json::Bool(false)))
 }
 
 pub(crate) fn holds_true(json: &Json) -> bool {

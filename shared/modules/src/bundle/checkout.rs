@@ -83,8 +83,8 @@ impl BundleFiles {
         self.markers.retain(|path, _| !is_replaced(path));
         // A link to an enclosing folder had no copy, but it is not broken.
         gaps.retain(|gap| {
-            let target = targets.get(&gap.path).filter(|_| gap.kind == GapKind::BrokenLink);
-            target.is_none_or(|target| self.below(target).next().is_none())
+            gap.kind != GapKind::BrokenLink
+                || targets.get(&gap.path).is_none_or(|target| self.below(target).next().is_none())
         });
         gaps
     }

@@ -1,7 +1,7 @@
 //! Downloads GitHub repositories as archives. Lambda functions have no git, and nearly all modules
 //! of the public registry are on GitHub.
 
-use super::{LARGEST_ARCHIVE, PackageSources};
+use super::{MAX_ARCHIVE_BYTES, PackageSources};
 use crate::address::PackageUrl;
 use crate::bundle::{
     BundleFiles, CommitFiles, GitHubBlob, GitHubTree, TreeEntry, TreeMode, uses_export_ignore,
@@ -19,7 +19,7 @@ const ATTRIBUTES: &str = ".gitattributes";
 /// The maximum number of `export-ignore` files that are downloaded one by one for a package.
 const MAX_RESTORED_FILES: usize = 200;
 /// The size limit of a tree or a single file, in bytes.
-const LARGEST_RESPONSE: u64 = 16 << 20;
+const MAX_RESPONSE_BYTES: u64 = 16 << 20;
 
 /// The revision of a GitHub repository that a git address names.
 ///
@@ -58,7 +58,7 @@ impl<'a> GitHubRevision<'a> {
         let token = sources.github_token.as_ref();
         let given =
             token.map(|token| format!("x-access-token:{}", percent_encoded(token.expose().trim())));
-        let user = url.user.filter(|_| url.scheme == "https").or(given);
+        let user = if url.scheme == "https" { url.user.or(given) } else { given };
         Ok(GitHubRevision { sources, repository, reference, user })
     }
 
@@ -69,7 +69,7 @@ impl<'a> GitHubRevision<'a> {
             Some(_) => self.api(&format!("tarball/{reference}")),
             None => format!("https://codeload.{GITHUB}/{repository}/tar.gz/{reference}"),
         };
-        let archive = self.get(&url, LARGEST_ARCHIVE).await?;
+        let archive = self.get(&url, MAX_ARCHIVE_BYTES).await?;
         let mut files = CommitFiles::from_archive(&archive, self.sources.bounds)?;
         if self.user.is_some() || self.uses_export_ignore(&files).await? {
             self.restore(&mut files).await?;
@@ -139,11 +139,11 @@ impl<'a> GitHubRevision<'a> {
         let reference = &self.reference;
         let path = escaped(path);
         let url = format!("https://raw.githubusercontent.com/{repository}/{reference}/{path}");
-        self.get(&url, LARGEST_RESPONSE).await
+        self.get(&url, MAX_RESPONSE_BYTES).await
     }
 
     async fn json<T: DeserializeOwned>(&self, path: &str) -> Result<T, PackageError> {
-        let body = self.get(&self.api(path), LARGEST_RESPONSE).await?;
+        let body = self.get(&self.api(path), MAX_RESPONSE_BYTES).await?;
         serde_json::from_slice(&body).map_err(|_| {
             PackageError::IncompleteArchive(format!("the response for {path} is unexpected"))
         })

@@ -1,6 +1,6 @@
 //! Modules in archives over HTTP, and pages that name them.
 
-use super::scene::{Scene, tar_gz, zip};
+use super::scene::{Fixture, tar_gz, zip};
 use sha2::{Digest, Sha256};
 use test_servers::{Page, Site};
 
@@ -42,8 +42,8 @@ fn server() -> Site {
     site
 }
 
-fn call(source: &str) -> Scene {
-    Scene::new(&format!("module \"a\" {{\n  source = \"{source}\"\n}}\n"))
+fn call(source: &str) -> Fixture {
+    Fixture::new(&format!("module \"a\" {{\n  source = \"{source}\"\n}}\n"))
 }
 
 #[tokio::test]
@@ -58,11 +58,11 @@ async fn archives_are_unpacked() {
         "zip?archive=zip",
         "zip//sub/..?archive=zip",
     ] {
-        let scene = call(&format!("{}/{path}", server.url("")));
-        scene.install().await.assert_installed();
-        assert_eq!(scene.read("root/.terraform/modules/a/sub/main.tf"), "# inner", "{path}");
-        assert!(!scene.path("root/.terraform/modules/a/.terraform").exists(), "{path}");
-        assert!(!scene.path("root/.terraform/modules/.partial").exists(), "{path}");
+        let fixture = call(&format!("{}/{path}", server.url("")));
+        fixture.install().await.assert_installed();
+        assert_eq!(fixture.read("root/.terraform/modules/a/sub/main.tf"), "# inner", "{path}");
+        assert!(!fixture.path("root/.terraform/modules/a/.terraform").exists(), "{path}");
+        assert!(!fixture.path("root/.terraform/modules/.partial").exists(), "{path}");
     }
     let asked = server.take_visits();
     assert!(asked.iter().all(|request| !request.path.contains("archive=")), "{asked:?}");
@@ -72,10 +72,10 @@ async fn archives_are_unpacked() {
 async fn the_same_package_is_fetched_once() {
     let server = server();
     let url = server.url("");
-    let scene = Scene::new(&format!(
+    let fixture = Fixture::new(&format!(
         "module \"a\" {{\n  source = \"{url}/m.zip\"\n}}\nmodule \"b\" {{\n  source = \"{url}/m.zip//sub\"\n}}\n"
     ));
-    let outcome = scene.install().await;
+    let outcome = fixture.install().await;
     outcome.assert_installed();
     assert_eq!(
         outcome.progress,
@@ -88,7 +88,7 @@ async fn the_same_package_is_fetched_once() {
         ]
     );
     assert_eq!(server.take_visits().len(), 1);
-    scene.again(&outcome, true).await.assert_installed();
+    fixture.again(&outcome, true).await.assert_installed();
     assert_eq!(server.take_visits().len(), 1, "an upgrade fetches again");
 }
 
@@ -98,9 +98,9 @@ async fn servers_may_name_another_address() {
     for (path, file) in
         [("header", "sub/main.tf"), ("page", "main.tf"), ("header//sub", "sub/main.tf")]
     {
-        let scene = call(&format!("{}/{path}", server.url("")));
-        scene.install().await.assert_installed();
-        assert_eq!(scene.read(&format!("root/.terraform/modules/a/{file}")), "# inner", "{path}");
+        let fixture = call(&format!("{}/{path}", server.url("")));
+        fixture.install().await.assert_installed();
+        assert_eq!(fixture.read(&format!("root/.terraform/modules/a/{file}")), "# inner", "{path}");
     }
     let asked = server.take_visits();
     assert!(asked.iter().any(|request| request.path == "/header?terraform-get=1"), "{asked:?}");
@@ -124,8 +124,8 @@ async fn checksums_are_verified() {
     let server = server();
     let right = hex::encode(Sha256::digest(zip(MODULE)));
     for checksum in [right.clone(), format!("sha256:{right}")] {
-        let scene = call(&format!("{}/m.zip?checksum={checksum}", server.url("")));
-        scene.install().await.assert_installed();
+        let fixture = call(&format!("{}/m.zip?checksum={checksum}", server.url("")));
+        fixture.install().await.assert_installed();
     }
     let wrong = hex::encode(Sha256::digest(b"other"));
     let cases = [
@@ -140,9 +140,9 @@ async fn checksums_are_verified() {
         (format!("header?checksum={right}"), "cannot be specified for directory download"),
     ];
     for (path, problem) in cases {
-        let scene = call(&format!("{}/{path}", server.url("")));
-        scene.install().await.assert_refused("Failed to download module", problem);
-        assert!(!scene.path("root/.terraform/modules/a").exists(), "{path}");
+        let fixture = call(&format!("{}/{path}", server.url("")));
+        fixture.install().await.assert_refused("Failed to download module", problem);
+        assert!(!fixture.path("root/.terraform/modules/a").exists(), "{path}");
     }
 }
 
@@ -159,12 +159,12 @@ async fn archives_are_not_believed() {
         let outcome = call(&format!("{}/{path}", server.url(""))).install().await;
         outcome.assert_refused("Failed to download module", problem);
     }
-    let scene = call(&format!("{}/link.zip", server.url("")));
-    let outcome = scene.install().await;
+    let fixture = call(&format!("{}/link.zip", server.url("")));
+    let outcome = fixture.install().await;
     outcome.assert_installed();
     assert!(outcome.warnings[0].contains("link out in the package"), "{:?}", outcome.warnings);
-    assert!(!scene.path("root/.terraform/modules/a/out").exists());
-    assert!(scene.path("root/.terraform/modules/a/in").is_file());
+    assert!(!fixture.path("root/.terraform/modules/a/out").exists());
+    assert!(fixture.path("root/.terraform/modules/a/in").is_file());
 }
 
 #[tokio::test]
@@ -202,7 +202,7 @@ async fn temporary_failures_are_distinguished_from_permanent_ones() {
         let calls = sources.iter().enumerate();
         let calls =
             calls.map(|(at, source)| format!("module \"m{at}\" {{\n  source = \"{source}\"\n}}\n"));
-        let outcome = Scene::new(&calls.collect::<String>()).install().await;
+        let outcome = Fixture::new(&calls.collect::<String>()).install().await;
         assert_eq!(outcome.errors.len(), sources.len(), "{:?}", outcome.errors);
         assert_eq!(outcome.may_pass, may_pass, "{sources:?}");
     }
@@ -223,8 +223,8 @@ async fn a_download_is_retried_before_it_fails() {
 async fn credentials_go_along_and_are_never_shown() {
     let server = Site::start_plain();
     let address = server.url("").replace("http://", "http://ada:canary-1@");
-    let scene = call(&format!("{address}/m.zip?token=canary-2&archive=zip"));
-    let outcome = scene.install().await;
+    let fixture = call(&format!("{address}/m.zip?token=canary-2&archive=zip"));
+    let outcome = fixture.install().await;
     let basic = server.take_visits()[0].authorization.clone();
     assert_eq!(basic.as_deref(), Some("Basic YWRhOmNhbmFyeS0x"));
     let shown = format!("{:?}{:?}", outcome.progress, outcome.errors);
@@ -251,16 +251,16 @@ async fn where_others_choose_addresses_this_machine_is_not_reached() {
         "git::file:///etc".to_owned(),
     ];
     for source in sources {
-        let mut scene = call(&source);
-        scene.packages.reach = modules::Reach::Networks;
+        let mut fixture = call(&source);
+        fixture.packages.reach = modules::Reach::Networks;
         let problem = "refers to the machine that installs modules";
-        scene.install().await.assert_refused("Failed to download module", problem);
+        fixture.install().await.assert_refused("Failed to download module", problem);
     }
     assert!(server.take_visits().is_empty());
     // An S3 server over plain HTTP is refused too, since the request would expose the caller's
     // identity.
-    let mut scene = call("s3::http://objects.example.com/modules/m.zip");
-    scene.packages.reach = modules::Reach::Networks;
+    let mut fixture = call("s3::http://objects.example.com/modules/m.zip");
+    fixture.packages.reach = modules::Reach::Networks;
     let problem = "objects.example.com without HTTPS";
-    scene.install().await.assert_refused("Failed to download module", problem);
+    fixture.install().await.assert_refused("Failed to download module", problem);
 }

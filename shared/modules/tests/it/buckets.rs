@@ -1,17 +1,17 @@
 //! Modules in S3.
 
-use super::scene::{Scene, zip};
+use super::scene::{Fixture, zip};
 use modules::S3ModuleObjects;
 use std::sync::Arc;
 use test_environment::OneBucket;
 use test_servers::{Answer, BucketServer};
 
-fn scene(server: &BucketServer, key: &str) -> Scene {
+fn fixture(server: &BucketServer, key: &str) -> Fixture {
     let bucket = BucketServer::BUCKET;
     let source = format!("s3::{}/{bucket}/{key}", server.endpoint());
-    let mut scene = Scene::new(&format!("module \"a\" {{\n  source = \"{source}\"\n}}\n"));
-    scene.packages.objects = Arc::new(S3ModuleObjects(Arc::new(OneBucket)));
-    scene
+    let mut fixture = Fixture::new(&format!("module \"a\" {{\n  source = \"{source}\"\n}}\n"));
+    fixture.packages.objects = Arc::new(S3ModuleObjects(Arc::new(OneBucket)));
+    fixture
 }
 
 #[tokio::test]
@@ -28,17 +28,17 @@ async fn an_object_is_an_archive_and_a_prefix_is_a_folder() {
         ("modules/plain/", "a/sub/main.tf", "# plain sub"),
     ];
     for (key, file, text) in cases {
-        let scene = scene(&server, key);
-        scene.install().await.assert_installed();
-        assert_eq!(scene.read(&format!("root/.terraform/modules/{file}")), text, "{key}");
-        assert!(!scene.path("root/.terraform/modules/er").exists());
+        let fixture = fixture(&server, key);
+        fixture.install().await.assert_installed();
+        assert_eq!(fixture.read(&format!("root/.terraform/modules/{file}")), text, "{key}");
+        assert!(!fixture.path("root/.terraform/modules/er").exists());
     }
-    let outcome = scene(&server, "absent.zip").install().await;
+    let outcome = fixture(&server, "absent.zip").install().await;
     outcome.assert_refused(
         "Failed to download module",
         "NoSuchKey: The specified key does not exist.",
     );
-    let outcome = scene(&server, "absent").install().await;
+    let outcome = fixture(&server, "absent").install().await;
     outcome.assert_refused("Failed to download module", "there are no objects under \"absent\"");
     assert!(!outcome.may_pass);
 }
@@ -49,6 +49,6 @@ async fn a_bucket_that_does_not_answer_may_in_a_moment() {
     let mut busy = Answer::slow_down();
     busy.headers.push(("retry-after", "3600".to_owned()));
     server.intercept(move |_| Some(busy.clone()));
-    let outcome = scene(&server, "modules/m.zip").install().await;
+    let outcome = fixture(&server, "modules/m.zip").install().await;
     assert!(outcome.may_pass, "{:?}", outcome.errors);
 }

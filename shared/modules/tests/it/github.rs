@@ -1,6 +1,6 @@
 //! Modules on GitHub without git: archives, completed with the files that `export-ignore` omits.
 
-use super::scene::{Scene, tar_gz};
+use super::scene::{Fixture, tar_gz};
 use async_trait::async_trait;
 use bytes::Bytes;
 use http::{Request, Response};
@@ -31,14 +31,15 @@ impl Https for GitHub {
     }
 }
 
-fn scene(pages: Vec<(String, Bytes)>) -> (Scene, Arc<GitHub>) {
+fn fixture(pages: Vec<(String, Bytes)>) -> (Fixture, Arc<GitHub>) {
     let github = Arc::new(GitHub(pages.into_iter().collect(), Mutex::default()));
-    let mut scene = Scene::new("module \"m\" {\n  source = \"github.com/acme/vpc?ref=v1\"\n}\n");
+    let mut fixture =
+        Fixture::new("module \"m\" {\n  source = \"github.com/acme/vpc?ref=v1\"\n}\n");
     let services = Arc::new(Services::new(github.clone(), Credentials::default()));
-    scene.packages.clients = Box::new(ReadyClients { services, https: github.clone() });
-    scene.packages.git = None;
-    scene.packages.reach = Reach::Networks;
-    (scene, github)
+    fixture.packages.clients = Box::new(ReadyClients { services, https: github.clone() });
+    fixture.packages.git = None;
+    fixture.packages.reach = Reach::Networks;
+    (fixture, github)
 }
 
 fn archive() -> Bytes {
@@ -54,14 +55,14 @@ fn tree(paths: impl IntoIterator<Item = String>) -> (String, Bytes) {
 
 #[tokio::test]
 async fn a_public_module_without_export_ignore_needs_no_api_request() {
-    let (scene, github) = scene(vec![(CODELOAD.into(), archive())]);
-    scene.install().await.assert_installed();
+    let (fixture, github) = fixture(vec![(CODELOAD.into(), archive())]);
+    fixture.install().await.assert_installed();
     assert!(github.1.lock().unwrap().iter().all(|url| !url.starts_with(API)));
 }
 
 #[tokio::test]
 async fn omitted_files_of_a_public_module_are_restored() {
-    let (scene, _) = scene(vec![
+    let (fixture, _) = fixture(vec![
         (CODELOAD.into(), archive()),
         (
             format!("{RAW}/.gitattributes"),
@@ -70,8 +71,8 @@ async fn omitted_files_of_a_public_module_are_restored() {
         tree([".gitattributes", "main.tf", "subnets.tf"].map(String::from)),
         (format!("{RAW}/subnets.tf"), "# subnets\n".into()),
     ]);
-    scene.install().await.assert_installed();
-    assert_eq!(scene.read(INSTALLED), "# subnets\n");
+    fixture.install().await.assert_installed();
+    assert_eq!(fixture.read(INSTALLED), "# subnets\n");
 }
 
 #[tokio::test]
@@ -79,15 +80,15 @@ async fn a_token_restores_them_through_the_api_or_the_module_is_refused() {
     let many = (0..201).map(|n| format!("{n}.tf")).collect();
     for (paths, restored) in [(vec!["subnets.tf".to_owned()], true), (many, false)] {
         let blob = json!({"content": "IyBzdWJu\nZXRzCg==\n", "encoding": "base64"}).to_string();
-        let (mut scene, _) = scene(vec![
+        let (mut fixture, _) = fixture(vec![
             (format!("{API}/tarball/v1"), archive()),
             tree(paths),
             (format!("{API}/git/blobs/b10b"), blob.into()),
         ]);
-        scene.packages.github_token = Some(Secret::new("token"));
-        let outcome = scene.install().await;
+        fixture.packages.github_token = Some(Secret::new("token"));
+        let outcome = fixture.install().await;
         if restored {
-            assert_eq!(scene.read(INSTALLED), "# subnets\n", "{:?}", outcome.errors);
+            assert_eq!(fixture.read(INSTALLED), "# subnets\n", "{:?}", outcome.errors);
         } else {
             outcome.assert_refused("Failed to download module", "it omits 0.tf and 200 other");
         }

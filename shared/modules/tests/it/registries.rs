@@ -1,6 +1,6 @@
 //! Modules from registries.
 
-use super::scene::{Scene, tar_gz, zip};
+use super::scene::{Fixture, tar_gz, zip};
 use providers::services::{Credentials, Token};
 use test_servers::{Page, Site};
 
@@ -37,7 +37,7 @@ fn registry() -> Site {
     site
 }
 
-fn scene(server: &Site, source: &str, version: &str) -> Scene {
+fn fixture(server: &Site, source: &str, version: &str) -> Fixture {
     let version = match version {
         "" => String::new(),
         version => format!("  version = \"{version}\"\n"),
@@ -45,13 +45,13 @@ fn scene(server: &Site, source: &str, version: &str) -> Scene {
     let main = format!("module \"a\" {{\n  source = \"{HOST}/{source}\"\n{version}}}\n");
     let mut credentials = Credentials::default();
     credentials.insert(HOST.parse().unwrap(), Token::new("canary"));
-    Scene::new(&main).with_registry(HOST, server.url("/v1/"), credentials)
+    Fixture::new(&main).with_registry(HOST, server.url("/v1/"), credentials)
 }
 
 #[tokio::test]
 async fn the_newest_version_that_will_do_is_installed() {
     let server = registry();
-    let scene_of = |source, version| scene(&server, source, version);
+    let scene_of = |source, version| fixture(&server, source, version);
     let cases = [
         ("acme/net/aws", "", "1.10.0", "a/main.tf", ""),
         ("acme/net/aws", "< 1.10", "1.2.0", "a/top/main.tf", "/top"),
@@ -60,10 +60,10 @@ async fn the_newest_version_that_will_do_is_installed() {
         ("acme/net/aws//modules/x", "1.2.0", "1.2.0", "a/top/main.tf", "/top/modules/x"),
     ];
     for (source, wanted, version, file, inside) in cases {
-        let scene = scene_of(source, wanted);
-        let outcome = scene.install().await;
+        let fixture = scene_of(source, wanted);
+        let outcome = fixture.install().await;
         outcome.assert_installed();
-        let text = scene.read(&format!("root/.terraform/modules/{file}"));
+        let text = fixture.read(&format!("root/.terraform/modules/{file}"));
         assert_eq!(text, format!("# {version}"), "{source} {wanted}");
         let manifest_entry = format!(
             r#"{{"Key":"a","Source":"{HOST}/{source}","Version":"{version}","Dir":".terraform/modules/a{inside}"}}"#
@@ -78,7 +78,7 @@ async fn the_newest_version_that_will_do_is_installed() {
 #[tokio::test]
 async fn the_token_goes_to_the_registry_alone() {
     let server = registry();
-    scene(&server, "acme/net/aws", "").install().await.assert_installed();
+    fixture(&server, "acme/net/aws", "").install().await.assert_installed();
     for request in server.take_visits() {
         let expected = request.path.starts_with("/v1/").then(|| "Bearer canary".to_owned());
         assert_eq!(request.authorization, expected, "{}", request.path);
@@ -88,17 +88,17 @@ async fn the_token_goes_to_the_registry_alone() {
 #[tokio::test]
 async fn a_version_that_will_do_stays_until_it_is_upgraded() {
     let server = registry();
-    let scene = scene(&server, "acme/net/aws", "1.2.0");
-    let first = scene.install().await;
-    let main = scene.read("root/main.tf");
-    scene.write("root/main.tf", &main.replace("1.2.0", ">= 1.0"));
+    let fixture = fixture(&server, "acme/net/aws", "1.2.0");
+    let first = fixture.install().await;
+    let main = fixture.read("root/main.tf");
+    fixture.write("root/main.tf", &main.replace("1.2.0", ">= 1.0"));
     server.take_visits();
-    let again = scene.again(&first, false).await;
+    let again = fixture.again(&first, false).await;
     assert_eq!((again.progress.len(), again.manifest.clone()), (0, first.manifest.clone()));
     assert!(server.take_visits().is_empty(), "nothing is asked");
-    assert!(scene.again(&first, true).await.manifest.contains("\"Version\":\"1.10.0\""));
-    scene.write("root/main.tf", &main.replace("1.2.0", "> 1.2.0"));
-    assert!(scene.again(&first, false).await.manifest.contains("\"Version\":\"1.10.0\""));
+    assert!(fixture.again(&first, true).await.manifest.contains("\"Version\":\"1.10.0\""));
+    fixture.write("root/main.tf", &main.replace("1.2.0", "> 1.2.0"));
+    assert!(fixture.again(&first, false).await.manifest.contains("\"Version\":\"1.10.0\""));
 }
 
 #[tokio::test]
@@ -142,13 +142,13 @@ async fn what_the_registry_does_not_give_is_said_as_terraform_says_it() {
         ),
     ];
     for (source, version, expected) in cases {
-        let outcome = scene(&server, source, version).install().await;
+        let outcome = fixture(&server, source, version).install().await;
         assert_eq!(outcome.errors, [expected], "{source} {version}");
         assert_eq!(outcome.may_pass, source == "acme/broken/aws", "{source} {version}");
     }
-    let outcome = scene(&server, "acme/net/aws", "2.0.0-beta1").install().await;
+    let outcome = fixture(&server, "acme/net/aws", "2.0.0-beta1").install().await;
     outcome.assert_refused("Error accessing remote module registry", "refers to the machine");
-    let outcome = scene(&server, "acme/net/aws", "1.0.0").install().await;
+    let outcome = fixture(&server, "acme/net/aws", "1.0.0").install().await;
     outcome
         .assert_refused("Error accessing remote module registry", "no source address in response");
 }
@@ -157,14 +157,14 @@ async fn what_the_registry_does_not_give_is_said_as_terraform_says_it() {
 async fn another_build_does_not_displace_the_version_that_is_asked_for() {
     let server = registry();
     server.put("/v1/acme/net/aws/versions", Page::file(versions(&["1.2.0", "1.2.0+fork"])));
-    scene(&server, "acme/net/aws", "1.2.0").install().await.assert_installed();
+    fixture(&server, "acme/net/aws", "1.2.0").install().await.assert_installed();
 }
 
 #[tokio::test]
 async fn an_empty_archive_is_no_module() {
     let server = registry();
     server.put("/packages/1.10.0.zip", Page::file(zip(&[])));
-    scene(&server, "acme/net/aws", "")
+    fixture(&server, "acme/net/aws", "")
         .install()
         .await
         .assert_refused("Failed to download module", "the archive is empty");
@@ -181,5 +181,5 @@ async fn a_subdirectory_that_the_registry_names_may_call_its_neighbours() {
         "/both.zip",
         Page::file(zip(&[("a/main.tf", "module \"b\" { source = \"../b\" }"), ("b/main.tf", "")])),
     );
-    scene(&server, "acme/net/aws", "1.2.0").install().await.assert_installed();
+    fixture(&server, "acme/net/aws", "1.2.0").install().await.assert_installed();
 }

@@ -1,6 +1,6 @@
 //! Modules in git repositories, through the git program.
 
-use super::scene::Scene;
+use super::scene::Fixture;
 use modules::GitProgram;
 use std::path::Path;
 use std::process::Command;
@@ -25,38 +25,38 @@ fn git(folder: &Path, arguments: &[&str]) {
 }
 
 /// A root module, and next to it a repository that has a tag `v1` and a branch `next`.
-fn scene() -> (Scene, String) {
-    let scene = Scene::new("");
-    let repository = scene.path("repository");
-    scene.write("repository/main.tf", "module \"o\" {\n  source = \"./other\"\n}\n");
-    scene.write("repository/other/main.tf", "# one");
+fn fixture() -> (Fixture, String) {
+    let fixture = Fixture::new("");
+    let repository = fixture.path("repository");
+    fixture.write("repository/main.tf", "module \"o\" {\n  source = \"./other\"\n}\n");
+    fixture.write("repository/other/main.tf", "# one");
     git(&repository, &["init", "-q"]);
     git(&repository, &["add", "."]);
     git(&repository, &["commit", "-qm", "one"]);
     git(&repository, &["tag", "v1"]);
     git(&repository, &["checkout", "-q", "-b", "next"]);
-    scene.write("repository/other/main.tf", "# next");
+    fixture.write("repository/other/main.tf", "# next");
     git(&repository, &["commit", "-qam", "next"]);
     git(&repository, &["checkout", "-q", "main"]);
-    scene.write("repository/other/main.tf", "# main");
+    fixture.write("repository/other/main.tf", "# main");
     git(&repository, &["commit", "-qam", "main"]);
     let address = format!("git::file://{}", repository.display());
-    (scene, address)
+    (fixture, address)
 }
 
-fn calls(scene: &Scene, sources: &[(&str, String)]) {
+fn calls(fixture: &Fixture, sources: &[(&str, String)]) {
     let calls = sources
         .iter()
         .map(|(name, source)| format!("module \"{name}\" {{\n  source = \"{source}\"\n}}\n"));
-    scene.write("root/main.tf", &calls.collect::<String>());
+    fixture.write("root/main.tf", &calls.collect::<String>());
 }
 
 #[tokio::test]
 async fn repositories_are_noted_as_terraform_notes_them() {
-    let (scene, address) = scene();
-    scene.write("root/l/main.tf", "");
+    let (fixture, address) = fixture();
+    fixture.write("root/l/main.tf", "");
     calls(
-        &scene,
+        &fixture,
         &[
             ("a", address.clone()),
             ("b", format!("{address}//other?ref=v1")),
@@ -65,48 +65,52 @@ async fn repositories_are_noted_as_terraform_notes_them() {
             ("l", "./l/../l".to_owned()),
         ],
     );
-    let outcome = scene.install().await;
+    let outcome = fixture.install().await;
     outcome.assert_installed();
     let expected = r#"{"Modules":[{"Key":"","Source":"","Dir":"."},{"Key":"a","Source":"REPO","Dir":".terraform/modules/a"},{"Key":"a.o","Source":"./other","Dir":".terraform/modules/a/other"},{"Key":"b","Source":"REPO//other?ref=v1","Dir":".terraform/modules/b/other"},{"Key":"d","Source":"REPO","Dir":".terraform/modules/d"},{"Key":"d.o","Source":"./other","Dir":".terraform/modules/d/other"},{"Key":"l","Source":"./l","Dir":"l"},{"Key":"z","Source":"REPO?ref=next\u0026depth=1","Dir":".terraform/modules/z"},{"Key":"z.o","Source":"./other","Dir":".terraform/modules/z/other"}]}"#;
     assert_eq!(outcome.manifest, expected.replace("REPO", &address));
     let contents =
         [("a/other", "# main"), ("b/other", "# one"), ("d/other", "# main"), ("z/other", "# next")];
     for (path, text) in contents {
-        assert_eq!(scene.read(&format!("root/.terraform/modules/{path}/main.tf")), text, "{path}");
+        assert_eq!(
+            fixture.read(&format!("root/.terraform/modules/{path}/main.tf")),
+            text,
+            "{path}"
+        );
     }
     assert_eq!(outcome.progress[0], format!("a <- {address}"));
 }
 
 #[tokio::test]
 async fn branches_and_commits_are_checked_out() {
-    let (scene, address) = scene();
+    let (fixture, address) = fixture();
     let commit = Command::new("git")
         .args(["rev-parse", "v1"])
-        .current_dir(scene.path("repository"))
+        .current_dir(fixture.path("repository"))
         .output()
         .unwrap();
     let commit = String::from_utf8(commit.stdout).unwrap();
     let commit = commit.trim();
     for (reference, text) in [(commit, "# one"), ("next", "# next"), ("main", "# main")] {
-        calls(&scene, &[("a", format!("{address}?ref={reference}"))]);
-        scene.install().await.assert_installed();
-        assert_eq!(scene.read("root/.terraform/modules/a/other/main.tf"), text, "{reference}");
+        calls(&fixture, &[("a", format!("{address}?ref={reference}"))]);
+        fixture.install().await.assert_installed();
+        assert_eq!(fixture.read("root/.terraform/modules/a/other/main.tf"), text, "{reference}");
     }
-    calls(&scene, &[("a", format!("{address}?ref={commit}&depth=1"))]);
+    calls(&fixture, &[("a", format!("{address}?ref={commit}&depth=1"))]);
     let note = "setting 'depth' requires 'ref' to be a branch or tag name";
-    scene.install().await.assert_refused("Failed to download module", note);
-    calls(&scene, &[("a", format!("{address}?ref=nope"))]);
-    let refused = scene.install().await;
+    fixture.install().await.assert_refused("Failed to download module", note);
+    calls(&fixture, &[("a", format!("{address}?ref=nope"))]);
+    let refused = fixture.install().await;
     refused.assert_refused("Failed to download module", "git exited with");
-    let path = scene.path("repository").display().to_string();
+    let path = fixture.path("repository").display().to_string();
     let downloading = format!("error downloading 'file://{path}?ref=nope': ");
     refused.assert_refused("Failed to download module", &downloading);
 }
 
 #[tokio::test]
 async fn git_is_given_no_options_and_no_programs() {
-    let scene = Scene::new("");
-    let trace = scene.path("trace");
+    let fixture = Fixture::new("");
+    let trace = fixture.path("trace");
     let touch = format!("touch {}", trace.display());
     let sources = [
         ("git::ext::sh -c touch% /tmp/x".to_owned(), "the git transport \"ext\""),
@@ -119,80 +123,80 @@ async fn git_is_given_no_options_and_no_programs() {
         ("git::ssh://-oProxyCommand=x/y".to_owned(), "is not a supported download URL"),
     ];
     for (source, problem) in sources {
-        calls(&scene, &[("a", source)]);
-        scene.install().await.assert_refused("Failed to download module", problem);
+        calls(&fixture, &[("a", source)]);
+        fixture.install().await.assert_refused("Failed to download module", problem);
     }
     assert!(!trace.exists());
 }
 
 #[tokio::test]
 async fn submodules_lead_to_no_folder_of_this_machine() {
-    let (scene, _) = scene();
-    let inner = scene.path("repository").display().to_string();
-    let outer = scene.path("outer");
-    scene.write("outer/main.tf", "");
+    let (fixture, _) = fixture();
+    let inner = fixture.path("repository").display().to_string();
+    let outer = fixture.path("outer");
+    fixture.write("outer/main.tf", "");
     git(&outer, &["init", "-q"]);
     git(&outer, &["submodule", "--quiet", "add", &inner, "inner"]);
     git(&outer, &["add", "."]);
     git(&outer, &["commit", "-qm", "one"]);
-    calls(&scene, &[("a", format!("git::file://{}", outer.display()))]);
-    scene.install().await.assert_refused("Failed to download module", "not allowed");
+    calls(&fixture, &[("a", format!("git::file://{}", outer.display()))]);
+    fixture.install().await.assert_refused("Failed to download module", "not allowed");
 }
 
 #[tokio::test]
 async fn a_package_that_calls_itself_is_refused_before_it_is_fetched_again() {
-    let (scene, address) = scene();
+    let (fixture, address) = fixture();
     let again = format!("module \"again\" {{\n  source = \"{address}\"\n}}\n");
-    scene.write("repository/main.tf", &again);
-    git(&scene.path("repository"), &["commit", "-qam", "again"]);
-    calls(&scene, &[("a", address)]);
-    let outcome = scene.install().await;
+    fixture.write("repository/main.tf", &again);
+    git(&fixture.path("repository"), &["commit", "-qam", "again"]);
+    calls(&fixture, &[("a", address)]);
+    let outcome = fixture.install().await;
     outcome.assert_refused("Module calls itself", "calls itself, directly");
-    assert!(!scene.path("root/.terraform/modules/a.again").exists());
+    assert!(!fixture.path("root/.terraform/modules/a.again").exists());
 }
 
 #[tokio::test]
 async fn without_git_that_is_said() {
-    let (mut scene, address) = scene();
-    scene.packages.git = None;
-    calls(&scene, &[("a", address)]);
-    let outcome = scene.install().await;
+    let (mut fixture, address) = fixture();
+    fixture.packages.git = None;
+    calls(&fixture, &[("a", address)]);
+    let outcome = fixture.install().await;
     outcome.assert_refused("Failed to download module", "git must be available and on the PATH");
 }
 
 #[tokio::test]
 async fn what_git_says_holds_no_credentials() {
-    let (scene, _) = scene();
+    let (fixture, _) = fixture();
     calls(
-        &scene,
+        &fixture,
         &[("a", "git::http://ada:canary-3@127.0.0.1:1/x?ref=v1&key=canary-4".to_owned())],
     );
-    let outcome = scene.install().await;
+    let outcome = fixture.install().await;
     let shown = format!("{:?}{:?}", outcome.progress, outcome.errors);
     assert!(shown.contains("127.0.0.1") && !shown.contains("canary"), "{shown}");
 }
 
 #[tokio::test]
 async fn a_link_that_a_server_names_as_the_subdirectory_is_not_followed() {
-    let (mut scene, _) = scene();
-    let repository = scene.path("repository");
-    scene.write("private/key", "canary");
-    std::os::unix::fs::symlink(scene.path("private"), repository.join("link")).unwrap();
+    let (mut fixture, _) = fixture();
+    let repository = fixture.path("repository");
+    fixture.write("private/key", "canary");
+    std::os::unix::fs::symlink(fixture.path("private"), repository.join("link")).unwrap();
     git(&repository, &["add", "."]);
     git(&repository, &["commit", "-qm", "link"]);
-    scene
+    fixture
         .write(".gitconfig", &format!("[url {repository:?}]\ninsteadOf = https://git.invalid/x\n"));
     let environment = vec![
         ("PATH".into(), std::env::var_os("PATH").unwrap()),
-        ("HOME".into(), scene.path("").into()),
+        ("HOME".into(), fixture.path("").into()),
     ];
-    scene.packages.git = GitProgram::find(environment, false);
+    fixture.packages.git = GitProgram::find(environment, false);
     let site = Site::start_plain();
     site.put(
         "/m?terraform-get=1",
         Page::status(204).with_header("x-terraform-get", "git::https://git.invalid/x//link"),
     );
-    calls(&scene, &[("a", site.url("/m"))]);
-    scene.install().await.assert_refused("Failed to download module", "link");
-    assert!(!scene.path("root/.terraform/modules/a/key").exists());
+    calls(&fixture, &[("a", site.url("/m"))]);
+    fixture.install().await.assert_refused("Failed to download module", "link");
+    assert!(!fixture.path("root/.terraform/modules/a/key").exists());
 }

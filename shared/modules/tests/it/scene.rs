@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use test_environment::Nowhere;
 
-pub(super) struct Scene {
+pub(super) struct Fixture {
     pub(super) folder: tempfile::TempDir,
     pub(super) packages: PackageSources<'static>,
 }
@@ -46,22 +46,27 @@ impl Outcome {
     }
 }
 
-impl Scene {
-    pub(super) fn new(main: &str) -> Scene {
+impl Fixture {
+    pub(super) fn new(main: &str) -> Fixture {
         let folder = tempfile::tempdir().unwrap();
-        let scene = Scene { packages: packages(), folder };
-        scene.write("root/main.tf", main);
-        scene
+        let fixture = Fixture { packages: packages(), folder };
+        fixture.write("root/main.tf", main);
+        fixture
     }
 
     /// Sets the URL of a host's module registry.
-    pub(super) fn with_registry(self, host: &str, url: String, credentials: Credentials) -> Scene {
+    pub(super) fn with_registry(
+        self,
+        host: &str,
+        url: String,
+        credentials: Credentials,
+    ) -> Fixture {
         let https = https();
         let offered = [("modules.v1".to_owned(), url)].into_iter().collect();
         let services = Services::new(https.clone(), credentials).with_pause(Duration::ZERO);
         let services = Arc::new(services.with_host(host.parse().unwrap(), offered).unwrap());
         let clients = Box::new(ReadyClients { services, https });
-        Scene { packages: PackageSources { clients, ..self.packages }, ..self }
+        Fixture { packages: PackageSources { clients, ..self.packages }, ..self }
     }
 
     pub(super) fn path(&self, path: &str) -> PathBuf {

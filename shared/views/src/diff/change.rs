@@ -163,7 +163,8 @@ impl Change {
         let child = |json: &Json, at: Option<usize>| json.as_array()?.get(at?).cloned();
         let old = child(&self.before, before);
         let new = child(&self.after, after);
-        let place = before.filter(|_| old.is_some()).or(after).unwrap_or_default();
+        let side = if old.is_some() { before } else { after };
+        let position = side.unwrap_or_default();
         Change {
             before_explicit: old.is_some(),
             after_explicit: new.is_some(),
@@ -172,8 +173,8 @@ impl Change {
             unknown: child(&self.unknown, after).unwrap_or(Json::Null),
             before_sensitive: child(&self.before_sensitive, before).unwrap_or(Json::Null),
             after_sensitive: child(&self.after_sensitive, after).unwrap_or(Json::Null),
-            replace: self.replace.index(place),
-            relevant: self.relevant.index(place),
+            replace: self.replace.index(position),
+            relevant: self.relevant.index(position),
             legacy: self.legacy,
         }
     }

@@ -77,7 +77,7 @@ impl Style {
 
 /// The deepest nesting that is shown. Indentation makes the output grow with the square of the
 /// depth.
-const DEEPEST: usize = 200;
+const MAX_DEPTH: usize = 200;
 
 /// The rendered text starts at the value's position, so its first line is not indented.
 impl Diff {
@@ -86,7 +86,7 @@ impl Diff {
     }
 
     fn render_level(&self, indent: usize, style: Style) -> String {
-        if indent > DEEPEST {
+        if indent > MAX_DEPTH {
             return "(nested too deeply to be shown)".into();
         }
         match &self.kind {
@@ -107,13 +107,13 @@ impl Diff {
             }
             DiffKind::Unknown { before } => {
                 let replace = style.replacement(self.replace);
-                match before.as_deref().filter(|_| self.action != Action::Create) {
-                    Some(before) => {
+                match before {
+                    Some(before) if self.action != Action::Create => {
                         let style = Style { no_null_suffix: true, ..style };
                         let before = before.render(indent, style);
                         format!("{before} -> (known after apply){replace}")
                     }
-                    None => format!("(known after apply){replace}"),
+                    _ => format!("(known after apply){replace}"),
                 }
             }
             DiffKind::Sensitive { .. } => format!(

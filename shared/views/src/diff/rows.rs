@@ -17,9 +17,9 @@ use std::sync::Arc;
 /// The maximum number of rows of one difference, so that pages stay small enough to open.
 const MAX_ROWS: usize = 1_000;
 /// The maximum depth of nesting that is shown.
-const DEEPEST: usize = 60;
+const MAX_DEPTH: usize = 60;
 /// The maximum number of characters shown of one value.
-const LONGEST: usize = 8_000;
+const MAX_VALUE_CHARS: usize = 8_000;
 /// How many unchanged lines are shown before and after a changed one.
 const CONTEXT: usize = 3;
 
@@ -57,7 +57,7 @@ impl Diff {
             }
             _ => rows.value(self, place),
         }
-        fold_long_lines(&mut rows.rows, LONGEST);
+        fold_long_lines(&mut rows.rows, MAX_VALUE_CHARS);
         for row in &mut rows.rows {
             match &mut row.value {
                 RowValue::Change(old, new) => [old, new].into_iter().for_each(shorten),
@@ -107,7 +107,7 @@ impl Rows {
             let words = words.collect::<Vec<_>>().join(" ");
             self.nameless(place.depth, Mark::Same, RowValue::Note(words));
         }
-        if place.depth > DEEPEST {
+        if place.depth > MAX_DEPTH {
             let text = "(nested too deeply to be shown)".to_owned();
             return self.push(
                 &place,
@@ -128,32 +128,35 @@ impl Rows {
             }
             DiffKind::Text { before, after } => self.text(diff, before, after, place),
             DiffKind::Object { attributes, .. } => {
-                let inside = |rows: &mut Rows| rows.attributes(attributes, &place);
-                self.group(diff, &place, ("{", "}"), attributes.is_empty(), inside);
+                self.group(diff, &place, ("{", "}"), attributes.is_empty(), |rows| {
+                    rows.attributes(attributes, &place)
+                });
             }
             DiffKind::Map { elements, schema } => {
                 let forces = diff.replace && *schema;
-                let inside = |rows: &mut Rows| rows.elements(elements, forces, &place);
-                self.group(diff, &place, ("{", "}"), elements.is_empty(), inside);
+                self.group(diff, &place, ("{", "}"), elements.is_empty(), |rows| {
+                    rows.elements(elements, forces, &place)
+                });
             }
             DiffKind::List { elements, context } => {
-                let inside = |rows: &mut Rows| rows.list(elements, *context, &place);
-                self.group(diff, &place, ("[", "]"), elements.is_empty(), inside);
+                self.group(diff, &place, ("[", "]"), elements.is_empty(), |rows| {
+                    rows.list(elements, *context, &place)
+                });
             }
             DiffKind::Set { elements, schema } => {
                 let forces = diff.replace && *schema;
-                let inside = |rows: &mut Rows| rows.set(elements, forces, &place);
-                self.group(diff, &place, ("[", "]"), elements.is_empty(), inside);
+                self.group(diff, &place, ("[", "]"), elements.is_empty(), |rows| {
+                    rows.set(elements, forces, &place)
+                });
             }
             DiffKind::Block { attributes, blocks } => {
                 let empty = attributes.is_empty() && blocks.is_empty();
-                let inside = |rows: &mut Rows| {
+                self.group(diff, &place, ("{", "}"), empty, |rows| {
                     rows.block_parts(attributes, blocks, Some(place.depth), &place);
-                };
-                self.group(diff, &place, ("{", "}"), empty, inside);
+                });
             }
             DiffKind::Unknown { before } => {
-                let before = before.as_deref().filter(|_| diff.action != Action::Create);
+                let before = if diff.action == Action::Create { None } else { before.as_deref() };
                 match before.map(|before| (before, one_line(before))) {
                     None => self.push(&place, mark, text(KNOWN_AFTER_APPLY), diff.replace),
                     Some((_, Some(before))) => {
@@ -491,7 +494,7 @@ fn text_lines<'t>(text: &Text<'t>) -> Vec<&'t str> {
 }
 
 fn shorten(text: &mut String) {
-    if let Some((end, _)) = text.char_indices().nth(LONGEST) {
+    if let Some((end, _)) = text.char_indices().nth(MAX_VALUE_CHARS) {
         let left_out = text[end..].chars().count();
         *text = format!("{}… ({left_out} more characters)", &text[..end]);
     }

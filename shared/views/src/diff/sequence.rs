@@ -19,12 +19,14 @@ pub(super) fn align_elements(
     // sensitive.
     let has_secret = || change.before_sensitive.marks_any() || change.after_sensitive.marks_any();
     let placed = before.len() == after.len() && !before.iter().chain(after).any(Json::is_null);
-    match placed {
-        true if is_reordered(before, after) && !has_secret() => {
-            align(before, after, |_| false, pair)
+    if !placed {
+        align(before, after, is_object, pair);
+    } else if is_reordered(before, after) && !has_secret() {
+        align(before, after, |_| false, pair);
+    } else {
+        for i in 0..before.len() {
+            pair(Some(i), Some(i));
         }
-        true => (0..before.len()).for_each(|i| pair(Some(i), Some(i))),
-        false => align(before, after, is_object, pair),
     }
 }
 

@@ -7,7 +7,7 @@ use std::collections::{HashMap, VecDeque};
 use std::hash::Hash;
 
 /// Up to this many cells, a table chooses among equally long results as Terraform does.
-const LARGEST_TABLE: usize = 4_000_000;
+const MAX_TABLE_CELLS: usize = 4_000_000;
 /// The number of insertions and removals after which a search settles for its best path.
 const MAX_EDITS: usize = 256;
 
@@ -30,7 +30,7 @@ struct Occurrences {
 /// Indexes into `before` of a common subsequence. It is a longest one, unless the sequences are
 /// long and more than [`MAX_EDITS`] edits concern elements that both contain.
 pub(super) fn common<T: Eq + Hash>(before: &[T], after: &[T]) -> Vec<usize> {
-    if before.len().saturating_mul(after.len()) <= LARGEST_TABLE {
+    if before.len().saturating_mul(after.len()) <= MAX_TABLE_CELLS {
         return by_table(before, after).into();
     }
     let in_before: HashMap<&T, usize> = before.iter().zip(0..).collect();

@@ -124,23 +124,24 @@ impl Search<'_> {
         match (before.kind(), after.kind()) {
             (Kind::Object(b), Kind::Object(a)) | (Kind::Map(_, b), Kind::Map(_, a)) => {
                 let keys: BTreeSet<_> = b.keys().chain(a.keys()).collect();
-                let step = |key| match before.kind() {
-                    Kind::Object(_) => PathStep::Attribute(key),
-                    _ => PathStep::Key(key),
+                let step = match before.kind() {
+                    Kind::Object(_) => PathStep::Attribute,
+                    _ => PathStep::Key,
                 };
-                let part = |key: &std::sync::Arc<str>| {
-                    (step(key.clone()), b.get(key).cloned(), a.get(key).cloned())
-                };
-                Some(keys.into_iter().map(part).collect())
+                let mut parts = Vec::new();
+                for key in keys {
+                    parts.push((step(key.clone()), b.get(key).cloned(), a.get(key).cloned()));
+                }
+                Some(parts)
             }
             (Kind::List(_, b) | Kind::Tuple(b), Kind::List(_, a) | Kind::Tuple(a))
                 if a.len() == b.len() =>
             {
-                let pairs = b.iter().zip(a.iter()).enumerate();
-                let part = |(at, (b, a)): (usize, (&Value, &Value))| {
-                    (PathStep::Index(at), Some(b.clone()), Some(a.clone()))
-                };
-                Some(pairs.map(part).collect())
+                let mut parts = Vec::new();
+                for (at, (b, a)) in b.iter().zip(a.iter()).enumerate() {
+                    parts.push((PathStep::Index(at), Some(b.clone()), Some(a.clone())));
+                }
+                Some(parts)
             }
             _ => None,
         }

@@ -1,6 +1,6 @@
 //! Resolves an address to an instance, or suggests a similar one.
 
-use super::scene::Scene;
+use super::scene::PlanIndex;
 use super::{Unexplained, is_whole};
 use engine_model::plan::changes::Action;
 use language::syntax::suggest;
@@ -13,14 +13,14 @@ const NAMED: usize = 8;
 /// Resolves an address to an instance. An address without a key may refer to a resource's only
 /// instance, or to a declared resource that has none.
 pub(super) fn resolve(
-    scene: &Scene<'_>,
+    index: &PlanIndex<'_>,
     address: &ResourceInstance,
 ) -> Result<ResourceInstance, Unexplained> {
-    let known = instances(scene);
+    let known = instances(index);
     if known.contains(address) {
         return Ok(address.clone());
     }
-    let declared = scene.block(&address.config()).is_some();
+    let declared = index.block(&address.config()).is_some();
     let siblings: Vec<_> =
         known.iter().filter(|known| known.containing() == address.containing()).collect();
     match siblings.as_slice() {
@@ -28,7 +28,7 @@ pub(super) fn resolve(
         [only] if is_whole(address) => Ok((*only).clone()),
         [_, ..] if is_whole(address) => {
             let changes = |address: &&&ResourceInstance| {
-                scene.change(address).is_none_or(|change| change.action == Action::NoOp)
+                index.change(address).is_none_or(|change| change.action == Action::NoOp)
             };
             let mut sorted = siblings.clone();
             sorted.sort_by_key(|address| changes(&address));
@@ -38,25 +38,25 @@ pub(super) fn resolve(
                 instances: sorted.iter().take(NAMED).map(ToString::to_string).collect(),
             })
         }
-        _ => Err(match moved_to(scene, address) {
+        _ => Err(match moved_to(index, address) {
             Some(to) => Unexplained::Moved { address: address.to_string(), to: to.to_string() },
             None => Unexplained::Unknown {
                 address: address.to_string(),
-                suggestion: suggestion(scene, address, &known),
+                suggestion: suggestion(index, address, &known),
             },
         }),
     }
 }
 
 /// The address that the object recorded at `address` moves to.
-fn moved_to<'a>(scene: &Scene<'a>, address: &ResourceInstance) -> Option<&'a ResourceInstance> {
-    let mut moves = scene.saved.plan.moves.iter();
+fn moved_to<'a>(index: &PlanIndex<'a>, address: &ResourceInstance) -> Option<&'a ResourceInstance> {
+    let mut moves = index.saved.plan.moves.iter();
     moves.find(|(_, from)| *from == address).map(|(to, _)| to)
 }
 
 /// Every instance that the plan or the records know.
-fn instances(scene: &Scene<'_>) -> BTreeSet<ResourceInstance> {
-    let plan = &scene.saved.plan;
+fn instances(index: &PlanIndex<'_>) -> BTreeSet<ResourceInstance> {
+    let plan = &index.saved.plan;
     let planned = plan.changes.resources.iter().map(|change| &change.address);
     let drifted = plan.drift.iter().map(|change| &change.address);
     let recorded = plan.prior.instances.keys();
@@ -64,11 +64,11 @@ fn instances(scene: &Scene<'_>) -> BTreeSet<ResourceInstance> {
 }
 
 fn suggestion(
-    scene: &Scene<'_>,
+    index: &PlanIndex<'_>,
     address: &ResourceInstance,
     known: &BTreeSet<ResourceInstance>,
 ) -> Option<String> {
-    let declared = scene.configuration.modules().flat_map(|node| {
+    let declared = index.configuration.modules().flat_map(|node| {
         node.module.resources.keys().map(|resource| resource.in_module(&node.path).to_string())
     });
     let names: Vec<String> = known.iter().map(ToString::to_string).chain(declared).collect();

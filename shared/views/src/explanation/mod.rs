@@ -26,7 +26,7 @@ use engine_model::verdict::Stage;
 use language::module::Configuration;
 use neighbours::Neighbour;
 use origins::Origin;
-use scene::{Scene, SourceLine};
+use scene::{PlanIndex, SourceLine};
 use std::fmt;
 use values::address::{InstanceKey, ResourceInstance};
 
@@ -130,22 +130,22 @@ pub fn explain(
     given: &GivenVariables,
     address: &ResourceInstance,
 ) -> Result<Explanation, Unexplained> {
-    let scene = Scene::new(configuration, saved, given);
-    let address = known_addresses::resolve(&scene, address)?;
-    let change = scene.change(&address);
+    let index = PlanIndex::new(configuration, saved, given);
+    let address = known_addresses::resolve(&index, address)?;
+    let change = index.change(&address);
     let refresh_only = saved.plan.mode == PlanMode::RefreshOnly;
-    let shown = if refresh_only { scene.drift(&address) } else { change };
+    let shown = if refresh_only { index.drift(&address) } else { change };
     let action = shown.map_or(Action::NoOp, |change| change.action);
-    let attributes = shown.map(|change| scene.attributes(change, refresh_only)).unwrap_or_default();
-    let because = reasons::because(&scene, &address, shown, &attributes);
-    let declared = scene.block(&address.config()).map(|block| scene.place(block.span));
+    let attributes = shown.map(|change| index.attributes(change, refresh_only)).unwrap_or_default();
+    let because = reasons::because(&index, &address, shown, &attributes);
+    let declared = index.block(&address.config()).map(|block| index.place(block.span));
     let (depends_on, dependents, outputs) = if refresh_only {
         Default::default()
     } else {
         (
-            scene.depends_on(&address, change),
-            scene.dependents(&address),
-            scene.changed_outputs(&address),
+            index.depends_on(&address, change),
+            index.dependents(&address),
+            index.changed_outputs(&address),
         )
     };
     Ok(Explanation {
@@ -161,7 +161,7 @@ pub fn explain(
         depends_on,
         dependents,
         outputs,
-        checks: reasons::checks(&scene, &address),
+        checks: reasons::checks(&index, &address),
         address,
     })
 }

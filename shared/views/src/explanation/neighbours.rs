@@ -3,7 +3,7 @@
 use super::ExplainedAttribute;
 use super::difference::{differences, is_hidden};
 use super::origins::{InstanceOutcome, Origin, References, Scope, fates, hide_values};
-use super::scene::Scene;
+use super::scene::PlanIndex;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -35,7 +35,7 @@ pub(super) struct Link {
     pub(super) whole: bool,
 }
 
-impl Scene<'_> {
+impl PlanIndex<'_> {
     /// The attributes that differ in a change, each with the origins of its value.
     pub(super) fn attributes(
         &self,
@@ -45,7 +45,7 @@ impl Scene<'_> {
         let address = &change.address;
         let resource = address.config();
         let scope = Scope::for_resource(&address.module, &address.resource);
-        let drift = self.drift(address).filter(|_| !refresh_only);
+        let drift = if refresh_only { None } else { self.drift(address) };
         let block = self.view.block(change);
         let explained = differences(&self.view, change).into_iter().map(|difference| {
             let outside = drift.and_then(|drift| {
@@ -236,8 +236,5 @@ fn decided(block: Option<&Block>, path: &Path, is_removed: bool) -> &'static str
     let Some(PathStep::Attribute(name)) = path.0.first() else { return "decided by the provider" };
     let attribute = block.and_then(|block| block.attributes.get(name));
     let computed = attribute.is_some_and(|attribute: &Attribute| attribute.computed);
-    match (computed, is_removed) {
-        (false, true) => "no longer configured",
-        _ => "decided by the provider",
-    }
+    if is_removed && !computed { "no longer configured" } else { "decided by the provider" }
 }

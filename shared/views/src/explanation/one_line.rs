@@ -6,7 +6,7 @@ use crate::visible::is_misleading;
 use values::{Path, PathStep, Value};
 
 /// The maximum number of characters shown of a value.
-const LONGEST: usize = 100;
+const MAX_VALUE_CHARS: usize = 100;
 
 /// Whether the part at `path`, anything above it or anything within it is sensitive.
 pub(super) fn is_sensitive_at(mask: &Json, path: &Path) -> bool {
@@ -57,7 +57,7 @@ pub(super) fn one_line_json(json: &Json) -> String {
 fn shortened(text: &str) -> String {
     let mut out = String::new();
     for (position, c) in text.chars().enumerate() {
-        if position == LONGEST {
+        if position == MAX_VALUE_CHARS {
             out.push('…');
             break;
         }

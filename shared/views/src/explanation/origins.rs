@@ -2,7 +2,7 @@
 
 use super::difference::difference_at;
 use super::one_line::{is_sensitive_at, one_line, one_line_json};
-use super::scene::{Scene, SourceLine};
+use super::scene::{PlanIndex, SourceLine};
 use crate::json::Json;
 use crate::static_references::{blocks_of_type, instance_key, path_step};
 use crate::value_json::{Shape, known, sensitive};
@@ -25,7 +25,7 @@ use values::address::{
 use values::{Path, PathStep};
 
 /// The deepest nesting of references that is shown. Longer chains are still followed to their end.
-const DEEPEST: usize = 40;
+const MAX_DEPTH: usize = 40;
 
 /// One reference, and what it leads to.
 #[derive(Clone, Debug)]
@@ -124,7 +124,7 @@ struct Node {
     origin: Origin,
 }
 
-impl Scene<'_> {
+impl PlanIndex<'_> {
     /// The direct and indirect origins of the references.
     pub(super) fn trace(&self, scope: &Scope, references: References) -> Vec<Origin> {
         let mut nodes = Vec::<Node>::new();
@@ -134,10 +134,10 @@ impl Scene<'_> {
             let depth = parent.map_or(0, |parent: usize| nodes[parent].depth + 1);
             // Beyond the depth limit, a reference becomes a sibling of its parent.
             let parent = match parent {
-                Some(parent) if depth > DEEPEST => nodes[parent].parent,
+                Some(parent) if depth > MAX_DEPTH => nodes[parent].parent,
                 parent => parent,
             };
-            let depth = depth.min(DEEPEST);
+            let depth = depth.min(MAX_DEPTH);
             let mut here = BTreeSet::new();
             for reference in references.into_iter().flatten() {
                 let text = reference.to_string();
@@ -274,7 +274,7 @@ impl Scene<'_> {
         let (key, steps) = instance_key(reference.remaining());
         let any = key == InstanceKey::None
             && !matches!(call.repetition, Repetition::Single | Repetition::Enabled(_));
-        let instance = scope.instance.as_ref().filter(|_| !any);
+        let instance = if any { None } else { scope.instance.as_ref() };
         let callee = Scope {
             path: scope.path.child(name.clone()),
             instance: instance.map(|module| module.child(name.clone(), key)),
@@ -337,8 +337,8 @@ impl Scene<'_> {
                 whole: path.is_root(),
             };
             if change.action != Action::NoOp {
-                let difference = difference_at(&self.view, change, &path);
-                let difference = difference.filter(|_| !path.is_root());
+                let difference =
+                    if path.is_root() { None } else { difference_at(&self.view, change, &path) };
                 origin.fates.push(outcome(change.action, difference, false));
             } else if let Some(drift) = self.drift(address)
                 && let Some(difference) = difference_at(&self.view, drift, &path)
@@ -529,11 +529,11 @@ fn json_at<'j>(json: &'j Json, path: &Path) -> Option<&'j Json> {
     path.0.iter().try_fold(json, |json, step| match step {
         PathStep::Attribute(key) | PathStep::Key(key) => {
             let object = json.as_object()?;
-            let inner = || {
-                let is_typed = object.len() == 2 && object.contains_key("type");
-                object.get("value").filter(|_| is_typed)?.as_object()?.get(key)
-            };
-            object.get(key).or_else(inner)
+            let is_typed = object.len() == 2 && object.contains_key("type");
+            match object.get(key) {
+                None if is_typed => object.get("value")?.as_object()?.get(key),
+                member => member,
+            }
         }
         PathStep::Index(at) => json.as_array()?.get(*at),
         PathStep::Element(_) => None,

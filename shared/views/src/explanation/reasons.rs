@@ -2,7 +2,7 @@
 
 use super::ExplainedAttribute;
 use super::origins::{Scope, fates};
-use super::scene::Scene;
+use super::scene::PlanIndex;
 use engine_model::plan::PlanMode;
 use engine_model::plan::changes::{Action, ActionReason, ResourceInstanceChange};
 use engine_model::plan::deferral::reason_of;
@@ -18,29 +18,29 @@ const AS_READ: &str = "that the object exists, and has not changed in a way that
 
 /// The reasons why an instance changes, or does not.
 pub(super) fn because(
-    scene: &Scene<'_>,
+    index: &PlanIndex<'_>,
     address: &ResourceInstance,
     change: Option<&ResourceInstanceChange>,
     attributes: &[ExplainedAttribute],
 ) -> Vec<String> {
     let mut sentences = Vec::new();
     match change {
-        None => not_planned(scene, address, &mut sentences),
-        Some(_) if scene.saved.plan.mode == PlanMode::RefreshOnly => sentences.push(
+        None => not_planned(index, address, &mut sentences),
+        Some(_) if index.saved.plan.mode == PlanMode::RefreshOnly => sentences.push(
             "this is a refresh-only plan, which updates the state to match the remote object"
                 .to_owned(),
         ),
         Some(change) => match change.action {
-            Action::NoOp => unchanged(scene, change, &mut sentences),
-            Action::Create => created(scene, change, &mut sentences),
-            Action::Read => read(scene, change, &mut sentences),
+            Action::NoOp => unchanged(index, change, &mut sentences),
+            Action::Create => created(index, change, &mut sentences),
+            Action::Read => read(index, change, &mut sentences),
             Action::Update => {
                 sentences.push(differs(attributes, "the object differs from the configuration in"))
             }
             Action::DeleteThenCreate | Action::CreateThenDelete => {
-                replaced(scene, change, attributes, &mut sentences);
+                replaced(index, change, attributes, &mut sentences);
             }
-            Action::Delete => deleted(scene, change, &mut sentences),
+            Action::Delete => deleted(index, change, &mut sentences),
             Action::Forget => sentences.push(
                 "it is no longer in the configuration, and a removed block keeps the object"
                     .to_owned(),
@@ -58,7 +58,7 @@ pub(super) fn because(
         } else {
             moved(change, &mut sentences);
         }
-        if let Some(key) = scene.saved.plan.imports.get(address) {
+        if let Some(key) = index.saved.plan.imports.get(address) {
             sentences.push(format!("an import block imports the existing object {key}"));
         }
         let outside = attributes.iter().filter(|attribute| attribute.outside.is_some()).count();
@@ -69,7 +69,7 @@ pub(super) fn because(
             ));
         }
     }
-    for other in scene.saved.plan.changes.resources.iter().filter(|c| c.address == *address) {
+    for other in index.saved.plan.changes.resources.iter().filter(|c| c.address == *address) {
         let outcome = match other.action {
             Action::Delete => "deleted",
             Action::Forget => "forgotten",
@@ -97,9 +97,9 @@ fn moved(change: &ResourceInstanceChange, sentences: &mut Vec<String>) {
     }
 }
 
-fn not_planned(scene: &Scene<'_>, address: &ResourceInstance, sentences: &mut Vec<String>) {
-    let plan = &scene.saved.plan;
-    let block = scene.block(&address.config());
+fn not_planned(index: &PlanIndex<'_>, address: &ResourceInstance, sentences: &mut Vec<String>) {
+    let plan = &index.saved.plan;
+    let block = index.block(&address.config());
     let recorded = plan.prior.instances.contains_key(address);
     if let Some(reason) = reason_of(&plan.changes.deferred, address) {
         sentences.push(format!("it is deferred because {}", crate::deferred::because(reason)));
@@ -114,12 +114,12 @@ fn not_planned(scene: &Scene<'_>, address: &ResourceInstance, sentences: &mut Ve
         sentences.push(
             "it is an ephemeral resource: opened and closed by each run, and never recorded".into(),
         );
-    } else if let Some(block) = block.filter(|_| !recorded) {
+    } else if !recorded && let Some(block) = block {
         match block.repetition.expression() {
             Some(expression) => sentences.push(format!(
                 "it is declared, but its {} does not produce this instance ({})",
                 super::origins::repetition_name(&block.repetition),
-                scene.place(expression.span)
+                index.place(expression.span)
             )),
             None => sentences.push("its module instance does not exist".into()),
         }
@@ -128,11 +128,11 @@ fn not_planned(scene: &Scene<'_>, address: &ResourceInstance, sentences: &mut Ve
     }
 }
 
-fn unchanged(scene: &Scene<'_>, change: &ResourceInstanceChange, sentences: &mut Vec<String>) {
+fn unchanged(index: &PlanIndex<'_>, change: &ResourceInstanceChange, sentences: &mut Vec<String>) {
     if change.previous_address.as_ref().is_some_and(|from| *from != change.address) {
         return;
     }
-    sentences.push(match scene.drift(&change.address) {
+    sentences.push(match index.drift(&change.address) {
         Some(_) => {
             "it was changed outside of this configuration, but still matches the configuration"
                 .to_owned()
@@ -141,31 +141,31 @@ fn unchanged(scene: &Scene<'_>, change: &ResourceInstanceChange, sentences: &mut
     });
 }
 
-fn created(scene: &Scene<'_>, change: &ResourceInstanceChange, sentences: &mut Vec<String>) {
-    let gone = scene.drift(&change.address).is_some_and(|drift| drift.action == Action::Delete);
+fn created(index: &PlanIndex<'_>, change: &ResourceInstanceChange, sentences: &mut Vec<String>) {
+    let gone = index.drift(&change.address).is_some_and(|drift| drift.action == Action::Delete);
     if gone {
         return sentences.push(
             "its object is in the state but was deleted outside of this configuration".into(),
         );
     }
-    if !scene.saved.plan.imports.contains_key(&change.address) {
+    if !index.saved.plan.imports.contains_key(&change.address) {
         sentences.push("it is in the configuration but not in the state".to_owned());
     }
 }
 
-fn read(scene: &Scene<'_>, change: &ResourceInstanceChange, sentences: &mut Vec<String>) {
+fn read(index: &PlanIndex<'_>, change: &ResourceInstanceChange, sentences: &mut Vec<String>) {
     let address = &change.address;
     let resource = address.config();
     match change.reason {
         Some(ActionReason::ReadBecauseDependencyPending) => {
             let scope = Scope::for_resource(&address.module, &address.resource);
-            let references = scene
+            let references = index
                 .block(&resource)
                 .into_iter()
                 .flat_map(|block| block.depends_on.iter().map(Reference::parse))
                 .collect();
-            let mut names = changing_addresses(scene, &scope, references);
-            names.extend(module_call_dependencies(scene, &address.module));
+            let mut names = changing_addresses(index, &scope, references);
+            names.extend(module_call_dependencies(index, &address.module));
             sentences.push(if names.is_empty() {
                 "depends_on refers to something with pending changes".to_owned()
             } else {
@@ -183,14 +183,14 @@ fn read(scene: &Scene<'_>, change: &ResourceInstanceChange, sentences: &mut Vec<
 }
 
 /// The changing instances that the `depends_on` of the enclosing module calls name.
-fn module_call_dependencies(scene: &Scene<'_>, module: &ModuleInstance) -> Vec<String> {
+fn module_call_dependencies(index: &PlanIndex<'_>, module: &ModuleInstance) -> Vec<String> {
     let mut found = Vec::new();
     let mut module = module.clone();
     while let (Some(step), Some(caller)) = (module.0.last().cloned(), module.parent()) {
-        let call = scene.module(&caller.path()).and_then(|m| m.module_calls.get(&step.name));
+        let call = index.module(&caller.path()).and_then(|m| m.module_calls.get(&step.name));
         if let Some(call) = call {
             let references = call.depends_on.iter().map(Reference::parse).collect();
-            found.extend(changing_addresses(scene, &Scope::module(&caller), references));
+            found.extend(changing_addresses(index, &Scope::module(&caller), references));
         }
         module = caller;
     }
@@ -199,8 +199,8 @@ fn module_call_dependencies(scene: &Scene<'_>, module: &ModuleInstance) -> Vec<S
 
 type References = Vec<Result<Reference, Box<language::diagnostics::Diagnostic>>>;
 
-fn changing_addresses(scene: &Scene<'_>, scope: &Scope, references: References) -> Vec<String> {
-    let origins = scene.trace(scope, references);
+fn changing_addresses(index: &PlanIndex<'_>, scope: &Scope, references: References) -> Vec<String> {
+    let origins = index.trace(scope, references);
     let changing = fates(&origins).into_iter().filter(|(_, outcome)| !outcome.outside);
     let mut names: Vec<String> = changing.map(|(_, outcome)| outcome.address.to_string()).collect();
     names.sort();
@@ -209,7 +209,7 @@ fn changing_addresses(scene: &Scene<'_>, scope: &Scope, references: References) 
 }
 
 fn replaced(
-    scene: &Scene<'_>,
+    index: &PlanIndex<'_>,
     change: &ResourceInstanceChange,
     attributes: &[ExplainedAttribute],
     sentences: &mut Vec<String>,
@@ -222,13 +222,13 @@ fn replaced(
         Some(ActionReason::ReplaceByRequest) => sentences.push("the -replace option requests it".to_owned()),
         Some(ActionReason::ReplaceByTriggers) => {
             let scope = Scope::for_resource(&address.module, &address.resource);
-            let triggers = scene.block(&address.config()).map(|b| &b.lifecycle.replace_triggered_by);
+            let triggers = index.block(&address.config()).map(|b| &b.lifecycle.replace_triggered_by);
             let references = triggers
                 .into_iter()
                 .flatten()
                 .flat_map(language::reference::references_in)
                 .collect();
-            let names = changing_addresses(scene, &scope, references);
+            let names = changing_addresses(index, &scope, references);
             sentences.push(if names.is_empty() {
                 "replace_triggered_by refers to something that changes".to_owned()
             } else {
@@ -254,12 +254,12 @@ fn replaced(
     sentences.push(order.to_owned());
 }
 
-fn deleted(scene: &Scene<'_>, change: &ResourceInstanceChange, sentences: &mut Vec<String>) {
+fn deleted(index: &PlanIndex<'_>, change: &ResourceInstanceChange, sentences: &mut Vec<String>) {
     let address = &change.address;
-    let repetition = scene.block(&address.config()).map(|block| &block.repetition);
+    let repetition = index.block(&address.config()).map(|block| &block.repetition);
     let place = repetition
         .and_then(Repetition::expression)
-        .map(|expression| format!(" ({})", scene.place(expression.span)))
+        .map(|expression| format!(" ({})", index.place(expression.span)))
         .unwrap_or_default();
     sentences.push(match change.reason {
         Some(ActionReason::DeleteBecauseNoResourceConfig) => {
@@ -283,7 +283,7 @@ fn deleted(scene: &Scene<'_>, change: &ResourceInstanceChange, sentences: &mut V
         Some(ActionReason::DeleteBecauseNoMoveTarget) => {
             format!("it was moved to {address}, which is not in the configuration")
         }
-        _ if scene.saved.plan.mode == PlanMode::Destroy => "this is a destroy plan".to_owned(),
+        _ if index.saved.plan.mode == PlanMode::Destroy => "this is a destroy plan".to_owned(),
         _ => "it is no longer in the configuration".to_owned(),
     });
 }
@@ -312,8 +312,8 @@ fn listed(names: &[String]) -> String {
 
 /// Describes what each stage of a saved plan's validation checks about an instance before anything
 /// is applied.
-pub(super) fn checks(scene: &Scene<'_>, address: &ResourceInstance) -> Vec<(Stage, String)> {
-    let saved = scene.saved;
+pub(super) fn checks(index: &PlanIndex<'_>, address: &ResourceInstance) -> Vec<(Stage, String)> {
+    let saved = index.saved;
     let written = saved.write_set.get(address);
     let read = saved.read_set.get(address);
     let Some(member) = written.or(read) else { return Vec::new() };

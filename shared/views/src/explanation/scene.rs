@@ -28,7 +28,7 @@ impl fmt::Display for SourceLine {
     }
 }
 
-pub(super) struct Scene<'a> {
+pub(super) struct PlanIndex<'a> {
     pub(super) configuration: &'a Configuration,
     pub(super) saved: &'a SavedPlan,
     pub(super) view: PlanView<'a>,
@@ -38,19 +38,19 @@ pub(super) struct Scene<'a> {
     drift: HashMap<&'a ResourceInstance, &'a ResourceInstanceChange>,
 }
 
-impl<'a> Scene<'a> {
+impl<'a> PlanIndex<'a> {
     pub(super) fn new(
         configuration: &'a Configuration,
         saved: &'a SavedPlan,
         given: &'a GivenVariables,
-    ) -> Scene<'a> {
+    ) -> PlanIndex<'a> {
         let mut by_resource = HashMap::<_, Vec<_>>::new();
         for change in saved.plan.changes.resources.iter().filter(|c| c.deposed.is_none()) {
             by_resource.entry(change.address.config()).or_default().push(change);
         }
         let drift = saved.plan.drift.iter().filter(|change| change.deposed.is_none());
         let drift = drift.map(|change| (&change.address, change)).collect();
-        Scene { configuration, saved, view: view(saved), given, by_resource, drift }
+        PlanIndex { configuration, saved, view: view(saved), given, by_resource, drift }
     }
 
     /// The planned changes of current objects, by resource.

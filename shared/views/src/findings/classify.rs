@@ -24,13 +24,15 @@ pub fn classify(saved: &SavedPlan) -> Vec<Finding> {
     let mut classifier = Classifier::new(saved);
     let is_managed =
         |change: &&ResourceInstanceChange| change.address.resource.mode == ResourceMode::Managed;
-    let changes = || saved.plan.changes.resources.iter().filter(is_managed);
-    let current = changes().filter(|change| change.deposed.is_none());
+    let changes = saved.plan.changes.resources.iter().filter(is_managed);
+    let current = changes.clone().filter(|change| change.deposed.is_none());
     let planned: BTreeMap<_, _> = current.map(|change| (&change.address, change)).collect();
     for drift in saved.plan.drift.iter().filter(is_managed) {
         classifier.outside(drift, planned.get(&drift.address).copied());
     }
-    changes().for_each(|change| classifier.pending(change));
+    for change in changes {
+        classifier.pending(change);
+    }
     classifier.outputs();
     let mut findings = classifier.findings;
     fold_default_tags(&mut findings);
@@ -128,7 +130,9 @@ impl Classifier<'_> {
         }
         for (attribute, kind) in kinds {
             let mut finding = self.finding(kind, drift, action, &attribute);
-            if let Some(change) = change.filter(|_| kind == FindingKind::Changed) {
+            if kind == FindingKind::Changed
+                && let Some(change) = change
+            {
                 let edit = ConfigurationEdit::of_change(&self.view, drift, change, &attribute);
                 finding.configuration = edit.map(|edit| edit.for_instance(&drift.address));
                 self.revert(drift, attribute);
@@ -173,42 +177,64 @@ impl Classifier<'_> {
 
     /// Adds a pending finding for the part of a planned change that does not just revert drift.
     fn pending(&mut self, change: &ResourceInstanceChange) {
-        let address = change.address.to_string();
-        let action = change.action;
-        let is_explained = |attribute: Path| self.explained.contains(&(address.clone(), attribute));
-        let follows_revert =
-            || change.dependencies.iter().any(|dependency| self.reverted.contains(dependency));
-        let whole = || vec![Path::root()];
-        let attributes = match action {
-            Action::NoOp if is_moved(change) || self.view.import(change).is_some() => whole(),
-            Action::NoOp | Action::Read => Vec::new(),
-            Action::Create if is_explained(Path::root()) => Vec::new(),
-            Action::Create | Action::Delete | Action::Forget => whole(),
-            Action::Update => {
-                let paths = self.planned_paths(change);
-                let all: BTreeSet<_> =
-                    paths.iter().map(|path| self.attribute_of(change, path)).collect();
-                if all.is_empty() && !follows_revert() {
-                    whole()
-                } else {
-                    all.into_iter().filter(|attribute| !is_explained(attribute.clone())).collect()
-                }
-            }
+        for attribute in self.pending_attributes(change) {
+            self.findings.push(self.finding(
+                FindingKind::Pending,
+                change,
+                change.action,
+                &attribute,
+            ));
+        }
+    }
+
+    /// The attributes whose change drift does not explain. The root path is the whole object.
+    fn pending_attributes(&self, change: &ResourceInstanceChange) -> Vec<Path> {
+        let is_pending = match change.action {
+            Action::Update => return self.pending_updates(change),
+            Action::NoOp => is_moved(change) || self.view.import(change).is_some(),
+            Action::Read => false,
+            Action::Create => !self.is_explained(change, Path::root()),
+            Action::Delete | Action::Forget => true,
             Action::DeleteThenCreate | Action::CreateThenDelete => {
-                let is_consequence = |path: &Path| {
-                    let is_unknown =
-                        || path.get(&change.after).is_none_or(|after| !after.is_wholly_known());
-                    is_explained(self.attribute_of(change, path))
-                        || is_unknown() && follows_revert()
-                };
-                let causes = &change.requires_replace;
-                let explained = !causes.is_empty() && causes.iter().all(is_consequence);
-                if explained { Vec::new() } else { whole() }
+                !self.is_replaced_by_revert(change)
             }
         };
-        for attribute in attributes {
-            self.findings.push(self.finding(FindingKind::Pending, change, action, &attribute));
+        if is_pending { vec![Path::root()] } else { Vec::new() }
+    }
+
+    fn pending_updates(&self, change: &ResourceInstanceChange) -> Vec<Path> {
+        let paths = self.planned_paths(change);
+        let attributes: BTreeSet<_> =
+            paths.iter().map(|path| self.attribute_of(change, path)).collect();
+        if attributes.is_empty() && !self.follows_revert(change) {
+            return vec![Path::root()];
         }
+        attributes
+            .into_iter()
+            .filter(|attribute| !self.is_explained(change, attribute.clone()))
+            .collect()
+    }
+
+    /// Whether everything that forces the replacement is a consequence of reverting drift.
+    fn is_replaced_by_revert(&self, change: &ResourceInstanceChange) -> bool {
+        let causes = &change.requires_replace;
+        !causes.is_empty()
+            && causes.iter().all(|path| {
+                if self.is_explained(change, self.attribute_of(change, path)) {
+                    return true;
+                }
+                let is_unknown =
+                    path.get(&change.after).is_none_or(|after| !after.is_wholly_known());
+                is_unknown && self.follows_revert(change)
+            })
+    }
+
+    fn is_explained(&self, change: &ResourceInstanceChange, attribute: Path) -> bool {
+        self.explained.contains(&(change.address.to_string(), attribute))
+    }
+
+    fn follows_revert(&self, change: &ResourceInstanceChange) -> bool {
+        change.dependencies.iter().any(|dependency| self.reverted.contains(dependency))
     }
 
     /// Adds changes of outputs, except those that follow from another finding.

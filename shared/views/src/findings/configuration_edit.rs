@@ -13,7 +13,7 @@ use values::{Path, PathStep, Type};
 
 /// The maximum size of the HCL in one finding, in bytes. Longer text is omitted, because truncated
 /// HCL would be invalid.
-const LONGEST: usize = 8 << 10;
+const MAX_HCL_BYTES: usize = 8 << 10;
 
 /// How to change the configuration so that an apply no longer reverts a finding.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -112,7 +112,7 @@ impl ConfigurationEdit {
                 ),
             },
         };
-        let fits = edit.hcl.as_ref().is_none_or(|hcl| hcl.len() <= LONGEST);
+        let fits = edit.hcl.as_ref().is_none_or(|hcl| hcl.len() <= MAX_HCL_BYTES);
         Some(if fits { edit } else { edit.without_hcl() })
     }
 

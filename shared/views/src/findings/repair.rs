@@ -32,8 +32,10 @@ impl Finding {
     /// the estate reverts it automatically.
     #[doc(hidden)]
     pub fn advice(&self) -> Option<&'static str> {
-        let is_open = self.needs_attention() && self.automatic_revert.is_none();
-        Some(match self.likely_repair().filter(|_| is_open)? {
+        if !self.needs_attention() || self.automatic_revert.is_some() {
+            return None;
+        }
+        Some(match self.likely_repair()? {
             Repair::Revert => "Revert it, unless it was intended.",
             Repair::CreateAgain => "Create it again, unless the deletion was intended.",
             Repair::UndoAtSource => "Undo it where it was made, unless it was intended.",

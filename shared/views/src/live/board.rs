@@ -11,7 +11,7 @@ use values::Value;
 use values::address::{ConfigResource, ResourceInstance, ResourceMode};
 
 /// The maximum number of waiting instances whose dependencies are examined.
-const MAX_EXAMINED: usize = 50;
+const MAX_EXAMINED_INSTANCES: usize = 50;
 /// The maximum number of waiting instances that are shown.
 const SHOWN: usize = 3;
 
@@ -250,7 +250,8 @@ impl ToDo {
         let unfinished = |resource: &&ConfigResource| {
             self.unfinished.get(*resource).is_some_and(|instances| *instances > 0)
         };
-        let begin = self.left.keys().filter(|address| !is_running(address)).take(MAX_EXAMINED);
+        let begin =
+            self.left.keys().filter(|address| !is_running(address)).take(MAX_EXAMINED_INSTANCES);
         let waiting = begin.filter_map(|address| {
             let here = address.config();
             let on: Vec<String> = if self.deletions.contains(address) {

@@ -13,7 +13,7 @@ const RUNNING: usize = 10;
 /// The full width of the progress bar, in columns.
 const BAR: usize = 24;
 /// A narrower bar is left out.
-const SHORTEST_BAR: usize = 8;
+const MIN_BAR_WIDTH: usize = 8;
 /// Columns left free at the end of a line, where a terminal echoes `^C`.
 const MARGIN: usize = 3;
 
@@ -67,7 +67,7 @@ fn summary(work: &Progressing, now: i64, width: usize) -> String {
     // The bar's brackets and the spaces around them take four columns.
     let room = width.saturating_sub(title.len() + text.len() + 4);
     match work.total {
-        Some(total) if room >= SHORTEST_BAR => {
+        Some(total) if room >= MIN_BAR_WIDTH => {
             format!("{title} [{}] {text}", bar(work.done, total, room.min(BAR)))
         }
         _ => format!("{title} {text}"),

@@ -14,7 +14,7 @@ use engine_model::plan::changes::Action;
 use maud::{Markup, html};
 
 /// How many of an estate's findings are listed before the rest are collapsed.
-const MAX_EXPANDED: usize = 8;
+const MAX_EXPANDED_FINDINGS: usize = 8;
 /// The maximum number of findings shown for an estate among those that need no attention.
 const MAX_QUIET_FINDINGS: usize = 50;
 
@@ -45,7 +45,7 @@ impl FindingList<'_> {
     pub(super) fn urgent(&self, findings: &[Finding], budget: &mut Budget) -> Markup {
         let urgent: Vec<&Finding> =
             findings.iter().filter(|finding| finding.needs_attention()).collect();
-        let (first, rest) = urgent.split_at(urgent.len().min(MAX_EXPANDED));
+        let (first, rest) = urgent.split_at(urgent.len().min(MAX_EXPANDED_FINDINGS));
         html! {
             (self.list(first, budget))
             @if !rest.is_empty() {

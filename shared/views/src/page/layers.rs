@@ -47,38 +47,37 @@ struct Slot {
 pub(super) fn lay_out(graph: &Graph) -> Drawing {
     let depends_on = reduced(&graph.depends_on);
     let layers = layers(&depends_on);
-    let box_of = |(width, layer): (&u32, &usize)| Slot {
-        layer: *layer,
-        width: *width,
-        height: HEIGHT,
-        before: Vec::new(),
-        after: Vec::new(),
-    };
-    let mut places: Vec<Slot> = graph.widths.iter().zip(&layers).map(box_of).collect();
+    let mut slots = Vec::new();
+    for (&width, &layer) in graph.widths.iter().zip(&layers) {
+        slots.push(Slot { layer, width, height: HEIGHT, before: Vec::new(), after: Vec::new() });
+    }
     let mut routes = Vec::new();
     for (to, from) in depends_on.iter().enumerate() {
         for from in from {
-            routes.push(route(*from, to, &mut places));
+            routes.push(route(*from, to, &mut slots));
         }
     }
-    let columns = ordered(&places);
-    let (corners, width, height) = placed(&places, &columns);
-    let centre = |at: usize| corners[at].1 + places[at].height / 2;
-    let lines = routes.iter().map(|route| {
-        let last = route.len() - 1;
-        let points = route.iter().enumerate().flat_map(|(i, at)| {
-            let left = corners[*at].0;
-            let right = corners[*at].0 + places[*at].width;
-            match i {
-                0 => vec![(right, centre(*at))],
-                i if i == last => vec![(left, centre(*at))],
-                _ => vec![(left, centre(*at)), (right, centre(*at))],
-            }
-        });
-        points.collect()
-    });
-    let lines = lines.collect();
+    let columns = ordered(&slots);
+    let (corners, width, height) = placed(&slots, &columns);
+    let lines = routes.iter().map(|route| line(route, &slots, &corners)).collect();
     Drawing { width, height, boxes: corners[..graph.widths.len()].to_vec(), lines }
+}
+
+/// The points of a line that leaves the first slot of its route, crosses those in between, and ends
+/// at the last.
+fn line(route: &[usize], slots: &[Slot], corners: &[(u32, u32)]) -> Vec<(u32, u32)> {
+    let mut points = Vec::new();
+    for (step, &at) in route.iter().enumerate() {
+        let (left, top) = corners[at];
+        let centre = top + slots[at].height / 2;
+        if step > 0 {
+            points.push((left, centre));
+        }
+        if step + 1 < route.len() {
+            points.push((left + slots[at].width, centre));
+        }
+    }
+    points
 }
 
 /// The transitive reduction: removes the edges that other edges imply, and those that close a
@@ -112,9 +111,10 @@ fn topological(depends_on: &[Vec<usize>]) -> Vec<usize> {
     while order.len() < depends_on.len() {
         let open = |node: &usize| !done[*node];
         let ready = |node: &usize| depends_on[*node].iter().all(|on| done[*on] || on == node);
-        let next: Vec<usize> = (0..done.len()).filter(open).filter(ready).collect();
-        let next =
-            if next.is_empty() { (0..done.len()).find(open).into_iter().collect() } else { next };
+        let mut next: Vec<usize> = (0..done.len()).filter(open).filter(ready).collect();
+        if next.is_empty() {
+            next.extend((0..done.len()).find(open));
+        }
         for node in next {
             done[node] = true;
             order.push(node);
@@ -133,23 +133,23 @@ fn layers(depends_on: &[Vec<usize>]) -> Vec<usize> {
 }
 
 /// Routes a line through one slot in each layer, and returns those slots.
-fn route(from: usize, to: usize, places: &mut Vec<Slot>) -> Vec<usize> {
+fn route(from: usize, to: usize, slots: &mut Vec<Slot>) -> Vec<usize> {
     let mut route = vec![from];
-    for layer in places[from].layer + 1..places[to].layer {
-        places.push(Slot {
+    for layer in slots[from].layer + 1..slots[to].layer {
+        slots.push(Slot {
             layer,
             width: 0,
             height: LINE_SLOT_HEIGHT,
             before: Vec::new(),
             after: Vec::new(),
         });
-        route.push(places.len() - 1);
+        route.push(slots.len() - 1);
     }
     route.push(to);
     for pair in route.windows(2) {
         if let [a, b] = *pair {
-            places[a].after.push(b);
-            places[b].before.push(a);
+            slots[a].after.push(b);
+            slots[b].before.push(a);
         }
     }
     route
@@ -157,57 +157,62 @@ fn route(from: usize, to: usize, places: &mut Vec<Slot>) -> Vec<usize> {
 
 /// The layers from left to right. To reduce crossings, each is sorted by the mean position of every
 /// slot's neighbours.
-fn ordered(places: &[Slot]) -> Vec<Vec<usize>> {
-    let count = places.iter().map(|place| place.layer + 1).max().unwrap_or_default();
+fn ordered(slots: &[Slot]) -> Vec<Vec<usize>> {
+    let count = slots.iter().map(|slot| slot.layer + 1).max().unwrap_or_default();
     let mut columns = vec![Vec::new(); count];
-    for (at, place) in places.iter().enumerate() {
-        columns[place.layer].push(at);
+    for (at, slot) in slots.iter().enumerate() {
+        columns[slot.layer].push(at);
     }
-    let mut heights = vec![0.0; places.len()];
-    let note = |column: &[usize], heights: &mut [f64]| {
-        for (row, at) in column.iter().enumerate() {
-            // Relative to the middle, since layers are centred.
-            heights[*at] = row as f64 - (column.len() as f64 - 1.0) / 2.0;
-        }
-    };
-    columns.iter().for_each(|column| note(column, &mut heights));
+    let mut heights = vec![0.0; slots.len()];
+    for column in &columns {
+        record_heights(column, &mut heights);
+    }
     for sweep in 0..SWEEPS {
         let forth = sweep % 2 == 0;
         for step in 0..count {
             let column = if forth { step } else { count - 1 - step };
-            let wanted = |at: &usize| {
-                let place = &places[*at];
-                let near = if forth { &place.before } else { &place.after };
+            let mut keyed: Vec<(f64, usize)> = Vec::new();
+            for &at in &columns[column] {
+                let near = if forth { &slots[at].before } else { &slots[at].after };
                 let sum: f64 = near.iter().map(|near| heights[*near]).sum();
-                if near.is_empty() { heights[*at] } else { sum / near.len() as f64 }
-            };
-            let mut keyed: Vec<(f64, usize)> =
-                columns[column].iter().map(|at| (wanted(at), *at)).collect();
+                let wanted = if near.is_empty() { heights[at] } else { sum / near.len() as f64 };
+                keyed.push((wanted, at));
+            }
             keyed.sort_by(|a, b| a.0.total_cmp(&b.0));
             columns[column] = keyed.into_iter().map(|(_, at)| at).collect();
-            note(&columns[column], &mut heights);
+            record_heights(&columns[column], &mut heights);
         }
     }
     columns
 }
 
-fn placed(places: &[Slot], columns: &[Vec<usize>]) -> (Vec<(u32, u32)>, u32, u32) {
-    let gap = |column: &[usize]| ROW_GAP * (column.len() as u32).saturating_sub(1);
-    let tall =
-        |column: &[usize]| column.iter().map(|at| places[*at].height).sum::<u32>() + gap(column);
-    let height = columns.iter().map(|column| tall(column)).max().unwrap_or_default();
-    let mut corners = vec![(0, 0); places.len()];
+/// Stores the row of each slot of a column, relative to the middle, since layers are centred.
+fn record_heights(column: &[usize], heights: &mut [f64]) {
+    for (row, at) in column.iter().enumerate() {
+        heights[*at] = row as f64 - (column.len() as f64 - 1.0) / 2.0;
+    }
+}
+
+fn placed(slots: &[Slot], columns: &[Vec<usize>]) -> (Vec<(u32, u32)>, u32, u32) {
+    let height =
+        columns.iter().map(|column| column_height(slots, column)).max().unwrap_or_default();
+    let mut corners = vec![(0, 0); slots.len()];
     let mut x = MARGIN;
     for column in columns {
-        let width = column.iter().map(|at| places[*at].width).max().unwrap_or_default();
-        let mut y = MARGIN + (height - tall(column)) / 2;
+        let width = column.iter().map(|at| slots[*at].width).max().unwrap_or_default();
+        let mut y = MARGIN + (height - column_height(slots, column)) / 2;
         for at in column {
             corners[*at] = (x, y);
-            y += places[*at].height + ROW_GAP;
+            y += slots[*at].height + ROW_GAP;
         }
         x += width + COLUMN_GAP;
     }
     (corners, (x + MARGIN).saturating_sub(COLUMN_GAP), height + 2 * MARGIN)
+}
+
+fn column_height(slots: &[Slot], column: &[usize]) -> u32 {
+    let gaps = ROW_GAP * (column.len() as u32).saturating_sub(1);
+    column.iter().map(|at| slots[*at].height).sum::<u32>() + gaps
 }
 
 #[cfg(test)]

@@ -167,7 +167,7 @@ impl Site {
         let caution = activity.headline.as_ref().and_then(|headline| headline.caution.as_deref());
         let mut control = activity.control.is_some().then(|| self.run_control(activity));
         // The button that retries a failed run follows its error.
-        let retry = control.take_if(|_| report.tone == Tone::Bad);
+        let retry = if report.tone == Tone::Bad { control.take() } else { None };
         let form = decision.map(|decision| decision::form(decision, choices, caution)).or(retry);
         let links = html! { (self.links(links)) (control.unwrap_or_default()) };
         let content = run_content(report, form.as_ref(), &links, activity, self.options);

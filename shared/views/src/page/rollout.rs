@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use values::quote::percent_encoded;
 
 /// The most characters of a failed run's first error that are shown.
-const LONGEST_ERROR: usize = 4_000;
+const MAX_ERROR_CHARS: usize = 4_000;
 /// How many characters of a commit hash are shown.
 const SHORT_HASH: usize = 7;
 /// The most estates that a sentence names.
@@ -121,7 +121,7 @@ impl Site {
                     (self.link(&Link::run("open its run to read all errors and retry", &run.estate, &run.run))) "."
                 }
                 @if let Some(error) = errors.first() {
-                    div class="message bad" { (format!("{:.LONGEST_ERROR$}", error.text.trim())) }
+                    div class="message bad" { (format!("{:.MAX_ERROR_CHARS$}", error.text.trim())) }
                 }
             }
         });
@@ -204,7 +204,7 @@ impl Site {
         });
         let offers: Vec<_> = offers.collect();
         let (overrides, plain): (Vec<_>, Vec<_>) =
-            offers.iter().copied().partition(|offered| offered.1.needs_override);
+            offers.iter().copied().partition(|(_, offer, _)| offer.needs_override);
         let mut refusals = BTreeMap::<&str, Vec<&str>>::new();
         for estate in &page.estates {
             if let Some(refusal) = &estate.refusal {
@@ -216,7 +216,7 @@ impl Site {
             return Markup::default();
         }
         let mut stages: Vec<&str> =
-            plain.iter().filter_map(|offered| offered.0.stage.as_deref()).collect();
+            plain.iter().filter_map(|(estate, ..)| estate.stage.as_deref()).collect();
         stages.dedup();
         let mut all_changes = offers.iter().flat_map(|(.., plan)| &plan.changes);
         let mut cautions = BTreeMap::<&str, Vec<&str>>::new();
@@ -233,7 +233,7 @@ impl Site {
                 h2 id="h-next" { "Next step" }
                 @if !offers.is_empty() {
                     @if !plain.is_empty() {
-                        p { "Review the changes of " (names(plain.iter().map(|offered| &*offered.0.name).collect())) " below." }
+                        p { "Review the changes of " (names(plain.iter().map(|(estate, ..)| &*estate.name).collect())) " below." }
                     }
                     @if offers.iter().any(|(estate, ..)| estate.is_early) {
                         p { "An estate that waits for another is planned again in its turn, and asks again if its changes differ." }
@@ -255,10 +255,10 @@ impl Site {
                             } @else {
                                 (count(plain.len(), "estate"))
                                 @if !stages.is_empty() { " in " (names(stages)) }
-                                ": " (total(plain.iter().map(|offered| offered.2)))
+                                ": " (total(plain.iter().map(|(.., plan)| *plan)))
                             }
                             @for (caution, estates) in cautions { " " small { "Includes the " (caution) " of " (names(estates)) } }
-                            (data_loss(offers.iter().map(|offered| offered.2)))
+                            (data_loss(offers.iter().map(|(.., plan)| *plan)))
                         }
                     }
                 }
@@ -296,9 +296,10 @@ impl Site {
         estate: &RolloutEstate,
         body: Option<&Markup>,
     ) -> Markup {
-        let (Some(run), false) = (&estate.run, body.is_some_and(|body| body.0.is_empty())) else {
+        let Some(run) = &estate.run else { return Markup::default() };
+        if body.is_some_and(|body| body.0.is_empty()) {
             return Markup::default();
-        };
+        }
         let content = html! {
             @match body {
                 Some(body) => { (body) }

@@ -16,7 +16,7 @@ pub(super) fn push(view: &PlanView<'_>, change: &ResourceInstanceChange, out: &m
     let refreshed =
         || view.plan.refreshed.get(address).is_some_and(|read| read.seen == Seen::InTheWorld);
     let moved = is_moved(change) && !(view.plan.mode == PlanMode::Destroy && refreshed());
-    if let Some(previous) = change.previous_address.as_ref().filter(|_| moved) {
+    if moved && let Some(previous) = &change.previous_address {
         fields.string("previous_address", &previous.to_string());
     }
     if !address.module.is_root() {

@@ -46,7 +46,7 @@ pub(super) fn comment(
     }
     // For a plain import, the headline already says "will be imported".
     let only_imported = change.action == Action::NoOp && !only_moved;
-    if let Some(import) = import.filter(|_| !only_imported) {
+    if !only_imported && let Some(import) = import {
         out.push_str(&match import.shown_id() {
             Some(id) => colour.paint_part("  # [reset](imported from \"{}\")\n", &[id]),
             None => colour.paint_part("  # [reset](will be imported first)\n", &[]),

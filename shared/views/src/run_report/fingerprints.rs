@@ -59,8 +59,10 @@ impl Fingerprints {
     }
 
     pub(crate) fn get(&self, change: &ChangeReport) -> Option<&str> {
-        let current = self.by_address.get(&change.address).filter(|_| change.deposed.is_none());
-        current.map(String::as_str)
+        if change.deposed.is_some() {
+            return None;
+        }
+        self.by_address.get(&change.address).map(String::as_str)
     }
 }
 

@@ -84,7 +84,7 @@ impl OutputReport {
 
 fn holds(change: &ResourceInstanceChange) -> Option<&'static str> {
     let resource = &change.address.resource;
-    (resource.mode == ResourceMode::Managed).then(|| stateful(&resource.ty)).flatten()
+    if resource.mode == ResourceMode::Managed { stateful(&resource.ty) } else { None }
 }
 
 fn report(
@@ -96,7 +96,7 @@ fn report(
     let address = &change.address;
     let resource = &change.address.resource;
     let import = view.import(change);
-    let moved = change.previous_address.as_ref().filter(|_| is_moved(change));
+    let moved = if is_moved(change) { change.previous_address.as_ref() } else { None };
     ChangeReport {
         address: address.to_string(),
         module: address.module.to_string(),
@@ -163,15 +163,18 @@ fn count(counts: &mut Counts, view: &PlanView<'_>, change: &ResourceInstanceChan
 /// also covers those.
 fn reason_and_actions(view: &PlanView<'_>, change: &ResourceInstanceChange) -> Option<String> {
     let actions = &view.plan.changes.actions;
-    let moments = [(true, "before the change"), (false, "after the change")]
-        .into_iter()
-        .filter_map(|(before, when)| {
-            let all: Vec<String> =
-                actions.at(&change.address, before).map(|i| i.address.to_string()).collect();
-            (!all.is_empty()).then(|| format!("invokes {} {when}", all.join(", ")))
-        });
-    let moments = moments.filter(|_| change.deposed.is_none());
-    let parts: Vec<String> = reason(change).into_iter().chain(moments).collect();
+    let mut parts = Vec::from_iter(reason(change));
+    if change.deposed.is_none() {
+        for (before, when) in [(true, "before the change"), (false, "after the change")] {
+            let invoked: Vec<String> = actions
+                .at(&change.address, before)
+                .map(|action| action.address.to_string())
+                .collect();
+            if !invoked.is_empty() {
+                parts.push(format!("invokes {} {when}", invoked.join(", ")));
+            }
+        }
+    }
     (!parts.is_empty()).then(|| parts.join("; "))
 }
 
@@ -225,10 +228,10 @@ fn resources(
     for change in changes {
         let resource = change.address.config();
         // Instances of one resource are adjacent, and usually share their dependencies.
-        let same = |(before, dependencies): &(ConfigResource, &Arc<[ConfigResource]>)| {
-            *before == resource && Arc::ptr_eq(dependencies, &change.dependencies)
-        };
-        if last.as_ref().is_some_and(same) {
+        if let Some((before, dependencies)) = &last
+            && *before == resource
+            && Arc::ptr_eq(dependencies, &change.dependencies)
+        {
             continue;
         }
         depends.entry(resource.clone()).or_default().extend(change.dependencies.iter());
@@ -236,14 +239,14 @@ fn resources(
     }
     let positions: BTreeMap<ConfigResource, usize> =
         depends.keys().enumerate().map(|(i, resource)| (resource.clone(), i)).collect();
-    let report = |(resource, on): (&ConfigResource, &BTreeSet<&ConfigResource>)| {
-        let own = positions.get(resource);
-        let on = on.iter().filter_map(|on| positions.get(*on));
-        ResourceReport {
+    let mut reports = Vec::new();
+    for (own, (resource, dependencies)) in depends.iter().enumerate() {
+        let dependencies = dependencies.iter().filter_map(|on| positions.get(*on).copied());
+        reports.push(ResourceReport {
             address: resource.to_string(),
             module: resource.module.to_string(),
-            depends_on: on.filter(|on| Some(*on) != own).copied().collect(),
-        }
-    };
-    (depends.iter().map(report).collect(), positions)
+            depends_on: dependencies.filter(|position| *position != own).collect(),
+        });
+    }
+    (reports, positions)
 }

@@ -60,10 +60,12 @@ pub struct StandingChange<'a> {
 impl RunReport {
     /// The changes whose progress is known. Empty once the apply is complete.
     pub fn standings(&self) -> Vec<StandingChange<'_>> {
+        if self.applied.is_some() {
+            return Vec::new();
+        }
         let standing: BTreeMap<&str, ChangeStanding> =
             self.standing.iter().map(|(address, is)| (address.as_str(), *is)).collect();
-        let plan = self.plan.iter().filter(|_| self.applied.is_none());
-        let changes = plan.flat_map(|plan| plan.changes.iter().enumerate());
+        let changes = self.plan.iter().flat_map(|plan| plan.changes.iter().enumerate());
         let known = changes.filter_map(|(position, change)| {
             let standing = *standing.get(change.address.as_str())?;
             Some(StandingChange { position, change, standing })

@@ -73,27 +73,22 @@ impl Stream {
         let elapsed = operation.elapsed((self.clock)());
         let noun = words(operation.action).noun;
         let Operation { address, action, .. } = operation;
-        match succeeded {
-            true => {
-                let label = after.and_then(Label::id);
-                let suffix = Label::suffix(label.as_ref());
-                let text =
-                    format!("{address}: {noun} complete after {}{suffix}", duration(elapsed));
-                self.hook(text, "apply_complete", &address, |fields| {
-                    fields.string("action", action_word(action));
-                    push_label(label.as_ref(), fields);
-                    fields.raw("elapsed_seconds", elapsed);
-                });
-            }
-            // Terraform reports a failed read only as a diagnostic.
-            false if action == Action::Read => {}
-            false => {
-                let text = format!("{address}: {noun} errored after {}", duration(elapsed));
-                self.hook(text, "apply_errored", &address, |fields| {
-                    fields.string("action", action_word(action));
-                    fields.raw("elapsed_seconds", elapsed);
-                });
-            }
+        if succeeded {
+            let label = after.and_then(Label::id);
+            let suffix = Label::suffix(label.as_ref());
+            let text = format!("{address}: {noun} complete after {}{suffix}", duration(elapsed));
+            self.hook(text, "apply_complete", &address, |fields| {
+                fields.string("action", action_word(action));
+                push_label(label.as_ref(), fields);
+                fields.raw("elapsed_seconds", elapsed);
+            });
+        } else if action != Action::Read {
+            // Terraform reports a failed read only as a diagnostic, so it has no message.
+            let text = format!("{address}: {noun} errored after {}", duration(elapsed));
+            self.hook(text, "apply_errored", &address, |fields| {
+                fields.string("action", action_word(action));
+                fields.raw("elapsed_seconds", elapsed);
+            });
         }
     }
 }

@@ -267,7 +267,9 @@ fn change_json(view: &PlanView<'_>, change: &ResourceInstanceChange) -> (&'stati
     };
     let json = object(|fields| {
         resource::push(&change.address, fields.key("resource"));
-        if let Some(previous) = change.previous_address.as_ref().filter(|_| is_moved(change)) {
+        if is_moved(change)
+            && let Some(previous) = &change.previous_address
+        {
             resource::push(previous, fields.key("previous_resource"));
         }
         fields.string("action", action);

@@ -27,17 +27,12 @@ pub(crate) fn read_plan(plan: &Json, schemas: &Json) -> Plan {
     };
     let outputs = plan["output_changes"].as_object().cloned().unwrap_or_default();
     let read_output = |name: &String, o: &Json| {
-        let ty = |key: &str| match key {
-            "after" => {
-                let ty = &plan["planned_values"]["outputs"][name]["type"];
-                if ty.is_null() { Type::Dynamic } else { read_type(ty) }
-            }
-            _ => Type::Dynamic,
-        };
+        let ty = &plan["planned_values"]["outputs"][name]["type"];
+        let ty = if ty.is_null() { Type::Dynamic } else { read_type(ty) };
         OutputChange {
             action: read_action(&o["actions"]),
-            before: read_value(&o["before"], &ty("before"), &Json::Bool(false)),
-            after: read_value(&o["after"], &ty("after"), &o["after_unknown"]),
+            before: read_value(&o["before"], &Type::Dynamic, &Json::Bool(false)),
+            after: read_value(&o["after"], &ty, &o["after_unknown"]),
             sensitive: o["after_sensitive"] == Json::Bool(true),
         }
     };

@@ -367,26 +367,27 @@ pub(super) fn many(count: usize) -> RunReport {
 /// Drift checks of four estates over two weeks.
 pub(super) fn drift() -> DriftReport {
     let changes = PlanReport::new(&PlanView::new(&plan())).drift;
-    let look =
-        |estate: &str, day: i64, outcome: DriftOutcome, objects: usize, code: Option<&str>| {
-            DriftLook {
+    let looks = |estate: &str, drifted: fn(i64) -> bool, fails: fn(i64) -> bool| {
+        let mut looks = Vec::new();
+        for day in 0..14 {
+            let (outcome, objects, code, changes) = if fails(day) {
+                (DriftOutcome::NotChecked, 0, Some("providers".to_owned()), Vec::new())
+            } else if drifted(day) {
+                (DriftOutcome::Drifted, 1, None, changes.clone())
+            } else {
+                (DriftOutcome::Clean, 0, None, Vec::new())
+            };
+            let look = DriftLook {
                 run: format!("{estate}-{day}"),
                 at: 1_768_800_000 - day * 86_400,
                 outcome,
                 objects,
-                code: code.map(str::to_owned),
+                code,
                 link: Some(format!("https://api.example/runs/{estate}-{day}?estate={estate}")),
-            }
-        };
-    let looks = |estate: &str, drifted: fn(i64) -> bool, fails: fn(i64) -> bool| {
-        let of = |day: i64| match (fails(day), drifted(day)) {
-            (true, _) => {
-                (look(estate, day, DriftOutcome::NotChecked, 0, Some("providers")), Vec::new())
-            }
-            (false, true) => (look(estate, day, DriftOutcome::Drifted, 1, None), changes.clone()),
-            (false, false) => (look(estate, day, DriftOutcome::Clean, 0, None), Vec::new()),
-        };
-        EstateDrift::new(estate, (0..14).map(of).collect())
+            };
+            looks.push((look, changes));
+        }
+        EstateDrift::new(estate, looks)
     };
     DriftReport::new(vec![
         looks("shop-production", |day| day < 4 || day == 9, |_| false),
