@@ -5,7 +5,7 @@ use crate::notify::annotations::{postscript, preface};
 use crate::run_output::{note_text, read_note, without_controls};
 use backends::stores::Stores;
 use futures::future::join_all;
-use run_model::progress::{LONGEST_FAILURE, MAX_FAILURES, ProgressLog};
+use run_model::progress::{MAX_FAILURE_LENGTH, MAX_FAILURES, ProgressLog};
 use run_model::run::Run;
 
 /// The most stored chunks of one progress log that are read. A genuine log never has more, so this
@@ -62,8 +62,9 @@ pub async fn last_progress(state: &Run, stores: &Stores, room: usize) -> (String
 /// The failures that the run's current step has logged so far, limited in number and length.
 pub fn current_failures(state: &Run) -> Vec<String> {
     let failures = state.progress.logs.last().into_iter().flat_map(|log| &log.failures);
-    let shorten =
-        |line: &String| without_controls(&line.chars().take(LONGEST_FAILURE).collect::<String>());
+    let shorten = |line: &String| {
+        without_controls(&line.chars().take(MAX_FAILURE_LENGTH).collect::<String>())
+    };
     failures.take(MAX_FAILURES).map(shorten).collect()
 }
 

@@ -13,7 +13,7 @@ const MAX_DELIVERIES: usize = 100;
 /// The [size](Move::size) to which a log is shortened, once it has twice as much.
 const KEPT_SIZE: usize = 4_000;
 /// The size from which a log is shortened even if ledgers still have positions in the dropped part.
-const LARGEST: usize = 10 * KEPT_SIZE;
+const MAX_LOG_SIZE: usize = 10 * KEPT_SIZE;
 /// The size of a move without its lists.
 const SIZE_OF_MOVE: usize = 25;
 
@@ -263,7 +263,7 @@ impl BranchLog {
     /// Appends consecutive moves, unless the head is no longer where they begin.
     pub fn append(&mut self, mut moves: Vec<Move>) {
         if moves.first().is_some_and(|first| first.before == self.head()) {
-            self.drop_first(self.surplus(LARGEST));
+            self.drop_first(self.surplus(MAX_LOG_SIZE));
             for delivery in &self.deliveries {
                 name_pusher(&mut moves, delivery);
             }

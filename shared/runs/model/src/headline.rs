@@ -11,7 +11,7 @@ use views::headline::Headline;
 use views::product::{NAME, SHORT_TITLE, plain_line};
 
 /// The most characters of either part.
-const LONGEST: usize = 160;
+const MAX_PART_LENGTH: usize = 160;
 /// The most people that a headline names.
 const NAMED: usize = 3;
 
@@ -23,8 +23,8 @@ pub fn headline(origin: &Origin) -> Headline {
     };
     let prefix = if origin.mode == Mode::Plan { "Preview: " } else { "" };
     Headline {
-        what: plain_line(&format!("{prefix}{what}"), LONGEST),
-        who: plain_line(&who(origin), LONGEST),
+        what: plain_line(&format!("{prefix}{what}"), MAX_PART_LENGTH),
+        who: plain_line(&who(origin), MAX_PART_LENGTH),
         caution: caution(origin).map(str::to_owned),
     }
 }

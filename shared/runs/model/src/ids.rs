@@ -7,7 +7,7 @@ use sha2::{Digest, Sha256};
 
 const RUN_ID_DIGITS: usize = 32;
 /// As in Git. A shorter text is more likely a mistake, such as the estate `db` or pull request 42.
-const SHORTEST_PREFIX: usize = 4;
+const MIN_PREFIX_LENGTH: usize = 4;
 
 fn is_hexadecimal(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_hexdigit())
@@ -20,12 +20,12 @@ pub fn is_run_id(text: &str) -> bool {
 
 /// Whether a text can be the start of a run's ID, but not all of it.
 pub fn is_run_prefix(text: &str) -> bool {
-    (SHORTEST_PREFIX..RUN_ID_DIGITS).contains(&text.len()) && is_hexadecimal(text)
+    (MIN_PREFIX_LENGTH..RUN_ID_DIGITS).contains(&text.len()) && is_hexadecimal(text)
 }
 
 /// Whether a text can be an abbreviated commit hash.
 pub fn is_commit_prefix(text: &str) -> bool {
-    (SHORTEST_PREFIX..40).contains(&text.len()) && is_hexadecimal(text)
+    (MIN_PREFIX_LENGTH..40).contains(&text.len()) && is_hexadecimal(text)
 }
 
 /// A deterministic ID, so that a repeated request or step does not start a second run.

@@ -17,7 +17,7 @@ use views::product::shell_word;
 
 /// The maximum size of a run's options as JSON, in bytes. They are copied into the run's stored
 /// request, pull request comments and the journal.
-const LARGEST: usize = 16 << 10;
+const MAX_JSON_BYTES: usize = 16 << 10;
 /// Stands for the value of a variable that may be sensitive.
 const HIDDEN: &str = "VALUE";
 
@@ -145,8 +145,9 @@ impl RunOptions {
         if let Some(problem) = self.contradiction() {
             return Err(OptionsError(problem.to_owned()));
         }
-        if serde_json::to_vec(&self).map_or(0, |json| json.len()) > LARGEST {
-            let problem = format!("the options exceed {LARGEST} bytes; target a module instead");
+        if serde_json::to_vec(&self).map_or(0, |json| json.len()) > MAX_JSON_BYTES {
+            let problem =
+                format!("the options exceed {MAX_JSON_BYTES} bytes; target a module instead");
             return Err(OptionsError(problem));
         }
         let targets = self.targets.iter().map(|text| Ok(target(text)?.to_string()));

@@ -6,7 +6,7 @@ use std::fmt;
 use views::run_report::Tone;
 
 /// The most characters of a code that are shown.
-const LONGEST_CODE: usize = 60;
+const MAX_CODE_LENGTH: usize = 60;
 
 /// A status without its reason. Several runs together have the least of their labels.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -129,7 +129,7 @@ impl PlainStatus {
 /// A step that runs providers may have chosen the code, so it must not become markup.
 fn plain_code(code: &str) -> String {
     let plain = |c: char| if c.is_ascii_alphanumeric() { c } else { '_' };
-    code.chars().take(LONGEST_CODE).map(plain).collect()
+    code.chars().take(MAX_CODE_LENGTH).map(plain).collect()
 }
 
 impl fmt::Display for PlainStatus {

@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 /// The maximum number of failure messages that a log repeats.
 pub const MAX_FAILURES: usize = 20;
 /// The maximum length, in characters, of each failure message that a log repeats.
-pub const LONGEST_FAILURE: usize = 500;
+pub const MAX_FAILURE_LENGTH: usize = 500;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RunProgress {

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 
 /// The hosts' limit on branch and tag names, in bytes.
-const LONGEST_REF: usize = 255;
+const MAX_REF_BYTES: usize = 255;
 
 /// Where the configuration comes from.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,7 +80,7 @@ impl RevisionName {
     /// an API request. The rules follow git-check-ref-format.
     pub fn of_ref(text: &str) -> Option<RevisionName> {
         let special = |c: char| c.is_control() || " ~^:?*[\\".contains(c);
-        let refused = text.len() > LONGEST_REF
+        let refused = text.len() > MAX_REF_BYTES
             || text.contains(special)
             || text.contains("..")
             || text.contains("@{")

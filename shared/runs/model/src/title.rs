@@ -5,7 +5,7 @@ use std::fmt;
 use views::product::plain_line;
 
 /// The most characters that are kept.
-const LONGEST: usize = 120;
+const MAX_TITLE_LENGTH: usize = 120;
 /// The prefixes of the messages that GitHub and GitLab give to merge commits. The next line of such
 /// a message is the pull request's title.
 const MERGE_SUBJECTS: [&str; 2] = ["Merge pull request #", "Merge branch '"];
@@ -39,7 +39,7 @@ impl Title {
 
 impl From<String> for Title {
     fn from(text: String) -> Title {
-        Title(plain_line(&text, LONGEST))
+        Title(plain_line(&text, MAX_TITLE_LENGTH))
     }
 }
 

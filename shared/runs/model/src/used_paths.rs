@@ -9,12 +9,12 @@ use std::ops::Bound::{Included, Unbounded};
 use std::path::{Path, PathBuf};
 
 /// The most bytes of paths in a list. A longer one is replaced by the whole repository.
-const LONGEST: usize = 128 << 10;
+const MAX_LIST_BYTES: usize = 128 << 10;
 /// The most subdirectories that are named for a listed directory. With more, everything below it
 /// counts as used.
 const MAX_SUBDIRECTORIES: usize = 100;
 /// The most links in a row that are followed, as when a commit is unpacked.
-const LONGEST_CHAIN: usize = 16;
+const MAX_CHAINED_LINKS: usize = 16;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct UsedPaths {
@@ -76,7 +76,9 @@ impl UsedPaths {
         };
         self.whole.retain(|path| !is_below(path) && !is_listed(path));
         let paths = self.whole.iter().chain(self.listed.keys()).map(|path| path.as_os_str().len());
-        if paths.chain(self.listed.values().flatten().map(String::len)).sum::<usize>() > LONGEST {
+        if paths.chain(self.listed.values().flatten().map(String::len)).sum::<usize>()
+            > MAX_LIST_BYTES
+        {
             *self = UsedPaths::from_iter([PathBuf::new()]);
         }
     }
@@ -86,7 +88,7 @@ impl UsedPaths {
     #[must_use]
     pub fn following(mut self, links: &Links) -> UsedPaths {
         let mut newest = self.clone();
-        for _ in 0..LONGEST_CHAIN {
+        for _ in 0..MAX_CHAINED_LINKS {
             let mut targets = UsedPaths::default();
             for path in &newest.whole {
                 targets.whole.extend(links.redirect(path));

@@ -29,12 +29,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use views::run_report::StepReport;
 
 /// The largest result that is read, in bytes. Its plan is compressed.
-const LARGEST_RESULT: u64 = 64 << 20;
+const MAX_RESULT_BYTES: u64 = 64 << 20;
 /// The largest part of a result that is not the plan.
-const LARGEST_HEADER: usize = 8 << 20;
+const MAX_HEADER_BYTES: usize = 8 << 20;
 /// The most bytes of progress in a result.
-const LONGEST_PROGRESS: usize = 2 << 20;
-const LONGEST_CODE: usize = 40;
+const MAX_PROGRESS_BYTES: usize = 2 << 20;
+const MAX_CODE_LENGTH: usize = 40;
 
 /// How a preview ended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -123,8 +123,8 @@ impl Draft {
 
     /// Sets the redacted progress, as far as it fits.
     pub fn set_progress(&self, mut text: String) {
-        if text.len() > LONGEST_PROGRESS {
-            let end = text.as_bytes()[..LONGEST_PROGRESS].iter().rposition(|byte| *byte == b'\n');
+        if text.len() > MAX_PROGRESS_BYTES {
+            let end = text.as_bytes()[..MAX_PROGRESS_BYTES].iter().rposition(|byte| *byte == b'\n');
             text.truncate(end.map_or(0, |end| end + 1));
             text.push_str(PROGRESS_OMITTED);
         }
@@ -174,19 +174,19 @@ pub async fn read(
     reference: &ArtifactReference,
 ) -> Result<PreviewResult, StepError> {
     let listed = artifacts.list(&reference.key).await.map_err(ArtifactError::from)?;
-    if listed.iter().any(|entry| entry.size > LARGEST_RESULT) {
-        return Err(unusable(&format!("it is larger than {} MiB", LARGEST_RESULT >> 20)));
+    if listed.iter().any(|entry| entry.size > MAX_RESULT_BYTES) {
+        return Err(unusable(&format!("it is larger than {} MiB", MAX_RESULT_BYTES >> 20)));
     }
     let bytes = artifact::get(artifacts, reference).await?;
-    let end = bytes.iter().take(LARGEST_HEADER).position(|byte| *byte == b'\n');
+    let end = bytes.iter().take(MAX_HEADER_BYTES).position(|byte| *byte == b'\n');
     let end = end.ok_or_else(|| {
-        unusable(&format!("its messages do not end within {} MiB", LARGEST_HEADER >> 20))
+        unusable(&format!("its messages do not end within {} MiB", MAX_HEADER_BYTES >> 20))
     })?;
     let header: Header =
         serde_json::from_slice(&bytes[..end]).map_err(|_| unusable("it is malformed"))?;
     if let Ending::Rejected { code } | Ending::Failed { code } = &header.ending {
         let is_plain = code.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_');
-        if !is_plain || code.len() > LONGEST_CODE {
+        if !is_plain || code.len() > MAX_CODE_LENGTH {
             return Err(unusable("its error code is malformed"));
         }
     }

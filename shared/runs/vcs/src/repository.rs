@@ -12,9 +12,9 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 /// The size limit of [`read_file`], in bytes.
-const LARGEST_FILE: u64 = 4 << 20;
+const MAX_FILE_BYTES: u64 = 4 << 20;
 /// The size limit of a host's archive, in bytes. It is held in memory.
-const LARGEST_ARCHIVE: u64 = 512 << 20;
+const MAX_ARCHIVE_BYTES: u64 = 512 << 20;
 
 /// The repositories of a deployment.
 #[async_trait]
@@ -224,7 +224,7 @@ pub async fn read_file(
     sha: &str,
     path: &str,
 ) -> Result<Option<Bytes>, HostError> {
-    if let Some(content) = found(repository.file(sha, path, LARGEST_FILE).await)?.flatten() {
+    if let Some(content) = found(repository.file(sha, path, MAX_FILE_BYTES).await)?.flatten() {
         return Ok(Some(content));
     }
     let unreadable = |why: &str| HostError {
@@ -233,7 +233,7 @@ pub async fn read_file(
         kind: HostErrorKind::Permanent,
     };
     let damaged = |error: BundleError| unreadable(&error.to_string());
-    let archive = repository.archive(sha, LARGEST_ARCHIVE).await?;
+    let archive = repository.archive(sha, MAX_ARCHIVE_BYTES).await?;
     let outline = CommitFiles::outline(&archive, sha, |path| path.ends_with(".gitattributes"));
     let outline = outline.map_err(damaged)?;
     let may_exist = outline.contains(path) || outline.export_rules().is_some();

@@ -1,7 +1,7 @@
 //! Collects the lines of a step's log, and turns them into redacted text.
 
 use handlers::redaction::{Redactor, Unfinished};
-use run_model::progress::{LONGEST_FAILURE, MAX_FAILURES};
+use run_model::progress::{MAX_FAILURE_LENGTH, MAX_FAILURES};
 use run_step::output::PROGRESS_OMITTED;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -76,7 +76,7 @@ impl RedactedLog {
                 LogLine::Failure(text) => {
                     let text = conceal(&text);
                     if self.failures.len() < MAX_FAILURES {
-                        self.failures.push(text.chars().take(LONGEST_FAILURE).collect());
+                        self.failures.push(text.chars().take(MAX_FAILURE_LENGTH).collect());
                     }
                     text
                 }

@@ -7,7 +7,7 @@ use providers::https::{retrying, shown};
 use records::{ArtifactStore, PutMode, StoreError};
 use run_model::deployment::{Tool, ToolLocation};
 use run_step::environment::path_lock;
-use run_step::environment::tools::{self, LARGEST_ARCHIVE, ToolError};
+use run_step::environment::tools::{self, MAX_ARCHIVE_BYTES, ToolError};
 use run_step::error::StepError;
 use run_step::step::Step;
 
@@ -68,7 +68,7 @@ async fn download(
         ToolLocation::Https(url) => url,
         ToolLocation::File(path) => {
             let read = async {
-                if tokio::fs::metadata(path).await?.len() > LARGEST_ARCHIVE {
+                if tokio::fs::metadata(path).await?.len() > MAX_ARCHIVE_BYTES {
                     Err(std::io::ErrorKind::FileTooLarge.into())
                 } else {
                     tokio::fs::read(path).await
@@ -81,7 +81,7 @@ async fn download(
     let request = http::Request::get(url.as_str()).body(Bytes::new());
     let request = request.map_err(|error| failed(error.to_string()))?;
     let unavailable = |cause: String| ToolError::new(tool, cause).retryable_if(true);
-    let response = retrying::download(&*network.https, request, LARGEST_ARCHIVE).await;
+    let response = retrying::download(&*network.https, request, MAX_ARCHIVE_BYTES).await;
     let response = response.map_err(|error| {
         if error.may_pass() {
             unavailable(format!("{}: {error}", shown(url)))

@@ -6,7 +6,7 @@ use engine_model::record_format::key::EstateName;
 use project_settings::PolicyTable;
 
 /// The most characters of a deployment's name. Hosts limit the names of statuses.
-const LONGEST_NAME: usize = 40;
+const MAX_NAME_LENGTH: usize = 40;
 
 fn leaves_repository(path: &str) -> bool {
     path.starts_with('/') || path.split('/').any(|segment| segment == "..")
@@ -33,11 +33,11 @@ impl Deployment {
             !word.is_empty()
                 && word.chars().all(|character| matches!(character, 'a'..='z' | '0'..='9' | '_'))
         };
-        if name.len() <= LONGEST_NAME && name.split('-').all(is_word) {
+        if name.len() <= MAX_NAME_LENGTH && name.split('-').all(is_word) {
             return Ok(());
         }
         let problem = format!(
-            "{name:?} cannot be part of a status's name; use at most {LONGEST_NAME} lowercase \
+            "{name:?} cannot be part of a status's name; use at most {MAX_NAME_LENGTH} lowercase \
              letters, digits, underscores and single hyphens, as in name = \"production-eu\""
         );
         Err(DeploymentError::Entry { table: "name".to_owned(), problem })

@@ -10,7 +10,7 @@ use crate::run_facts::{RunFacts, Scope, Trigger};
 use std::collections::BTreeSet;
 
 /// The most commits of runs, and the most inputs, that are listed.
-const MAX_LISTED: usize = 50;
+const MAX_LIST_LENGTH: usize = 50;
 
 impl Ledger {
     pub(super) fn propose(&mut self, Proposal { run, place }: &Proposal) -> Effect {
@@ -221,7 +221,7 @@ impl Ledger {
             let commit = commit.clone();
             let run = Some(run.id.clone());
             self.commits.push(KnownCommit { commit, run, reach: open.reach, state });
-            self.commits.drain(..self.commits.len().saturating_sub(MAX_LISTED));
+            self.commits.drain(..self.commits.len().saturating_sub(MAX_LIST_LENGTH));
         }
         self.add_input(run);
         self.begin_plan(run);
@@ -239,7 +239,7 @@ impl Ledger {
         let commit = run.commit.clone();
         let authors = run.authors.clone();
         self.inputs.push(Input { run: run.id.clone(), commit, authors, is_upstream });
-        if self.inputs.len() > MAX_LISTED {
+        if self.inputs.len() > MAX_LIST_LENGTH {
             let oldest = self.inputs.remove(0);
             self.inputs[0].authors.extend(oldest.authors);
         }

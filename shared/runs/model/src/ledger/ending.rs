@@ -9,8 +9,8 @@ use crate::hold::HoldReason;
 use crate::run_facts::{RunFacts, Scope, Trigger};
 
 /// The most applied changes that are kept. A rollback past them examines the branch again.
-const MAX_APPLIED: usize = 30;
-const MAX_ABANDONED: usize = 10;
+const MAX_APPLIED_CHANGES: usize = 30;
+const MAX_ABANDONED_COMMITS: usize = 10;
 
 impl Ledger {
     pub(super) fn end(&mut self, run: &RunFacts, mut ending: Ending) {
@@ -96,7 +96,7 @@ impl Ledger {
             }
             if self.position.as_ref() != Some(commit) && !self.abandoned.contains(commit) {
                 self.abandoned.push(commit.clone());
-                self.abandoned.drain(..self.abandoned.len().saturating_sub(MAX_ABANDONED));
+                self.abandoned.drain(..self.abandoned.len().saturating_sub(MAX_ABANDONED_COMMITS));
             }
         }
     }
@@ -225,7 +225,7 @@ impl Ledger {
         }
         let applied =
             self.changes.iter().take_while(|change| change.state == State::Applied).count();
-        self.changes.drain(..applied.saturating_sub(MAX_APPLIED));
+        self.changes.drain(..applied.saturating_sub(MAX_APPLIED_CHANGES));
         has_undone
     }
 

@@ -16,7 +16,7 @@ use engine_model::environment::identifiers::RunId;
 use std::borrow::Cow;
 
 /// The most unapplied changes that are listed. Older ones are combined.
-const MAX_UNAPPLIED: usize = 200;
+const MAX_UNAPPLIED_CHANGES: usize = 200;
 
 /// The files of a move that can matter to an estate. `plumb.toml` does if its settings change.
 fn files_for<'m>(estate: Follower<'_>, step: &'m Move) -> Cow<'m, ChangedPaths> {
@@ -165,7 +165,7 @@ impl Ledger {
         self.changes.push(Change { number: self.last, ..change });
         let oldest =
             self.changes.iter().rposition(|change| change.state == State::Applied).unwrap_or(0) + 1;
-        if self.changes.len() - oldest > MAX_UNAPPLIED {
+        if self.changes.len() - oldest > MAX_UNAPPLIED_CHANGES {
             let older = self.changes.remove(oldest);
             self.changes[oldest].absorb(older);
         }

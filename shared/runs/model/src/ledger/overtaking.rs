@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 /// The most current plans that are listed. An older one counts as overtaken.
 const MAX_PLANS: usize = 50;
 /// The most overtaken runs that are listed. Each is needed only until its status is stored.
-const MAX_OVERTAKEN: usize = 5;
+const MAX_OVERTAKEN_RUNS: usize = 5;
 
 /// A plan that is not overtaken. It outlives its run, because another run can apply it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -52,7 +52,7 @@ impl Ledger {
 
     pub(super) fn note_overtaken(&mut self, run: &RunId) {
         self.overtaken.push(run.clone());
-        self.overtaken.drain(..self.overtaken.len().saturating_sub(MAX_OVERTAKEN));
+        self.overtaken.drain(..self.overtaken.len().saturating_sub(MAX_OVERTAKEN_RUNS));
     }
 
     /// Records that a run may have changed the estate.

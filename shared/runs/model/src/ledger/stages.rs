@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// The most missed pushes that are kept from earlier applies. Later stages have judged them since.
-const MAX_MISSED: usize = 20;
+const MAX_MISSED_PUSHES: usize = 20;
 /// The most commits that the host is asked to compare with a missed push.
 const MAX_RETRIES: usize = 4;
 
@@ -114,7 +114,7 @@ impl Ledger {
         let touched = self.changes.iter().filter(|change| reach.touches(change));
         let brought = pushes(touched.filter(|change| change.state != State::Applied));
         let mut missed = std::mem::take(&mut self.missed);
-        missed.drain(..missed.len().saturating_sub(MAX_MISSED));
+        missed.drain(..missed.len().saturating_sub(MAX_MISSED_PUSHES));
         if !is_empty {
             for old in &mut missed {
                 self.update_missed_push(old, open, &brought);

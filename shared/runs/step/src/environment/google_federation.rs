@@ -33,7 +33,7 @@ const VARIABLES: [&str; 5] = [
 /// The providers whose argument `credentials` is a credential configuration, or its path.
 const PROVIDERS: [&str; 3] = ["google", "google-beta", "googleworkspace"];
 /// A larger file, in bytes, is not a credential configuration.
-const LARGEST_FILE: u64 = 1 << 20;
+const MAX_FILE_BYTES: u64 = 1 << 20;
 
 /// Redirects an estate's Google credential configurations to the step's credential endpoint.
 pub(super) struct GoogleFederation {
@@ -107,7 +107,7 @@ impl GoogleFederation {
         };
         fs::metadata(&path)
             .ok()
-            .filter(|metadata| metadata.is_file() && metadata.len() <= LARGEST_FILE)?;
+            .filter(|metadata| metadata.is_file() && metadata.len() <= MAX_FILE_BYTES)?;
         fs::read_to_string(path).ok()
     }
 

@@ -16,7 +16,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 /// The size limit of a tool's archive, in bytes. It is held in memory.
-pub const LARGEST_ARCHIVE: u64 = 256 << 20;
+pub const MAX_ARCHIVE_BYTES: u64 = 256 << 20;
 const DEFAULT_PATH: &str = "/usr/local/bin:/usr/bin:/bin";
 
 /// A tool cannot be mirrored or installed.

@@ -14,7 +14,7 @@ use language::module::Configuration;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How many attributes a message names.
-const MAX_NAMED: usize = 3;
+const MAX_NAMED_ATTRIBUTES: usize = 3;
 
 impl Identities {
     /// A warning if the applying role reaches a change, and an error for each part of the applying
@@ -243,7 +243,7 @@ fn unknown_in_output(uses: &Uses, reason_and_remedy: &str) -> Option<Diagnostic>
 }
 
 fn list(names: &[String]) -> String {
-    match names.split_at_checked(MAX_NAMED) {
+    match names.split_at_checked(MAX_NAMED_ATTRIBUTES) {
         Some((named, rest @ [_, ..])) => format!("{} and {} more", named.join(", "), rest.len()),
         _ => names.join(", "),
     }

@@ -11,7 +11,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use values::Value;
 
 /// A longer string is content, and is not searched for paths.
-const LONGEST_ARGUMENT: usize = 4_096;
+const MAX_ARGUMENT_LENGTH: usize = 4_096;
 const WILDCARDS: [char; 4] = ['*', '?', '[', '{'];
 
 pub(super) struct Recorder {
@@ -70,14 +70,14 @@ impl Recorder {
 
     fn add_argument(&self, text: &str) {
         let may_be_foreign =
-            !self.foreign.is_empty() && (1..=LONGEST_ARGUMENT).contains(&text.len());
+            !self.foreign.is_empty() && (1..=MAX_ARGUMENT_LENGTH).contains(&text.len());
         if may_be_foreign && self.foreign.contains(&normalize(Path::new(text))) {
             self.add(Path::new(text));
         }
         // Any other path is in the root module's directory, which counts as used anyway.
         let may_leave =
             |text: &str| text.contains("..") || text.contains(&*self.root.to_string_lossy());
-        if text.len() > LONGEST_ARGUMENT || !may_leave(text) {
+        if text.len() > MAX_ARGUMENT_LENGTH || !may_leave(text) {
             return;
         }
         if !text.contains('\n') {

@@ -13,7 +13,7 @@ use std::time::Duration;
 /// Seconds to wait if a rate-limited response names no time. GitHub asks for at least a minute.
 const DEFAULT_PAUSE: i64 = 60;
 /// The longest pause that is honored, in seconds. GitHub's primary limit resets every hour.
-const LONGEST_PAUSE: i64 = 60 * 60;
+const MAX_PAUSE_SECONDS: i64 = 60 * 60;
 /// The seconds to wait before each repetition of a read that failed for a transient reason.
 const BACKOFF: [i64; 3] = [1, 2, 4];
 /// Seconds after a read's first attempt from which it is not repeated, so that timeouts do not add
@@ -62,7 +62,7 @@ fn requested_pause(response: &Response<Bytes>, now: i64) -> Option<i64> {
     let reset = if is_used_up(response) { header(response, "x-ratelimit-reset") } else { None };
     let reset = reset.and_then(|time| Some(time.parse::<i64>().ok()?.saturating_sub(now)));
     let pause = retry_after.or(reset).or(limited.then_some(DEFAULT_PAUSE))?;
-    Some(pause.clamp(1, LONGEST_PAUSE))
+    Some(pause.clamp(1, MAX_PAUSE_SECONDS))
 }
 
 /// A client that waits for short rate limits and outages, and remembers when longer ones end.

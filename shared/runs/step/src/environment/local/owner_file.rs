@@ -7,7 +7,7 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 /// The size limit of a secret or a token, in bytes.
-const LONGEST: u64 = 64 << 10;
+const MAX_FILE_BYTES: u64 = 64 << 10;
 
 /// A file of secrets cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -24,7 +24,7 @@ pub enum OwnerFileError {
         mode: u32,
     },
     /// It is empty, too long, or not text.
-    #[error("{path} must contain the secret as text of at most {LONGEST} bytes")]
+    #[error("{path} must contain the secret as text of at most {MAX_FILE_BYTES} bytes")]
     Empty { path: PathBuf },
     /// The operating system refused.
     #[error("cannot use {path}: {source}")]
@@ -43,8 +43,8 @@ pub(super) fn read(path: &Path) -> Result<Option<String>, OwnerFileError> {
         return Err(OwnerFileError::TooOpen { path: path.to_owned(), mode });
     }
     let mut content = Vec::new();
-    file.take(LONGEST + 1).read_to_end(&mut content).map_err(failed)?;
-    let short = content.len() as u64 <= LONGEST;
+    file.take(MAX_FILE_BYTES + 1).read_to_end(&mut content).map_err(failed)?;
+    let short = content.len() as u64 <= MAX_FILE_BYTES;
     let text = String::from_utf8(content).ok().filter(|text| short && !text.trim().is_empty());
     let text = text.ok_or_else(|| OwnerFileError::Empty { path: path.to_owned() })?;
     Ok(Some(text.trim().to_owned()))

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use url::form_urlencoded;
 
 /// The most entries that either host puts on a page.
-const LARGEST_PAGE: usize = 100;
+const MAX_PAGE_SIZE: usize = 100;
 
 pub(super) struct Query(BTreeMap<String, String>);
 
@@ -31,7 +31,7 @@ impl Query {
 
     /// The requested page, and whether another follows.
     pub(super) fn page<'a, T>(&self, all: &'a [T], default_size: usize) -> (&'a [T], bool) {
-        let size = self.get("per_page").map_or(default_size, super::number).min(LARGEST_PAGE);
+        let size = self.get("per_page").map_or(default_size, super::number).min(MAX_PAGE_SIZE);
         let mut pages = all.chunks(size).skip(self.page_number() - 1);
         (pages.next().unwrap_or_default(), pages.next().is_some())
     }

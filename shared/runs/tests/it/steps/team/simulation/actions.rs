@@ -9,7 +9,7 @@ use super::super::{APPROVER, DEVELOPERS, MERGER, PEOPLE, PLANNER, Team};
 use serde_json::json;
 
 /// The most seconds for which the host lists no pull request for a merged commit.
-const LONGEST_DELAY: usize = 7;
+const MAX_DELAY_SECONDS: usize = 7;
 
 impl Team {
     pub(super) fn one_of<T: Copy>(&self, choices: &[T]) -> T {
@@ -164,7 +164,7 @@ impl Team {
         }
         let merger = self.one_of(&[MERGER, self.one_of(&DEVELOPERS)]);
         let method = self.one_of(&[Method::Squash, Method::Squash, Method::Rebase]);
-        let delay = self.one_of(&[0, self.pick(LONGEST_DELAY + 1)]);
+        let delay = self.one_of(&[0, self.pick(MAX_DELAY_SECONDS + 1)]);
         let event = self.merge(numbers, merger, method, delay.try_into().unwrap());
         self.send(event);
     }
