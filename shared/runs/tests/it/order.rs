@@ -51,7 +51,7 @@ impl Executions for Machine {
     }
 }
 
-struct World {
+struct Fixture {
     store: Arc<CountingStore<MemoryStore>>,
     clock: Arc<SetClock>,
     states: RunStates,
@@ -76,17 +76,17 @@ fn blocked() -> OrderAnswer {
     OrderAnswer::Failed { code: "blocked".into() }
 }
 
-impl World {
+impl Fixture {
     /// A deployment with these estates. Each is given with the estates whose outputs a drift check
     /// has seen it read.
-    async fn new(estates: &[(&str, &[&str])]) -> World {
+    async fn new(estates: &[(&str, &[&str])]) -> Fixture {
         let table = |name: &str| format!("[estates.{name}]\nrepository = {REPOSITORY:?}\n");
         let tables: String = estates.iter().map(|(name, _)| table(name)).collect();
         let deployment = Deployment::parse(&format!("[repositories.{REPOSITORY:?}]\n{tables}"));
         let store = Arc::new(CountingStore::new(MemoryStore::new()));
         let clock = Arc::new(SetClock::at(1_000_000));
         let states = RunStates::new(store.clone(), clock.clone(), Arc::new(Counter::default()));
-        let world = World {
+        let fixture = Fixture {
             store,
             clock,
             states,
@@ -94,12 +94,12 @@ impl World {
             machine: Machine::default(),
         };
         for (name, upstream) in estates.iter().filter(|(_, upstream)| !upstream.is_empty()) {
-            let run = world.begin(name, "c0", Mode::Drift, Author::Schedule, json!({})).await;
+            let run = fixture.begin(name, "c0", Mode::Drift, Author::Schedule, json!({})).await;
             let read: BTreeSet<_> = upstream.iter().map(|name| estate(name)).collect();
-            world.change(&run, |state| state.order.read.clone_from(&read)).await;
-            world.end(&run, Status::NothingToDo, &[]).await;
+            fixture.change(&run, |state| state.order.read.clone_from(&read)).await;
+            fixture.end(&run, Status::NothingToDo, &[]).await;
         }
-        world
+        fixture
     }
 
     async fn begin(
@@ -260,32 +260,32 @@ const PAIR: &[(&str, &[&str])] = &[("network", &[]), ("service", &["network"])];
 #[tokio::test]
 async fn a_run_waits_through_an_untouched_estate_wherever_a_function_dies() {
     for last_write in 1.. {
-        let world = World::new(CHAIN).await;
-        let network = world.admitted("network", "c1").await;
-        let service = world.push("service", "c1").await;
-        assert_eq!(world.check(&service).await, OrderAnswer::Waiting);
-        assert!(!world.was_woken(&service));
+        let fixture = Fixture::new(CHAIN).await;
+        let network = fixture.admitted("network", "c1").await;
+        let service = fixture.push("service", "c1").await;
+        assert_eq!(fixture.check(&service).await, OrderAnswer::Waiting);
+        assert!(!fixture.was_woken(&service));
 
-        world.finish(&network, Status::Applied, &["vpc"]).await;
-        let survived = world.follow_up_survives(&network, last_write).await;
-        assert_eq!(world.check(&service).await, OrderAnswer::Waiting, "write {last_write}");
-        world.invoke(world.states.clone(), OrderAction::FollowUp, &network).await;
-        assert!(world.was_woken(&service));
-        let [database] = world.started("c1", ["database"]).await;
+        fixture.finish(&network, Status::Applied, &["vpc"]).await;
+        let survived = fixture.follow_up_survives(&network, last_write).await;
+        assert_eq!(fixture.check(&service).await, OrderAnswer::Waiting, "write {last_write}");
+        fixture.invoke(fixture.states.clone(), OrderAction::FollowUp, &network).await;
+        assert!(fixture.was_woken(&service));
+        let [database] = fixture.started("c1", ["database"]).await;
         assert_eq!(database.author, network.author);
-        assert_eq!(world.check(&service).await, OrderAnswer::Waiting);
-        assert!(world.explanation(&service).await.contains("upstream estate database"));
+        assert_eq!(fixture.check(&service).await, OrderAnswer::Waiting);
+        assert!(fixture.explanation(&service).await.contains("upstream estate database"));
 
-        assert_eq!(world.check(&database).await, OrderAnswer::Success);
-        world.end(&database, Status::Applied, &["endpoint"]).await;
-        assert!(world.was_woken(&service));
-        assert_eq!(world.check(&service).await, OrderAnswer::Success);
+        assert_eq!(fixture.check(&database).await, OrderAnswer::Success);
+        fixture.end(&database, Status::Applied, &["endpoint"]).await;
+        assert!(fixture.was_woken(&service));
+        assert_eq!(fixture.check(&service).await, OrderAnswer::Success);
         // Repeating the step that starts downstream runs starts nothing: `service` already has a
         // run, so it needs no second one.
         for run in [&network, &database] {
-            world.invoke(world.states.clone(), OrderAction::FollowUp, run).await;
+            fixture.invoke(fixture.states.clone(), OrderAction::FollowUp, run).await;
         }
-        world.started("c1", []).await;
+        fixture.started("c1", []).await;
         if survived {
             assert!(last_write > 3);
             break;
@@ -295,194 +295,194 @@ async fn a_run_waits_through_an_untouched_estate_wherever_a_function_dies() {
 
 #[tokio::test]
 async fn a_waiting_run_does_the_follow_up_that_was_lost() {
-    let world = World::new(CHAIN).await;
-    let network = world.admitted("network", "c1").await;
-    let service = world.push("service", "c1").await;
-    world.finish(&network, Status::Applied, &["vpc"]).await;
-    world.clock.advance(900);
-    assert_eq!(world.check(&service).await, OrderAnswer::Waiting);
-    world.started("c1", ["database"]).await;
+    let fixture = Fixture::new(CHAIN).await;
+    let network = fixture.admitted("network", "c1").await;
+    let service = fixture.push("service", "c1").await;
+    fixture.finish(&network, Status::Applied, &["vpc"]).await;
+    fixture.clock.advance(900);
+    assert_eq!(fixture.check(&service).await, OrderAnswer::Waiting);
+    fixture.started("c1", ["database"]).await;
 }
 
 #[tokio::test]
 async fn an_upstream_run_that_does_not_succeed_blocks_until_one_does() {
     use Status::{Cancelled, Declined, Failed, Rejected, Superseded, TimedOut};
     for status in [Failed, Declined, Cancelled, TimedOut, Rejected, Superseded] {
-        let world = World::new(CHAIN).await;
-        let network = world.admitted("network", "c1").await;
-        let service = world.push("service", "c1").await;
-        assert_eq!(world.check(&service).await, OrderAnswer::Waiting);
-        world.end(&network, status, &[]).await;
-        assert!(world.was_woken(&service));
-        assert_eq!(world.check(&service).await, blocked());
-        let why = world.explanation(&service).await;
+        let fixture = Fixture::new(CHAIN).await;
+        let network = fixture.admitted("network", "c1").await;
+        let service = fixture.push("service", "c1").await;
+        assert_eq!(fixture.check(&service).await, OrderAnswer::Waiting);
+        fixture.end(&network, status, &[]).await;
+        assert!(fixture.was_woken(&service));
+        assert_eq!(fixture.check(&service).await, blocked());
+        let why = fixture.explanation(&service).await;
         let ending = run_model::plain_status::PlainStatus::with_code(status, None).to_string();
         assert!(why.contains(network.run.as_str()) && why.contains(&ending), "{why}");
-        world.end_with_code(&service, Failed, "blocked").await;
+        fixture.end_with_code(&service, Failed, "blocked").await;
 
-        let fix = world.admitted("network", "c2").await;
-        world.end(&fix, Status::Applied, &[]).await;
-        let [again] = world.started("c2", ["service"]).await;
-        assert_eq!(world.check(&again).await, OrderAnswer::Success);
+        let fix = fixture.admitted("network", "c2").await;
+        fixture.end(&fix, Status::Applied, &[]).await;
+        let [again] = fixture.started("c2", ["service"]).await;
+        assert_eq!(fixture.check(&again).await, OrderAnswer::Success);
     }
 }
 
 #[tokio::test]
 async fn other_commits_and_earlier_failures_do_not_hold_up_a_submitted_run() {
-    let world = World::new(PAIR).await;
-    let network = world.admitted("network", "c1").await;
-    world.admitted("service", "c2").await;
-    world.end(&network, Status::Declined, &[]).await;
+    let fixture = Fixture::new(PAIR).await;
+    let network = fixture.admitted("network", "c1").await;
+    fixture.admitted("service", "c2").await;
+    fixture.end(&network, Status::Declined, &[]).await;
     assert_eq!(
-        world.check(&world.submit("service", "c1", json!({})).await).await,
+        fixture.check(&fixture.submit("service", "c1", json!({})).await).await,
         OrderAnswer::Success
     );
 }
 
 #[tokio::test]
 async fn a_run_follows_the_successor_of_a_superseded_run() {
-    let world = World::new(PAIR).await;
-    let older = world.admitted("network", "c1").await;
-    let service = world.push("service", "c1").await;
-    let newer = world.admitted("network", "c2").await;
-    world.change(&older, |state| state.superseded_by = Some(newer.run.clone())).await;
-    world.end(&older, Status::Superseded, &[]).await;
-    assert_eq!(world.check(&service).await, OrderAnswer::Waiting);
-    assert!(world.explanation(&service).await.contains(newer.run.as_str()));
+    let fixture = Fixture::new(PAIR).await;
+    let older = fixture.admitted("network", "c1").await;
+    let service = fixture.push("service", "c1").await;
+    let newer = fixture.admitted("network", "c2").await;
+    fixture.change(&older, |state| state.superseded_by = Some(newer.run.clone())).await;
+    fixture.end(&older, Status::Superseded, &[]).await;
+    assert_eq!(fixture.check(&service).await, OrderAnswer::Waiting);
+    assert!(fixture.explanation(&service).await.contains(newer.run.as_str()));
 
     // A newer push of the waiting estate includes its changes, so it waits too.
-    let pushed = world.push("service", "c3").await;
-    assert_eq!(world.check(&pushed).await, OrderAnswer::Waiting);
-    world.end(&newer, Status::Applied, &[]).await;
-    assert!(world.was_woken(&pushed));
-    assert_eq!(world.check(&pushed).await, OrderAnswer::Success);
+    let pushed = fixture.push("service", "c3").await;
+    assert_eq!(fixture.check(&pushed).await, OrderAnswer::Waiting);
+    fixture.end(&newer, Status::Applied, &[]).await;
+    assert!(fixture.was_woken(&pushed));
+    assert_eq!(fixture.check(&pushed).await, OrderAnswer::Success);
 }
 
 #[tokio::test]
 async fn a_wait_ends_when_the_run_is_cancelled_or_after_a_week() {
-    let world = World::new(PAIR).await;
-    let _network = world.admitted("network", "c1").await;
-    let service = world.push("service", "c1").await;
-    world.clock.advance(7 * 24 * 60 * 60);
-    assert_eq!(world.check(&service).await, blocked());
-    world
+    let fixture = Fixture::new(PAIR).await;
+    let _network = fixture.admitted("network", "c1").await;
+    let service = fixture.push("service", "c1").await;
+    fixture.clock.advance(7 * 24 * 60 * 60);
+    assert_eq!(fixture.check(&service).await, blocked());
+    fixture
         .change(&service, |state| state.cancelled_by = Some(Principal::from_stored("grace")))
         .await;
-    assert_eq!(world.check(&service).await, OrderAnswer::Failed { code: "cancelled".into() });
+    assert_eq!(fixture.check(&service).await, OrderAnswer::Failed { code: "cancelled".into() });
 }
 
 #[tokio::test]
 async fn only_a_used_output_plans_downstream() {
-    let world = World::new(PAIR).await;
-    let service = world.push("service", "c1").await;
-    world
+    let fixture = Fixture::new(PAIR).await;
+    let service = fixture.push("service", "c1").await;
+    fixture
         .change(&service, |state| state.order.uses = UsedOutputs::Named(["vpc".to_owned()].into()))
         .await;
-    world.check(&service).await;
-    world
+    fixture.check(&service).await;
+    fixture
         .change(&service, |state| {
             state.status = Status::WaitingForApproval;
             state.task_token = Some("t".into());
         })
         .await;
-    world.end(&world.admitted("network", "c2").await, Status::Applied, &["other"]).await;
-    world.started("c2", []).await;
-    world.end(&world.admitted("network", "c3").await, Status::Applied, &["vpc"]).await;
-    let [again] = world.started("c3", ["service"]).await;
-    assert!(world.explanation(&again).await.contains("changed an output"));
+    fixture.end(&fixture.admitted("network", "c2").await, Status::Applied, &["other"]).await;
+    fixture.started("c2", []).await;
+    fixture.end(&fixture.admitted("network", "c3").await, Status::Applied, &["vpc"]).await;
+    let [again] = fixture.started("c3", ["service"]).await;
+    assert!(fixture.explanation(&again).await.contains("changed an output"));
 }
 
 #[tokio::test]
 async fn a_run_that_turns_out_to_be_untouched_is_followed_by_one_that_plans() {
-    let world = World::new(CHAIN).await;
-    let network = world.admitted("network", "c1").await;
-    let database = world.push("database", "c1").await;
-    let service = world.push("service", "c1").await;
-    world.check(&database).await;
-    world.end(&network, Status::Applied, &["vpc"]).await;
-    world.started("c1", []).await;
-    world.end_with_code(&database, Status::NothingToDo, "untouched").await;
-    let [planned] = world.started("c1", ["database"]).await;
-    assert_eq!(world.check(&service).await, OrderAnswer::Waiting);
-    world.end(&planned, Status::NothingToDo, &[]).await;
-    world.started("c1", []).await;
-    assert_eq!(world.check(&service).await, OrderAnswer::Success);
+    let fixture = Fixture::new(CHAIN).await;
+    let network = fixture.admitted("network", "c1").await;
+    let database = fixture.push("database", "c1").await;
+    let service = fixture.push("service", "c1").await;
+    fixture.check(&database).await;
+    fixture.end(&network, Status::Applied, &["vpc"]).await;
+    fixture.started("c1", []).await;
+    fixture.end_with_code(&database, Status::NothingToDo, "untouched").await;
+    let [planned] = fixture.started("c1", ["database"]).await;
+    assert_eq!(fixture.check(&service).await, OrderAnswer::Waiting);
+    fixture.end(&planned, Status::NothingToDo, &[]).await;
+    fixture.started("c1", []).await;
+    assert_eq!(fixture.check(&service).await, OrderAnswer::Success);
 }
 
 #[tokio::test]
 async fn a_destroyed_estate_is_not_created_again_automatically() {
-    let world = World::new(PAIR).await;
-    let destroy = world.submit("service", "c1", json!({"destroy": true})).await;
-    world.check(&destroy).await;
-    let run = world.states.read_run(&destroy.estate, &destroy.run).await.unwrap();
-    world.states.close_in_ledger(&run, Status::Applied, None, None).await.unwrap();
-    world.end(&destroy, Status::Applied, &[]).await;
-    world.end(&world.admitted("network", "c2").await, Status::Applied, &["vpc"]).await;
-    world.started("c2", []).await;
+    let fixture = Fixture::new(PAIR).await;
+    let destroy = fixture.submit("service", "c1", json!({"destroy": true})).await;
+    fixture.check(&destroy).await;
+    let run = fixture.states.read_run(&destroy.estate, &destroy.run).await.unwrap();
+    fixture.states.close_in_ledger(&run, Status::Applied, None, None).await.unwrap();
+    fixture.end(&destroy, Status::Applied, &[]).await;
+    fixture.end(&fixture.admitted("network", "c2").await, Status::Applied, &["vpc"]).await;
+    fixture.started("c2", []).await;
 }
 
 #[tokio::test]
 async fn estates_in_a_cycle_do_not_wait_for_each_other_and_come_to_rest() {
-    let world = World::new(&[("a", &["b"]), ("b", &["a"])]).await;
-    let a = world.admitted("a", "c1").await;
-    let b = world.admitted("b", "c1").await;
-    world.end(&b, Status::NothingToDo, &[]).await;
+    let fixture = Fixture::new(&[("a", &["b"]), ("b", &["a"])]).await;
+    let a = fixture.admitted("a", "c1").await;
+    let b = fixture.admitted("b", "c1").await;
+    fixture.end(&b, Status::NothingToDo, &[]).await;
     // The plan of `b` read no other estate, which removed the cycle. A drift check that reads `a`
     // restores it.
-    let check = world.begin("b", "c1", Mode::Drift, Author::Schedule, json!({})).await;
-    world.change(&check, |state| state.order.read = [estate("a")].into()).await;
-    world.end(&check, Status::NothingToDo, &[]).await;
+    let check = fixture.begin("b", "c1", Mode::Drift, Author::Schedule, json!({})).await;
+    fixture.change(&check, |state| state.order.read = [estate("a")].into()).await;
+    fixture.end(&check, Status::NothingToDo, &[]).await;
     let mut run = a;
     for (other, next) in [("b", Some("b")), ("a", Some("a")), ("b", None)] {
-        world.change(&run, |state| state.order.read = [estate(other)].into()).await;
-        world.end(&run, Status::Applied, &["time"]).await;
+        fixture.change(&run, |state| state.order.read = [estate(other)].into()).await;
+        fixture.end(&run, Status::Applied, &["time"]).await;
         match next {
-            Some(next) => [run] = world.started("c1", [next]).await,
+            Some(next) => [run] = fixture.started("c1", [next]).await,
             None => break,
         }
-        assert_eq!(world.check(&run).await, OrderAnswer::Success);
+        assert_eq!(fixture.check(&run).await, OrderAnswer::Success);
     }
-    world.started("c1", []).await;
+    fixture.started("c1", []).await;
 }
 
 #[tokio::test]
 async fn a_stale_run_is_planned_again_once_with_its_options() {
-    let world = World::new(PAIR).await;
-    let network = world.submit("network", "c1", json!({"replace": ["a.b"]})).await;
-    world.check(&network).await;
-    let service = world.push("service", "c1").await;
-    world.end_with_code(&network, Status::Rejected, "stale").await;
-    let [again] = world.started("c1", ["network"]).await;
+    let fixture = Fixture::new(PAIR).await;
+    let network = fixture.submit("network", "c1", json!({"replace": ["a.b"]})).await;
+    fixture.check(&network).await;
+    let service = fixture.push("service", "c1").await;
+    fixture.end_with_code(&network, Status::Rejected, "stale").await;
+    let [again] = fixture.started("c1", ["network"]).await;
     assert_eq!((&again.options, &again.source), (&network.options, &network.source));
-    assert_eq!(world.check(&service).await, OrderAnswer::Waiting);
-    world.end_with_code(&again, Status::Rejected, "stale").await;
-    world.started("c1", []).await;
-    assert_eq!(world.check(&service).await, blocked());
+    assert_eq!(fixture.check(&service).await, OrderAnswer::Waiting);
+    fixture.end_with_code(&again, Status::Rejected, "stale").await;
+    fixture.started("c1", []).await;
+    assert_eq!(fixture.check(&service).await, blocked());
 }
 
 #[tokio::test]
 async fn a_stale_run_is_not_planned_again_after_a_newer_one() {
-    let world = World::new(PAIR).await;
-    let older = world.admitted("network", "c1").await;
-    world.end(&world.admitted("network", "c2").await, Status::Applied, &[]).await;
-    world.end_with_code(&older, Status::Rejected, "stale").await;
-    world.started("c2", []).await;
+    let fixture = Fixture::new(PAIR).await;
+    let older = fixture.admitted("network", "c1").await;
+    fixture.end(&fixture.admitted("network", "c2").await, Status::Applied, &[]).await;
+    fixture.end_with_code(&older, Status::Rejected, "stale").await;
+    fixture.started("c2", []).await;
 }
 
 #[tokio::test]
 async fn a_pull_request_changes_no_dependencies_and_starts_nothing() {
-    let world = World::new(&[("network", &[]), ("service", &[])]).await;
+    let fixture = Fixture::new(&[("network", &[]), ("service", &[])]).await;
     let preview =
-        world.begin("service", "p1", Mode::Plan, Author::Login("eve".into()), json!({})).await;
-    world
+        fixture.begin("service", "p1", Mode::Plan, Author::Login("eve".into()), json!({})).await;
+    fixture
         .change(&preview, |state| {
             state.mode = Mode::Deploy;
             state.order.read = [estate("network")].into();
         })
         .await;
-    world.end(&preview, Status::Told, &["x"]).await;
-    world.end(&world.admitted("network", "c1").await, Status::Applied, &["vpc"]).await;
-    world.started("c1", []).await;
+    fixture.end(&preview, Status::Told, &["x"]).await;
+    fixture.end(&fixture.admitted("network", "c1").await, Status::Applied, &["vpc"]).await;
+    fixture.started("c1", []).await;
 }
 
 #[tokio::test]
@@ -491,13 +491,14 @@ async fn requests_do_not_grow_with_unrelated_estates() {
     for others in [0, 1000] {
         let names: Vec<String> = (0..others).map(|number| format!("e{number}")).collect();
         let unrelated = names.iter().map(|name| (name.as_str(), &[][..]));
-        let world = World::new(&CHAIN.iter().copied().chain(unrelated).collect::<Vec<_>>()).await;
-        let network = world.admitted("network", "c1").await;
-        let service = world.push("service", "c1").await;
-        world.store.reset();
-        world.check(&service).await;
-        world.end(&network, Status::Applied, &["vpc"]).await;
-        totals.push(world.store.reset().total());
+        let fixture =
+            Fixture::new(&CHAIN.iter().copied().chain(unrelated).collect::<Vec<_>>()).await;
+        let network = fixture.admitted("network", "c1").await;
+        let service = fixture.push("service", "c1").await;
+        fixture.store.reset();
+        fixture.check(&service).await;
+        fixture.end(&network, Status::Applied, &["vpc"]).await;
+        totals.push(fixture.store.reset().total());
     }
     assert!(totals[0] == totals[1] && totals[0] < 70, "{totals:?}");
 }

@@ -36,7 +36,7 @@ async fn waiting() -> (Scene, String) {
     let scene = scene().await;
     let run = started(&scene).await;
     scene.wait(&run, "network").await;
-    scene.tell(&run, "network", "p1").await;
+    scene.store_plan(&run, "network", "p1").await;
     (scene, run)
 }
 
@@ -84,7 +84,7 @@ async fn who_may_decide_gets_a_form_that_does_and_names_what_it_does() {
     assert_eq!(approved.status, 303, "{approved:?}");
     let to = format!("../{run}?estate=network");
     assert_eq!(header(&approved.headers(), "location"), Some(&*to));
-    assert_eq!(scene.asked(), [format!("succeed token-of-{run}")]);
+    assert_eq!(scene.take_requests(), [format!("succeed token-of-{run}")]);
     let shown = page(&scene, GRACE, &run).await.body;
     assert!(shown.contains("<dt>Approved by</dt>") && shown.contains(GRACE), "{shown}");
     assert!(!shown.contains("method=\"post\""), "{shown}");
@@ -97,7 +97,7 @@ async fn declining_ends_the_wait_and_the_page_says_so_at_once() {
     // An author may reject their own change.
     let declined = scene.answer(&post(ADA, &path, FORM, &form(DIGEST), &[OWN])).await;
     assert_eq!(declined.status, 303, "{declined:?}");
-    assert_eq!(scene.asked(), [format!("fail token-of-{run} Declined")]);
+    assert_eq!(scene.take_requests(), [format!("fail token-of-{run} Declined")]);
     // The decision is recorded, but the run's status has not changed yet.
     assert_eq!(scene.state(&run, "network").await.status, Status::WaitingForApproval);
     let shown = page(&scene, GRACE, &run).await.body;
@@ -134,7 +134,7 @@ async fn no_form_where_nobody_could_decide_or_nothing_is_shown() {
     let run = started(&scene).await;
     scene.wait(&run, "network").await;
     assert!(!has_form(page(&scene, GRACE, &run).await));
-    scene.tell(&run, "network", "p0").await;
+    scene.store_plan(&run, "network", "p0").await;
     assert!(!has_form(page(&scene, GRACE, &run).await));
 }
 
@@ -184,7 +184,7 @@ async fn what_another_sites_page_has_a_browser_send_is_refused() {
         request.authentication = Authentication::Ambient;
         assert_eq!(scene.answer(&request).await.status, 403, "{path}");
     }
-    assert!(scene.asked().is_empty());
+    assert!(scene.take_requests().is_empty());
     assert_eq!(scene.state(&run, "network").await.status, Status::WaitingForApproval);
     let states = scene.environment.run_states().await.unwrap();
     let run = RunId::from_stored(run);
@@ -218,7 +218,7 @@ async fn what_comes_from_here_or_from_a_program_is_taken() {
         let request = ApiRequest { authentication, address: api, ..request };
         let response = scene.answer(&request).await;
         assert_eq!(response.status, status, "{content} {more:?}: {response:?}");
-        assert_eq!(scene.asked(), [format!("succeed token-of-{run}")]);
+        assert_eq!(scene.take_requests(), [format!("succeed token-of-{run}")]);
     }
 }
 
@@ -247,9 +247,9 @@ async fn each_refusal_is_a_page_to_read() {
     }
     let cancel = post(ADA, &format!("/runs/{run}/cancel"), FORM, "estate=network&force=1", &[OWN]);
     assert_told(&scene.answer(&cancel).await, 400, "invalid request");
-    assert!(scene.asked().is_empty());
+    assert!(scene.take_requests().is_empty());
     assert_eq!(answer(GRACE, form(DIGEST)).await.status, 303);
-    scene.asked();
+    scene.take_requests();
     let late = answer(GRACE, form(DIGEST)).await;
     assert_told(&late, 409, "(status: applying)");
     assert_told(
@@ -272,7 +272,7 @@ async fn the_first_decision_counts() {
     let path = format!("/runs/{run}/approve");
     let late = scene.answer(&post(GRACE, &path, FORM, &form(DIGEST), &[OWN])).await;
     assert_told(&late, 409, "cannot be changed");
-    assert!(scene.asked().is_empty());
+    assert!(scene.take_requests().is_empty());
 }
 
 #[tokio::test]

@@ -37,7 +37,7 @@ pub(super) fn asking_for_plans() -> ApiRequest {
 pub(super) async fn planned() -> (Scene, String) {
     let scene = scene().await;
     let begun = runs(&github(&scene, "pull_request", &pull_request("acme/infra")).await);
-    scene.asked();
+    scene.take_requests();
     scene.clock.advance(10);
     (scene, begun[0].clone())
 }
@@ -57,7 +57,7 @@ async fn who_may_plan_has_a_pull_request_planned_again() {
     // Ada may plan only one of the two estates that the pull request affects.
     let [run] = &*begun else { panic!("{begun:?}") };
     assert_ne!(*run, first);
-    assert_eq!(scene.asked(), [format!("start {run}")]);
+    assert_eq!(scene.take_requests(), [format!("start {run}")]);
     let state = scene.state(run, "network").await;
     let before = scene.state(&first, "network").await;
     assert_eq!((state.mode, &state.source), (Mode::Plan, &before.source));
@@ -66,7 +66,7 @@ async fn who_may_plan_has_a_pull_request_planned_again() {
     // A repeated webhook starts no second run, but another comment does.
     scene.clock.advance(10);
     assert_eq!(runs(&commented(&scene, &payload).await), begun);
-    assert_eq!(scene.asked(), [format!("start {run}")], "one name: one execution");
+    assert_eq!(scene.take_requests(), [format!("start {run}")], "one name: one execution");
     let other = runs(&commented(&scene, &comment(2, "ada", "plumb plan")).await);
     assert_eq!(other.len(), 1);
     assert_ne!(other, begun);
@@ -143,7 +143,7 @@ async fn no_other_comment_starts_a_run() {
         assert_eq!(response.status, 200, "{payload}: {response:?}");
         assert!(runs(&response).is_empty() && body(&response)["reason"].is_string());
     }
-    assert!(scene.asked().is_empty());
+    assert!(scene.take_requests().is_empty());
 }
 
 #[tokio::test]
@@ -152,7 +152,7 @@ async fn a_forks_pull_request_is_planned_by_no_comment() {
     github(&scene, "pull_request", &pull_request("eve/infra")).await;
     let response = commented(&scene, &comment(1, "ada", "plumb plan")).await;
     assert!(runs(&response).is_empty(), "{response:?}");
-    assert!(scene.asked().is_empty());
+    assert!(scene.take_requests().is_empty());
 }
 
 #[tokio::test]
@@ -175,7 +175,7 @@ async fn a_comment_is_believed_as_any_delivery_is() {
     other["repository"] =
         json!({"full_name": "acme/open", "html_url": "https://github.com/acme/open"});
     assert_eq!(commented(&scene, &other).await.status, 401, "it has no secret");
-    assert!(scene.asked().is_empty());
+    assert!(scene.take_requests().is_empty());
 }
 
 #[tokio::test]
@@ -184,10 +184,10 @@ async fn what_waits_for_an_approval_goes_on_waiting() {
     let push = super::webhooks::delivery_of_push(&"a".repeat(40), &["network/a.tf"]);
     let waiting = runs(&scene.answer(&push).await).remove(0);
     scene.wait(&waiting, "network").await;
-    scene.asked();
+    scene.take_requests();
     scene.clock.advance(10);
     let run = runs(&commented(&scene, &comment(1, "ada", "plumb plan")).await).remove(0);
-    assert_eq!(scene.asked(), [format!("start {run}")]);
+    assert_eq!(scene.take_requests(), [format!("start {run}")]);
     let state = scene.state(&waiting, "network").await;
     assert_eq!((state.status, state.superseded_by), (Status::WaitingForApproval, None));
 }
@@ -205,7 +205,7 @@ async fn gitlab_likewise() {
     });
     let opened = gitlab_delivery("Merge Request Hook", Some(SECRET), &request);
     let first = runs(&scene.answer(&opened).await).remove(0);
-    scene.asked();
+    scene.take_requests();
     let note = json!({
         "object_kind": "note", "user": {"username": "ada"}, "project": project,
         "object_attributes": {"id": 1244, "note": "plumb plan", "noteable_type": "MergeRequest", "system": false, "action": "create"},
@@ -218,11 +218,11 @@ async fn gitlab_likewise() {
     let begun = runs(&answer(&note, SECRET).await);
     let [run] = &*begun else { panic!("{begun:?}") };
     assert_ne!(*run, first);
-    assert_eq!(scene.asked(), [format!("start {run}")]);
+    assert_eq!(scene.take_requests(), [format!("start {run}")]);
     let state = scene.state(run, "platform").await;
     assert_eq!((state.mode, sha(&state)), (Mode::Plan, &*"c".repeat(40)));
     assert_eq!(runs(&answer(&note, SECRET).await), begun);
-    scene.asked();
+    scene.take_requests();
     for (path, value) in [
         ("/user/username", json!("eve")),
         ("/object_attributes/note", json!("plumb plan!")),
@@ -240,7 +240,7 @@ async fn gitlab_likewise() {
         let response = answer(&other, SECRET).await;
         assert!(runs(&response).is_empty(), "{path}: {response:?}");
     }
-    assert!(scene.asked().is_empty());
+    assert!(scene.take_requests().is_empty());
 }
 
 #[tokio::test]

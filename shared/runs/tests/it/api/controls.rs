@@ -48,12 +48,12 @@ async fn a_stop_marks_an_apply_and_cancels_any_other_run() {
     }
     let shown = body(&scene.get(Some(READER), &format!("/runs/{run}"), Some("network")).await);
     assert_eq!((&shown["status"], &shown["stopped_by"]), (&json!("applying"), &json!(ADA)));
-    assert!(scene.buttons(ADA, &run).await.is_empty() && scene.asked().is_empty());
+    assert!(scene.buttons(ADA, &run).await.is_empty() && scene.take_requests().is_empty());
 
     let run = started(&scene).await;
     scene.wait(&run, "network").await;
     assert_eq!(body(&scene.control(ADA, &run, "stop").await)["decision"], "cancelled");
-    assert_eq!(scene.asked(), [format!("fail token-of-{run} Cancelled")]);
+    assert_eq!(scene.take_requests(), [format!("fail token-of-{run} Cancelled")]);
 }
 
 #[tokio::test]

@@ -155,7 +155,7 @@ impl Site {
     }
 
     async fn api(&self) -> Api<'_> {
-        Api::open(&self.scene.environment, &self.scene.asked, self).await.unwrap()
+        Api::open(&self.scene.environment, &self.scene.executions, self).await.unwrap()
     }
 
     async fn respond(&self, mut request: ApiRequest) -> ApiResponse {

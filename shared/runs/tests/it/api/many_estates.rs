@@ -74,7 +74,7 @@ impl Fleet {
             ..ApiRequest::default()
         };
         let Fleet { scene, states, .. } = self;
-        let api = Api::with_states(&scene.environment, states.clone(), &scene.asked, &Vault)
+        let api = Api::with_states(&scene.environment, states.clone(), &scene.executions, &Vault)
             .await
             .unwrap();
         self.store.reset();
@@ -144,13 +144,13 @@ impl Fleet {
     /// Starts a drift scan, and returns what the state machine was asked.
     async fn scan(&self, time: &str) -> Vec<String> {
         let Fleet { scene, states, .. } = self;
-        let api = Api::with_states(&scene.environment, states.clone(), &scene.asked, &Vault)
+        let api = Api::with_states(&scene.environment, states.clone(), &scene.executions, &Vault)
             .await
             .unwrap();
         scene.clock.advance(60);
         self.store.reset();
         assert_eq!(api.start_drift_scan(time, None).await.unwrap().len(), self.estates.len());
-        scene.asked()
+        scene.take_requests()
     }
 
     /// Leaves only the kinds of record that the first release wrote.
@@ -390,8 +390,11 @@ async fn a_scan_of_a_thousand_estates_reads_the_runs_of_a_hundred() {
     };
     fleet.get(GRACE, "/", HTML).await;
     fleet.run("e0999", "stopped", Mode::Deploy, cancelled_but_not_woken).await;
-    let asked = fleet.scan("monday").await;
-    assert!(asked.contains(&"fail token Cancelled".to_owned()), "its summary shows it: {asked:?}");
+    let requests = fleet.scan("monday").await;
+    assert!(
+        requests.contains(&"fail token Cancelled".to_owned()),
+        "its summary shows it: {requests:?}"
+    );
     let calls = fleet.store.account().calls;
     let listed = calls.iter().filter(|c| c.method == Method::List && c.target.contains("/recent/"));
     assert_eq!(listed.count(), 100);
@@ -435,13 +438,13 @@ async fn a_webhook_for_a_thousand_estates_starts_one_execution_and_reads_few_rec
         })
         .to_string();
         let Fleet { scene, states, store, .. } = &fleet;
-        let api = Api::with_states(&scene.environment, states.clone(), &scene.asked, &Vault)
+        let api = Api::with_states(&scene.environment, states.clone(), &scene.executions, &Vault)
             .await
             .unwrap();
         store.reset();
         let request = delivery("push", &push, Some(signature(SECRET, &push)));
         assert_eq!(runs(&api.handle(&request).await.unwrap()).len(), 1_000);
-        assert_eq!(scene.asked(), ["start runs"]);
+        assert_eq!(scene.take_requests(), ["start runs"]);
         let requests = store.reset().total();
         assert!(requests <= 210, "{requests}");
     }
@@ -461,7 +464,8 @@ async fn a_push_that_touches_three_estates_costs_the_same_among_a_thousand() {
         let deployment = scene.environment.deployment().await.unwrap();
         let branch = Branch { repository: "github.com/acme/infra".into(), name: "main".into() };
         states.ledgers(&branch.estates(&deployment)).await.unwrap();
-        let api = Api::with_states(&scene.environment, states, &scene.asked, &Vault).await.unwrap();
+        let api =
+            Api::with_states(&scene.environment, states, &scene.executions, &Vault).await.unwrap();
         assert!(
             runs(&api.handle(&delivery_of_push(&"a".repeat(40), &["README.md"])).await.unwrap())
                 .is_empty()

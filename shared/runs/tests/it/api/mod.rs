@@ -138,7 +138,7 @@ struct Scene {
     folder: tempfile::TempDir,
     environment: FunctionEnvironment,
     clock: Arc<SetClock>,
-    asked: RecordedRequests,
+    executions: RecordedRequests,
 }
 
 async fn scene() -> Scene {
@@ -169,12 +169,12 @@ async fn scene() -> Scene {
     for estate in ["network", "service"] {
         crate::planned::record(&states, estate, "0", &[estate]).await;
     }
-    Scene { folder, environment, clock, asked: RecordedRequests::default() }
+    Scene { folder, environment, clock, executions: RecordedRequests::default() }
 }
 
 impl Scene {
     async fn answer(&self, request: &ApiRequest) -> ApiResponse {
-        let api = Api::open(&self.environment, &self.asked, &Vault).await.unwrap();
+        let api = Api::open(&self.environment, &self.executions, &Vault).await.unwrap();
         let response = api.handle(request).await.unwrap_or_else(|error| error.response(request));
         description::check_response(request, &response);
         response
@@ -222,8 +222,8 @@ impl Scene {
         self.answer(&request).await
     }
 
-    fn asked(&self) -> Vec<String> {
-        std::mem::take(&mut self.asked.0.lock().unwrap())
+    fn take_requests(&self) -> Vec<String> {
+        std::mem::take(&mut self.executions.0.lock().unwrap())
     }
 
     async fn state(&self, run: &str, estate: &str) -> RunState {
@@ -239,7 +239,7 @@ impl Scene {
             plan_digest: DIGEST.into(),
             artifact: ArtifactReference { key: "network/plans/p1".into(), digest: "0".into() },
         };
-        // The rendered plan that this digest names is missing until `Scene::tell` stores it.
+        // The rendered plan that this digest names is missing until `Scene::store_plan` stores it.
         let digest = run_model::artifact::digest(&plan_part("p1"));
         let rendering = json!({
             "plan": plan,
@@ -271,15 +271,15 @@ impl Scene {
 
     /// Stores the plan with the ID `plan` for the run's page, both as the rendered plan and as a
     /// step's output. The waiting run expects the plan `p1`.
-    async fn tell(&self, run: &str, estate: &str, plan: &str) {
+    async fn store_plan(&self, run: &str, estate: &str, plan: &str) {
         let part = plan_part(plan);
         let estate = reference(estate);
         let stores = self.environment.stores(&estate.0).await.unwrap();
         put_by_digest(&*stores.artifacts, "~rendered", part.clone().into()).await.unwrap();
         let part = put_by_digest(&*stores.artifacts, "notes", part.into()).await.unwrap();
         let states = self.environment.run_states().await.unwrap();
-        let tell = |state: &mut RunState| state.parts = vec![part.clone()];
-        states.change(&estate, &RunId::from_stored(run), tell).await.unwrap();
+        let set_parts = |state: &mut RunState| state.parts = vec![part.clone()];
+        states.change(&estate, &RunId::from_stored(run), set_parts).await.unwrap();
     }
 }
 

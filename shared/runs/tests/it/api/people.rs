@@ -17,7 +17,7 @@ pub(super) async fn started(scene: &Scene) -> String {
     let response = scene.post(ADA, "/runs", request).await;
     assert_eq!(response.status, 202, "{response:?}");
     let run = body(&response)["run"].as_str().unwrap().to_owned();
-    assert_eq!(scene.asked(), [format!("start {run}")]);
+    assert_eq!(scene.take_requests(), [format!("start {run}")]);
     run
 }
 
@@ -44,7 +44,7 @@ async fn nobody_does_what_is_not_theirs_to_do() {
             if path.ends_with("cancel") { json!({"estate": "network"}) } else { decision(DIGEST) };
         assert_eq!(scene.post(READER, &path, body).await.status, 403);
     }
-    assert!(scene.asked().is_empty());
+    assert!(scene.take_requests().is_empty());
 }
 
 #[tokio::test]
@@ -59,18 +59,21 @@ async fn a_request_with_a_name_is_one_run_however_often_it_is_sent() {
     scene.clock.advance(3_600);
     assert_eq!(run(&ask("ci-17", COMMIT, "network").await), run(&first));
     let start = format!("start {}", run(&first));
-    assert!(scene.asked().iter().all(|asked| *asked == start), "one name: one execution");
+    assert!(
+        scene.take_requests().iter().all(|request| *request == start),
+        "one name: one execution"
+    );
     assert_ne!(run(&ask("ci-18", COMMIT, "network").await), run(&first));
     assert_ne!(run(&ask("ci-17", COMMIT, "platform").await), run(&first));
     // Reusing a request name with other parameters starts nothing.
-    scene.asked();
+    scene.take_requests();
     assert_eq!(ask("ci-17", &COMMIT.replace('0', "1"), "network").await.status, 409);
     let plan = json!({"estate": "network", "commit": COMMIT, "request": "ci-17"});
     assert_eq!(scene.post(ADA, "/runs", plan).await.status, 409);
     for name in ["", "a b", "a/b", &"a".repeat(129)] {
         assert_eq!(ask(name, COMMIT, "network").await.status, 400, "{name:?}");
     }
-    assert!(scene.asked().is_empty());
+    assert!(scene.take_requests().is_empty());
 }
 
 #[tokio::test]
@@ -82,9 +85,9 @@ async fn an_approval_wakes_the_run_and_is_there_before() {
     scene.wait(&run, "network").await;
     assert_eq!(scene.post(GRACE, &path, decision("other")).await.status, 409);
     assert_eq!(scene.post(ADA, &path, decision(DIGEST)).await.status, 403, "her own run");
-    assert!(scene.asked().is_empty());
+    assert!(scene.take_requests().is_empty());
     assert_eq!(scene.post(GRACE, &path, decision(DIGEST)).await.status, 202);
-    assert_eq!(scene.asked(), [format!("succeed token-of-{run}")]);
+    assert_eq!(scene.take_requests(), [format!("succeed token-of-{run}")]);
     let states = scene.environment.run_states().await.unwrap();
     let state = scene.state(&run, "network").await;
     let found = approval::find(&states, &state.estate, &state.run).await.unwrap().unwrap();
@@ -106,10 +109,10 @@ async fn a_decision_that_the_run_did_not_hear_of_is_passed_on_by_whoever_decides
         .unwrap();
     let path = format!("/runs/{run}/reject");
     assert_eq!(scene.post(GRACE, &path, decision(DIGEST)).await.status, 409);
-    assert!(scene.asked().is_empty());
+    assert!(scene.take_requests().is_empty());
     let path = format!("/runs/{run}/approve");
     assert_eq!(scene.post(GRACE, &path, decision(DIGEST)).await.status, 202);
-    assert_eq!(scene.asked(), [format!("succeed token-of-{run}")]);
+    assert_eq!(scene.take_requests(), [format!("succeed token-of-{run}")]);
     let found = approval::find(&states, &state.estate, &state.run).await.unwrap().unwrap();
     assert_eq!(found.principal, first, "the first decision counts");
 }
@@ -121,10 +124,10 @@ async fn a_refusal_ends_the_wait() {
     scene.wait(&run, "network").await;
     let path = format!("/runs/{run}/reject");
     assert_eq!(scene.post(GRACE, &path, decision(DIGEST)).await.status, 202);
-    assert_eq!(scene.asked(), [format!("fail token-of-{run} Declined")]);
+    assert_eq!(scene.take_requests(), [format!("fail token-of-{run} Declined")]);
     let path = format!("/runs/{run}/approve");
     assert_eq!(scene.post(GRACE, &path, decision(DIGEST)).await.status, 409, "it was decided");
-    assert!(scene.asked().is_empty());
+    assert!(scene.take_requests().is_empty());
 }
 
 #[tokio::test]
@@ -136,13 +139,13 @@ async fn a_run_is_stopped_unless_it_changes_things() {
     assert_eq!(scene.post(ADA, &path, estate()).await.status, 202);
     assert_eq!(scene.state(&run, "network").await.cancelled_by, Some(Principal::from_stored(ADA)));
     assert_eq!(
-        scene.asked(),
+        scene.take_requests(),
         [format!("start {run}")],
         "its first step sees it, now or once it begins"
     );
     scene.wait(&run, "network").await;
     assert_eq!(scene.post(ADA, &path, estate()).await.status, 202);
-    assert_eq!(scene.asked(), [format!("fail token-of-{run} Cancelled")]);
+    assert_eq!(scene.take_requests(), [format!("fail token-of-{run} Cancelled")]);
     let states = scene.environment.run_states().await.unwrap();
     let end = |state: &mut RunState| state.status = Status::Cancelled;
     states.change(&reference("network"), &RunId::from_stored(run.as_str()), end).await.unwrap();
@@ -164,11 +167,11 @@ async fn a_plan_is_applied_later_by_somebody_else_than_its_author() {
     assert_eq!(scene.post(ADA, "/plans/p1/apply", request(DIGEST)).await.status, 403);
     assert_eq!(scene.post(GRACE, "/plans/p1/apply", request("other")).await.status, 409);
     assert_eq!(scene.post(GRACE, "/plans/p2/apply", request(DIGEST)).await.status, 409);
-    assert!(scene.asked().is_empty());
+    assert!(scene.take_requests().is_empty());
     let response = scene.post(GRACE, "/plans/p1/apply", request(DIGEST)).await;
     assert_eq!(response.status, 202, "{response:?}");
     let applying = body(&response)["run"].as_str().unwrap().to_owned();
-    assert_eq!(scene.asked(), [format!("start {applying}")]);
+    assert_eq!(scene.take_requests(), [format!("start {applying}")]);
     let state = scene.state(&applying, "network").await;
     assert_eq!((state.mode, state.plan.is_some()), (Mode::Apply, true));
     let states = scene.environment.run_states().await.unwrap();
@@ -224,13 +227,13 @@ async fn a_schedule_looks_at_every_estate_once() {
     let scene = scene().await;
     let look = || async {
         let vault = super::Vault;
-        let api = Api::open(&scene.environment, &scene.asked, &vault).await.unwrap();
+        let api = Api::open(&scene.environment, &scene.executions, &vault).await.unwrap();
         api.start_drift_scan("2026-01-01T06:00:00Z", None).await.unwrap()
     };
     let runs = look().await;
     assert_eq!(runs.len(), 3);
     assert_eq!(look().await, runs, "the event came twice");
-    let started = scene.asked.0.lock().unwrap().clone();
+    let started = scene.executions.0.lock().unwrap().clone();
     assert_eq!(started.len(), 2, "one execution for all of them, each time: {started:?}");
     assert_eq!(started[0], started[1]);
     let state = scene.state(runs[0].as_str(), "network").await;
@@ -269,7 +272,7 @@ async fn a_browser_gets_a_page_that_says_how_to_approve() {
 #[tokio::test]
 async fn drift_is_reported_of_the_estates_that_somebody_may_see() {
     let scene = scene().await;
-    let api = Api::open(&scene.environment, &scene.asked, &super::Vault).await.unwrap();
+    let api = Api::open(&scene.environment, &scene.executions, &super::Vault).await.unwrap();
     let runs = api.start_drift_scan("2026-01-01T06:00:00Z", None).await.unwrap();
     let states = scene.environment.run_states().await.unwrap();
     for (run, estate) in runs.iter().zip(["network", "platform", "service"]) {
@@ -298,12 +301,12 @@ async fn drift_is_reported_of_the_estates_that_somebody_may_see() {
 #[tokio::test]
 async fn a_sweep_keeps_its_list_whoever_comes_to_it_later() {
     let scene = scene().await;
-    let api = Api::open(&scene.environment, &scene.asked, &super::Vault).await.unwrap();
+    let api = Api::open(&scene.environment, &scene.executions, &super::Vault).await.unwrap();
     let some = api.start_drift_scan("2026-01-01T06:00:00Z", Some(&["network", "service"])).await;
     let some = some.unwrap();
     assert_eq!(some.len(), 2);
     let states = scene.environment.run_states().await.unwrap();
-    let started = scene.asked.0.lock().unwrap()[0].clone();
+    let started = scene.executions.0.lock().unwrap()[0].clone();
     let id = RunId::from_stored(started.strip_prefix("start ").unwrap());
     let listed = states.sweep(&id).await.unwrap();
     assert_eq!(listed.iter().map(|run| run.run.clone()).collect::<Vec<_>>(), some);
@@ -315,7 +318,7 @@ async fn a_sweep_keeps_its_list_whoever_comes_to_it_later() {
     let others = api.start_drift_scan("2026-01-01T06:00:00Z", Some(&["platform"])).await.unwrap();
     assert!(!some.contains(&others[0]));
     // Without estates, no scan starts.
-    let begun = scene.asked.0.lock().unwrap().len();
+    let begun = scene.executions.0.lock().unwrap().len();
     assert!(api.start_drift_scan("2026-01-01T06:00:00Z", Some(&[])).await.unwrap().is_empty());
-    assert_eq!(scene.asked.0.lock().unwrap().len(), begun);
+    assert_eq!(scene.executions.0.lock().unwrap().len(), begun);
 }

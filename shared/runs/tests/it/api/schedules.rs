@@ -32,7 +32,7 @@ async fn scheduled() -> Scene {
 async fn scans(scene: &Scene) -> BTreeSet<String> {
     let states = scene.environment.run_states().await.unwrap();
     let mut scans = BTreeSet::new();
-    for request in scene.asked() {
+    for request in scene.take_requests() {
         let id = request.strip_prefix("start ").unwrap();
         let id = engine_model::environment::identifiers::RunId::from_stored(id);
         let runs = states.sweep(&id).await.unwrap();
@@ -44,7 +44,7 @@ async fn scans(scene: &Scene) -> BTreeSet<String> {
 #[tokio::test]
 async fn each_schedule_is_started_by_the_first_tick_at_or_after_its_time() {
     let scene = scheduled().await;
-    let api = Api::open(&scene.environment, &scene.asked, &Vault).await.unwrap();
+    let api = Api::open(&scene.environment, &scene.executions, &Vault).await.unwrap();
     for (tick, expected) in [
         ("2026-01-01T05:55:00Z", &["often"][..]),
         ("2026-01-01T06:00:00Z", &["hourly hourly2", "often"]),
@@ -58,14 +58,14 @@ async fn each_schedule_is_started_by_the_first_tick_at_or_after_its_time() {
             runs,
             "a repeated tick has the same runs"
         );
-        scene.asked();
+        scene.take_requests();
     }
 }
 
 #[tokio::test]
 async fn the_scan_of_the_whole_stack_leaves_out_estates_with_their_own_schedule() {
     let scene = scheduled().await;
-    let api = Api::open(&scene.environment, &scene.asked, &Vault).await.unwrap();
+    let api = Api::open(&scene.environment, &scene.executions, &Vault).await.unwrap();
     api.start_drift_scan("2026-01-01T06:00:00Z", None).await.unwrap();
     assert_eq!(Vec::from_iter(scans(&scene).await), ["default"]);
 }

@@ -178,7 +178,7 @@ async fn outcome(command: &str, fault: Fault) -> Outcome {
     Outcome {
         response: response.map_err(|error| error.to_string()),
         runs: gateway.runs(|_| true).await,
-        calls: scene.asked().into_iter().collect(),
+        calls: scene.take_requests().into_iter().collect(),
     }
 }
 

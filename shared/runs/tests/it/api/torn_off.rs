@@ -117,7 +117,7 @@ async fn outlives<T>(
         }
     };
     let states = RunStates::new(store, environment.clock.clone(), environment.random.clone());
-    let executions = Mortal(&scene.asked, life.clone());
+    let executions = Mortal(&scene.executions, life.clone());
     let api = Api::with_states(environment, states, &executions, &super::Vault).await.unwrap();
     tokio::select! {
         answer = work(api) => Some(answer.unwrap()),
@@ -159,7 +159,7 @@ async fn pushed(events: u64) -> (Scene, bool) {
     let older = delivery_of_push(&"a".repeat(40), &["network/a.tf"]);
     let older = runs(&scene.answer(&older).await).remove(0);
     scene.wait(&older, "network").await;
-    scene.asked();
+    scene.take_requests();
     scene.clock.advance(10);
     let done = answers(&scene, events, &newer()).await.is_some();
     (scene, done)
@@ -184,17 +184,20 @@ async fn written(scene: &Scene) -> BTreeSet<String> {
     states.filter_map(|entry| entry.key.segments().nth_back(1).map(str::to_owned)).collect()
 }
 
-fn started(asked: &[String]) -> BTreeSet<String> {
-    asked.iter().filter_map(|asked| asked.strip_prefix("start ").map(str::to_owned)).collect()
+fn started(requests: &[String]) -> BTreeSet<String> {
+    requests
+        .iter()
+        .filter_map(|request| request.strip_prefix("start ").map(str::to_owned))
+        .collect()
 }
 
 #[tokio::test]
 async fn a_repeated_delivery_does_what_the_first_was_kept_from() {
     torn_off_everywhere(pushed, |scene, events| async move {
         let begun = runs(&scene.answer(&newer()).await);
-        let asked = scene.asked();
+        let requests = scene.take_requests();
         assert_eq!(begun.len(), 2, "at {events}");
-        assert_eq!(started(&asked), begun.iter().cloned().collect(), "at {events}");
+        assert_eq!(started(&requests), begun.iter().cloned().collect(), "at {events}");
         let network = listed(&scene, "network").await;
         let [new, _older] = &*network else { panic!("at {events}: {network:?}") };
         assert!(begun.contains(&new.run.to_string()));
@@ -211,7 +214,7 @@ async fn whoever_looks_at_an_estate_finishes_what_a_delivery_was_kept_from() {
             let response = scene.get(Some(GRACE), "/runs", Some(estate)).await;
             assert_eq!(response.status, 200, "{response:?}");
         }
-        let asked = scene.asked();
+        let requests = scene.take_requests();
         let network = listed(&scene, "network").await;
         let service = listed(&scene, "service").await;
         let found: BTreeSet<_> =
@@ -219,7 +222,7 @@ async fn whoever_looks_at_an_estate_finishes_what_a_delivery_was_kept_from() {
         assert_eq!(found, written, "at {events}: a run is in no list");
         let requested = network.iter().chain(&service).filter(|s| s.status == Status::Requested);
         let requested: BTreeSet<_> = requested.map(|state| state.run.to_string()).collect();
-        assert!(started(&asked).is_superset(&requested), "at {events}: {asked:?}");
+        assert!(started(&requests).is_superset(&requested), "at {events}: {requests:?}");
     })
     .await;
 }
@@ -230,13 +233,16 @@ async fn the_next_delivery_starts_the_runs_that_were_left() {
         scene.clock.advance(A_WHILE);
         let next = delivery_of_push(&"c".repeat(40), &["network/a.tf", "service/b.tf"]);
         let next = runs(&scene.answer(&next).await);
-        let asked = scene.asked();
+        let requests = scene.take_requests();
         for estate in ["network", "service"] {
             let listed = listed(&scene, estate).await;
             let (newest, older) = listed.split_first().unwrap();
             assert!(next.contains(&newest.run.to_string()), "at {events}");
             for left in older.iter().filter(|older| older.status == Status::Requested) {
-                assert!(asked.contains(&format!("start {}", left.run)), "at {events}: {asked:?}");
+                assert!(
+                    requests.contains(&format!("start {}", left.run)),
+                    "at {events}: {requests:?}"
+                );
             }
         }
     })
@@ -249,14 +255,17 @@ async fn reading_a_run_that_was_left_starts_it() {
     let push = |letter: &str| delivery_of_push(&letter.repeat(40), &["network/a.tf"]);
     // The run is listed and stored, but its execution has not started.
     assert!(writes_states(&scene, 1, &push("a")).await.is_none());
-    assert!(scene.asked().is_empty());
+    assert!(scene.take_requests().is_empty());
     let left = listed(&scene, "network").await.remove(0);
     let look = async || scene.get(Some(ADA), &format!("/runs/{}", left.run), Some("network")).await;
     assert_eq!(body(&look().await)["status"], "requested");
-    assert!(scene.asked().is_empty(), "whoever asked for it may still be about to begin it");
+    assert!(
+        scene.take_requests().is_empty(),
+        "whoever asked for it may still be about to begin it"
+    );
     scene.clock.advance(A_WHILE);
     look().await;
-    assert_eq!(scene.asked(), [format!("start {}", left.run)]);
+    assert_eq!(scene.take_requests(), [format!("start {}", left.run)]);
 }
 
 #[tokio::test]
@@ -273,7 +282,7 @@ async fn a_run_that_somebody_asked_for_is_found_and_begun() {
         let shown = body(&response)["runs"].as_array().unwrap().len();
         let written = written(&scene).await;
         assert_eq!(shown, written.len(), "at {events}");
-        assert_eq!(started(&scene.asked()), written, "at {events}");
+        assert_eq!(started(&scene.take_requests()), written, "at {events}");
     })
     .await;
 }
@@ -292,7 +301,7 @@ async fn a_plan_that_is_to_be_applied_is_approved_before_anybody_begins_it() {
     torn_off_everywhere(applied, |scene, events| async move {
         scene.clock.advance(A_WHILE);
         scene.get(Some(ADA), "/runs", Some("network")).await;
-        let started = started(&scene.asked());
+        let started = started(&scene.take_requests());
         let states = scene.environment.run_states().await.unwrap();
         let listed = listed(&scene, "network").await;
         for state in listed.iter().filter(|state| state.mode == Mode::Apply) {
@@ -314,11 +323,11 @@ async fn the_same_time_again_looks_where_the_first_was_kept_from() {
         (scene, done)
     };
     torn_off_everywhere(look, |scene, events| async move {
-        let api = Api::open(&scene.environment, &scene.asked, &super::Vault).await.unwrap();
+        let api = Api::open(&scene.environment, &scene.executions, &super::Vault).await.unwrap();
         let begun = api.start_drift_scan(TIME, None).await.unwrap();
         assert_eq!(begun.len(), 3);
         let begun: BTreeSet<_> = begun.iter().map(ToString::to_string).collect();
-        let started = started(&scene.asked());
+        let started = started(&scene.take_requests());
         assert_eq!(started.len(), 1, "at {events}: one sweep, and no run by itself");
         assert!(started.is_disjoint(&begun), "at {events}");
         assert_eq!(written(&scene).await, begun, "at {events}");
@@ -327,7 +336,7 @@ async fn the_same_time_again_looks_where_the_first_was_kept_from() {
         for state in listed(&scene, "network").await {
             scene.get(Some(ADA), &format!("/runs/{}", state.run), Some("network")).await;
         }
-        assert!(scene.asked().is_empty(), "at {events}");
+        assert!(scene.take_requests().is_empty(), "at {events}");
     })
     .await;
 }
@@ -349,7 +358,7 @@ async fn a_drift_scan_that_never_began_ends_a_day_later() {
     assert_eq!(status().await, (Status::Requested, None));
     scene.clock.advance(1);
     assert_eq!(status().await, (Status::Failed, Some("abandoned".to_owned())));
-    assert!(scene.asked().is_empty());
+    assert!(scene.take_requests().is_empty());
 }
 
 #[tokio::test]
@@ -376,7 +385,7 @@ async fn a_run_that_was_stopped_ends_whoever_finishes_it() {
         assert!(scene.state(&run, "network").await.cancelled_by.is_some());
         let ends =
             if waits { format!("fail token-of-{run} Cancelled") } else { format!("start {run}") };
-        assert!(scene.asked().contains(&ends), "{waits}, at {events}");
+        assert!(scene.take_requests().contains(&ends), "{waits}, at {events}");
     }
 }
 
@@ -390,7 +399,7 @@ async fn a_comment_that_is_delivered_again_has_planned_what_the_first_was_kept_f
     torn_off_everywhere(commented, |scene, events| async move {
         let begun = runs(&scene.answer(&asking_for_plans()).await);
         assert_eq!(begun.len(), 1, "at {events}");
-        assert_eq!(started(&scene.asked()), begun.into_iter().collect(), "at {events}");
+        assert_eq!(started(&scene.take_requests()), begun.into_iter().collect(), "at {events}");
         assert_eq!(listed(&scene, "network").await.len(), 2, "at {events}");
     })
     .await;
@@ -400,9 +409,9 @@ async fn a_comment_that_is_delivered_again_has_planned_what_the_first_was_kept_f
 async fn a_process_that_is_started_again_finishes_all_that_is_left_at_once() {
     let scene = scene().await;
     writes_states(&scene, 2, &newer()).await;
-    assert!(scene.asked().is_empty());
-    let api = Api::open(&scene.environment, &scene.asked, &super::Vault).await.unwrap();
+    assert!(scene.take_requests().is_empty());
+    let api = Api::open(&scene.environment, &scene.executions, &super::Vault).await.unwrap();
     api.finish_all().await.unwrap();
     let written = written(&scene).await;
-    assert_eq!((started(&scene.asked()), written.len()), (written, 2));
+    assert_eq!((started(&scene.take_requests()), written.len()), (written, 2));
 }

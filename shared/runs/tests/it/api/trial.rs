@@ -46,10 +46,10 @@ async fn only_the_secret_of_the_current_grant_starts_a_run() {
     let anonymous =
         ApiRequest { headers, principal: None, ..scene.request("", "/trial", create()) };
     assert_eq!(scene.answer(&anonymous).await.status, 401);
-    assert_eq!(scene.asked(), [""; 0]);
+    assert_eq!(scene.take_requests(), [""; 0]);
 
     assert_eq!(scene.in_trial("second", "/trial", create()).await.status, 202);
-    assert_eq!(scene.asked().len(), 1);
+    assert_eq!(scene.take_requests().len(), 1);
 }
 
 #[tokio::test]
@@ -60,7 +60,7 @@ async fn a_grant_chooses_no_source_and_reaches_no_other_estate() {
     let run = body(&scene.post("ci", "/runs", started.clone()).await)["run"].take();
     let run = run.as_str().unwrap();
     scene.wait(run, "network").await;
-    scene.asked();
+    scene.take_requests();
     let approval = json!({"estate": "network", "plan_digest": super::DIGEST});
     for (path, sent, status) in [
         ("/trial", json!({"stage": "create", "bundle": ""}), 400),
@@ -71,7 +71,7 @@ async fn a_grant_chooses_no_source_and_reaches_no_other_estate() {
     ] {
         assert_eq!(scene.in_trial("secret", path, sent).await.status, status, "{path}");
     }
-    assert_eq!(scene.asked(), [""; 0]);
+    assert_eq!(scene.take_requests(), [""; 0]);
 }
 
 #[tokio::test]

@@ -13,13 +13,13 @@ use serde_json::json;
 #[tokio::test]
 async fn a_bundle_is_kept_for_its_run_and_its_authors_do_not_approve_it() {
     let scene = scene().await;
-    let mut asked = json!({
+    let mut request = json!({
         "estate": "network", "bundle": STANDARD.encode("files"), "apply": true, "authors": ["ada"], "request": "a",
     });
-    let begun = body(&scene.post("ci", "/runs", asked.clone()).await);
-    assert_eq!(body(&scene.post("ci", "/runs", asked.clone()).await), begun);
-    asked["bundle"] = json!(STANDARD.encode("others"));
-    assert_eq!(scene.post("ci", "/runs", asked).await.status, 409);
+    let begun = body(&scene.post("ci", "/runs", request.clone()).await);
+    assert_eq!(body(&scene.post("ci", "/runs", request.clone()).await), begun);
+    request["bundle"] = json!(STANDARD.encode("others"));
+    assert_eq!(scene.post("ci", "/runs", request).await.status, 409);
 
     let run = begun["run"].as_str().unwrap();
     let state = scene.state(run, "network").await;
@@ -37,7 +37,7 @@ async fn a_bundle_is_kept_for_its_run_and_its_authors_do_not_approve_it() {
 async fn what_may_not_be_uploaded_begins_nothing() {
     let scene = scene().await;
     let large = STANDARD.encode(vec![0; LARGEST_UPLOAD + 1]);
-    for (who, asked, status) in [
+    for (who, request, status) in [
         (ADA, json!({"estate": "network", "bundle": "YQ=="}), 403),
         ("ci", json!({"estate": "service", "bundle": "YQ=="}), 403),
         ("ci", json!({"estate": "network", "bundle": "?"}), 400),
@@ -45,10 +45,10 @@ async fn what_may_not_be_uploaded_begins_nothing() {
         ("ci", json!({"estate": "network"}), 400),
         ("ci", json!({"estate": "network", "bundle": large}), 413),
     ] {
-        let answer = scene.post(who, "/runs", asked).await;
+        let answer = scene.post(who, "/runs", request).await;
         assert_eq!(answer.status, status, "{}", answer.body);
     }
-    assert!(scene.asked().is_empty());
+    assert!(scene.take_requests().is_empty());
 }
 
 #[tokio::test]
@@ -60,8 +60,8 @@ async fn who_pushed_what_was_not_applied_does_not_approve_an_upload() {
     let estate = "network".to_owned().try_into().unwrap();
     states.enter_in_ledger(&states.read_run(&estate, &pushed).await.unwrap()).await.unwrap();
     scene.wait(pushed.as_str(), "network").await;
-    let asked = json!({"estate": "network", "bundle": "YQ==", "apply": true});
-    let begun = body(&scene.post("ci", "/runs", asked).await);
+    let request = json!({"estate": "network", "bundle": "YQ==", "apply": true});
+    let begun = body(&scene.post("ci", "/runs", request).await);
     let run = begun["run"].as_str().unwrap();
     scene.wait(run, "network").await;
     let decision = json!({"estate": "network", "plan_digest": DIGEST});

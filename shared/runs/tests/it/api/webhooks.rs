@@ -77,7 +77,7 @@ async fn a_push_starts_a_run_of_each_estate_that_it_touches() {
         github(&scene, "push", &push(&"a".repeat(40), &["network/main.tf", "README.md"])).await;
     let started = runs(&response);
     assert_eq!((response.status, started.len()), (202, 1));
-    assert_eq!(scene.asked(), [format!("start {}", started[0])]);
+    assert_eq!(scene.take_requests(), [format!("start {}", started[0])]);
     let state = scene.state(&started[0], "network").await;
     assert_eq!((state.mode, &state.author), (Mode::Deploy, &Author::Login("ada".into())));
     let other = github(&scene, "push", &push(&"b".repeat(40), &["README.md"])).await;
@@ -119,16 +119,16 @@ async fn a_repeated_or_replayed_delivery_is_the_same_run() {
     let first = runs(&github(&scene, "push", &payload).await);
     scene.clock.advance(3_600);
     assert_eq!(runs(&github(&scene, "push", &payload).await), first);
-    let started = scene.asked();
+    let started = scene.take_requests();
     let start = format!("start {}", first[0]);
-    assert!(started.len() > 1 && started.iter().all(|asked| *asked == start), "{started:?}");
+    assert!(started.len() > 1 && started.iter().all(|request| *request == start), "{started:?}");
     // After the run has ended, the state machine is not called again.
     let states = scene.environment.run_states().await.unwrap();
     let state = scene.state(&first[0], "network").await;
     let end = |state: &mut RunState| state.status = Status::Applied;
     states.change(&state.estate, &state.run, end).await.unwrap();
     assert_eq!(runs(&github(&scene, "push", &payload).await), first);
-    assert!(scene.asked().is_empty());
+    assert!(scene.take_requests().is_empty());
 }
 
 #[tokio::test]
@@ -156,7 +156,7 @@ async fn a_forged_delivery_starts_nothing() {
     let open = open.to_string();
     let response = scene.answer(&delivery("push", &open, Some(signature("", &open)))).await;
     assert_eq!(response.status, 401);
-    assert!(scene.asked().is_empty());
+    assert!(scene.take_requests().is_empty());
 }
 
 #[tokio::test]
@@ -172,7 +172,7 @@ async fn other_repositories_and_hosts_are_refused() {
     }
     let response = scene.answer(&delivery("push", "{", None)).await;
     assert_eq!(response.status, 400);
-    assert!(scene.asked().is_empty());
+    assert!(scene.take_requests().is_empty());
 }
 
 #[tokio::test]
@@ -183,13 +183,13 @@ async fn pull_requests_plan_only_and_forks_never() {
     let state = scene.state(&started[0], "network").await;
     assert_eq!(state.mode, Mode::Plan);
     assert_eq!(state.commit().unwrap().pull_request, Some(7));
-    scene.asked();
+    scene.take_requests();
     let fork = github(&scene, "pull_request", &pull_request("eve/infra")).await;
     assert!(runs(&fork).is_empty());
     let mut removed = pull_request("acme/infra");
     removed["pull_request"]["head"]["repo"] = Value::Null;
     assert!(runs(&github(&scene, "pull_request", &removed).await).is_empty());
-    assert!(scene.asked().is_empty());
+    assert!(scene.take_requests().is_empty());
 }
 
 #[tokio::test]
@@ -217,7 +217,7 @@ async fn a_push_that_does_not_follow_the_last_one_has_its_branch_reconciled() {
         let mut pushed = push(&after.repeat(40), &["README.md"]);
         pushed["before"] = json!(before.repeat(40));
         assert!(runs(&github(&scene, "push", &pushed).await).is_empty());
-        assert_eq!(scene.asked() == ["reconcile"], reconciles, "{before} to {after}");
+        assert_eq!(scene.take_requests() == ["reconcile"], reconciles, "{before} to {after}");
     }
 }
 
@@ -232,10 +232,10 @@ async fn a_push_that_follows_a_commit_supersedes_nothing_before_the_host_is_aske
     };
     let newest = deliver("d", "e").await;
     scene.wait(&newest, "network").await;
-    scene.asked();
+    scene.take_requests();
     let old = deliver("a", "b").await;
     assert_eq!(scene.state(&newest, "network").await.superseded_by, None);
-    assert_eq!(scene.asked(), [format!("start {old}"), "reconcile".to_owned()]);
+    assert_eq!(scene.take_requests(), [format!("start {old}"), "reconcile".to_owned()]);
 }
 
 #[tokio::test]

@@ -1,6 +1,6 @@
 //! Attributing a drift finding to the API call that caused it.
 
-use super::{ALICE, World, group, group_id};
+use super::{ALICE, Fixture, group, group_id};
 use engine_model::environment::clock::Clock;
 use run_model::reference::Mode;
 use serde_json::{Value, json};
@@ -18,7 +18,7 @@ fn changed(attribute: &str, value: &str) -> Finding {
     Finding { fingerprint: value.to_owned(), ..finding }
 }
 
-impl World {
+impl Fixture {
     /// The attributions of the findings of the check that these events start.
     async fn attributed(&self, events: &[Value], findings: &[Finding]) -> Vec<Option<Attribution>> {
         self.send(events).await;
@@ -35,19 +35,20 @@ impl World {
 
 #[tokio::test]
 async fn a_finding_names_the_call_that_acted_on_its_attribute() {
-    let world = World::new(&[group(1)]).await;
-    let opened = world.opened_port(1);
-    let time = world.clock.seconds();
-    world.clock.advance(1);
+    let fixture = Fixture::new(&[group(1)]).await;
+    let opened = fixture.opened_port(1);
+    let time = fixture.clock.seconds();
+    fixture.clock.advance(1);
     let resources = json!({"resourcesSet": {"items": [{"resourceId": group_id(1)}]}});
     let source = json!({"items": [{"groups": {"items": [{"groupId": group_id(1)}]}}]});
     let mention = json!({"groupId": group_id(9), "ipPermissions": source});
     let events = [
-        by("carol", world.event("ec2:AuthorizeSecurityGroupIngress", mention)),
-        by(BOB, world.event("ec2:CreateTags", resources)),
+        by("carol", fixture.event("ec2:AuthorizeSecurityGroupIngress", mention)),
+        by(BOB, fixture.event("ec2:CreateTags", resources)),
         opened.clone(),
     ];
-    let found = world.attributed(&events, &[changed("ingress", "1"), changed("tags.A", "1")]).await;
+    let found =
+        fixture.attributed(&events, &[changed("ingress", "1"), changed("tags.A", "1")]).await;
     let expected = Attribution {
         principal: ALICE.to_owned(),
         call: "ec2:AuthorizeSecurityGroupIngress".to_owned(),
@@ -80,80 +81,81 @@ async fn a_later_call_on_another_part_of_the_same_object_is_not_named_first() {
             ("iam:PutRolePolicy", policy("other")),
         ),
     ] {
-        let world = World::new(&[(address.to_owned(), record)]).await;
-        let cause = by(BOB, world.event(cause.0, cause.1));
-        world.clock.advance(2);
-        let events = [cause, world.event(later.0, later.1)];
+        let fixture = Fixture::new(&[(address.to_owned(), record)]).await;
+        let cause = by(BOB, fixture.event(cause.0, cause.1));
+        fixture.clock.advance(2);
+        let events = [cause, fixture.event(later.0, later.1)];
         let finding = Finding::new(FindingKind::Changed, address, Some(attribute), 0);
-        let found = world.attributed(&events, &[finding]).await.remove(0).unwrap();
+        let found = fixture.attributed(&events, &[finding]).await.remove(0).unwrap();
         assert_eq!((&*found.principal, found.other_principals), (BOB, vec![ALICE.to_owned()]));
     }
 }
 
 #[tokio::test]
 async fn many_calls_by_one_principal_do_not_hide_another() {
-    let world = World::new(&[group(1)]).await;
-    let mut events = vec![by(BOB, world.opened_port(1))];
-    world.clock.advance(1);
-    events.extend((0..50).map(|_| world.opened_port(1)));
-    let found = world.attributed(&events, &[changed("ingress", "1")]).await.remove(0).unwrap();
+    let fixture = Fixture::new(&[group(1)]).await;
+    let mut events = vec![by(BOB, fixture.opened_port(1))];
+    fixture.clock.advance(1);
+    events.extend((0..50).map(|_| fixture.opened_port(1)));
+    let found = fixture.attributed(&events, &[changed("ingress", "1")]).await.remove(0).unwrap();
     assert_eq!((&*found.principal, found.other_principals), (ALICE, vec![BOB.to_owned()]));
 }
 
 #[tokio::test]
 async fn a_call_is_not_blamed_for_a_change_after_a_check_or_before_the_call() {
-    let world = World::new(&[group(1)]).await;
-    assert_eq!(world.attributed(&[world.opened_port(1)], &[]).await, []);
+    let fixture = Fixture::new(&[group(1)]).await;
+    assert_eq!(fixture.attributed(&[fixture.opened_port(1)], &[]).await, []);
     // The event of this change was lost.
     let port = [changed("ingress", "1")];
     for _ in 0..6 {
-        assert_eq!(world.scheduled_check(&port).await, [None]);
+        assert_eq!(fixture.scheduled_check(&port).await, [None]);
     }
-    assert_eq!(world.attributed(&[by(BOB, world.opened_port(1))], &port).await, [None]);
+    assert_eq!(fixture.attributed(&[by(BOB, fixture.opened_port(1))], &port).await, [None]);
 
-    let found = world.attributed(&[world.opened_port(1)], &[changed("ingress", "2")]).await;
+    let found = fixture.attributed(&[fixture.opened_port(1)], &[changed("ingress", "2")]).await;
     let found = found[0].as_ref().unwrap();
     assert_eq!((&*found.principal, found.other_calls), (ALICE, 0));
 }
 
 #[tokio::test]
 async fn a_scheduled_check_and_a_late_event_attribute_too() {
-    let world = World::new(&[group(1)]).await;
-    let late = by(BOB, world.opened_port(1));
+    let fixture = Fixture::new(&[group(1)]).await;
+    let late = by(BOB, fixture.opened_port(1));
     let port = [changed("ingress", "1")];
-    assert_eq!(world.scheduled_check(&port).await, [None]);
-    assert_eq!(world.attributed(&[late], &port).await[0].as_ref().unwrap().principal, BOB);
+    assert_eq!(fixture.scheduled_check(&port).await, [None]);
+    assert_eq!(fixture.attributed(&[late], &port).await[0].as_ref().unwrap().principal, BOB);
 
-    world.send(&[world.opened_port(1)]).await;
-    let found = world.scheduled_check(&[changed("ingress", "2")]).await;
+    fixture.send(&[fixture.opened_port(1)]).await;
+    let found = fixture.scheduled_check(&[changed("ingress", "2")]).await;
     assert_eq!(found[0].as_ref().unwrap().principal, ALICE);
 }
 
 #[tokio::test]
 async fn parameters_are_not_stored_and_hostile_names_are_tamed() {
-    let world = World::new(&[group(1)]).await;
+    let fixture = Fixture::new(&[group(1)]).await;
     let event =
-        world.event("ec2:Modify\n\u{1b}[2J", json!({"groupId": group_id(1), "key": "canary"}));
+        fixture.event("ec2:Modify\n\u{1b}[2J", json!({"groupId": group_id(1), "key": "canary"}));
     let event = by(&format!("eve\u{202e}\r\n{}", "x".repeat(10_000)), event);
-    let found = world.attributed(&[event], &[changed("ingress", "1")]).await.remove(0).unwrap();
+    let found = fixture.attributed(&[event], &[changed("ingress", "1")]).await.remove(0).unwrap();
     assert_eq!(found.call, "ec2:Modify??[2J");
     assert_eq!(found.principal, format!("eve???{}", "x".repeat(250)));
-    let stored = world.stored().await;
+    let stored = fixture.stored().await;
     assert!(!stored.contains("canary") && !stored.contains(&group_id(1)), "{stored}");
 }
 
 #[tokio::test]
 async fn only_real_tagging_calls_and_tags_are_treated_as_such() {
     let address = "aws_ecr_repository.main";
-    let world = World::new(&[(address.to_owned(), json!({"id": "main", "name": "main"}))]).await;
-    let event = world.event("ecr:PutImageTagMutability", json!({"repositoryName": "main"}));
+    let fixture =
+        Fixture::new(&[(address.to_owned(), json!({"id": "main", "name": "main"}))]).await;
+    let event = fixture.event("ecr:PutImageTagMutability", json!({"repositoryName": "main"}));
     let finding = Finding::new(FindingKind::Changed, address, Some("image_tag_mutability"), 0);
-    assert!(world.attributed(&[event], &[finding]).await[0].is_some());
+    assert!(fixture.attributed(&[event], &[finding]).await[0].is_some());
 
     let address = "module.cost_tag.aws_security_group.g1";
-    let world = World::new(&[(address.to_owned(), group(1).1)]).await;
+    let fixture = Fixture::new(&[(address.to_owned(), group(1).1)]).await;
     let resources = json!({"resourcesSet": {"items": [{"resourceId": group_id(1)}]}});
-    let events = [by(BOB, world.event("ec2:CreateTags", resources)), world.opened_port(1)];
+    let events = [by(BOB, fixture.event("ec2:CreateTags", resources)), fixture.opened_port(1)];
     let finding = Finding::new(FindingKind::Changed, address, Some("ingress"), 0);
-    assert_eq!(world.attributed(&events, &[finding]).await.remove(0).unwrap().principal, ALICE);
+    assert_eq!(fixture.attributed(&events, &[finding]).await.remove(0).unwrap().principal, ALICE);
 }

@@ -1,6 +1,6 @@
 //! How many checks events cause, when those start, and what happens if a function dies.
 
-use super::{Machine, World, group};
+use super::{Fixture, Machine, group};
 use async_trait::async_trait;
 use engine_model::environment::clock::Clock;
 use records::RecordStore;
@@ -30,21 +30,21 @@ fn targets(check: &RunState) -> Vec<&str> {
 #[tokio::test]
 async fn a_burst_of_a_thousand_events_causes_at_most_five_checks() {
     for (resources, seconds) in [(1, 0), (1, 200), (1_000, 0), (1_000, 200)] {
-        let world = World::new(&Vec::from_iter((0..resources).map(group))).await;
+        let fixture = Fixture::new(&Vec::from_iter((0..resources).map(group))).await;
         let mut checks = Vec::new();
         for batch in 0..20 {
             let events =
-                (batch * 50..batch * 50 + 50).map(|index| world.opened_port(index % resources));
-            assert_eq!(world.send(&Vec::from_iter(events)).await.matched, 50);
-            world.clock.advance(seconds / 20);
-            for check in world.poll().await {
-                world.finds(&check, &[]).await;
+                (batch * 50..batch * 50 + 50).map(|index| fixture.opened_port(index % resources));
+            assert_eq!(fixture.send(&Vec::from_iter(events)).await.matched, 50);
+            fixture.clock.advance(seconds / 20);
+            for check in fixture.poll().await {
+                fixture.finds(&check, &[]).await;
                 checks.push(check);
             }
         }
-        let last_event = world.clock.seconds() - seconds / 20;
-        while let Some(check) = world.next_check().await {
-            world.finds(&check, &[]).await;
+        let last_event = fixture.clock.seconds() - seconds / 20;
+        while let Some(check) = fixture.next_check().await {
+            fixture.finds(&check, &[]).await;
             checks.push(check);
         }
         assert!(checks.len() <= 5, "{resources} resources in {seconds} s: {}", checks.len());
@@ -56,79 +56,79 @@ async fn a_burst_of_a_thousand_events_causes_at_most_five_checks() {
 
 #[tokio::test]
 async fn a_check_starts_after_ten_seconds_and_a_repeated_event_starts_no_other() {
-    let world = World::new(&[group(1), group(2), group(3)]).await;
-    let events = [world.opened_port(1), world.opened_port(2)];
-    let sent = world.clock.seconds();
-    world.send(&events[1..]).await;
-    world.send(&events).await;
-    let check = world.next_check().await.unwrap();
+    let fixture = Fixture::new(&[group(1), group(2), group(3)]).await;
+    let events = [fixture.opened_port(1), fixture.opened_port(2)];
+    let sent = fixture.clock.seconds();
+    fixture.send(&events[1..]).await;
+    fixture.send(&events).await;
+    let check = fixture.next_check().await.unwrap();
     assert_eq!((check.mode, check.requested - sent), (Mode::Drift, 10));
     assert_eq!(targets(&check), ["g1", "g2"]);
-    world.finds(&check, &[]).await;
-    world.send(&[events[0]["detail"].clone(), events[1].clone()]).await;
-    assert_eq!(world.next_check().await, None);
+    fixture.finds(&check, &[]).await;
+    fixture.send(&[events[0]["detail"].clone(), events[1].clone()]).await;
+    assert_eq!(fixture.next_check().await, None);
 }
 
 #[tokio::test]
 async fn the_next_check_waits_for_the_previous_one_and_for_its_reads() {
-    let world = World::new(&Vec::from_iter((0..600).map(group))).await;
-    world.send(&Vec::from_iter((0..101).map(|number| world.opened_port(number)))).await;
-    let whole = world.next_check().await.unwrap();
-    world.finds(&whole, &[]).await;
-    world.send(&[world.opened_port(1)]).await;
-    let slow = world.next_check().await.unwrap();
+    let fixture = Fixture::new(&Vec::from_iter((0..600).map(group))).await;
+    fixture.send(&Vec::from_iter((0..101).map(|number| fixture.opened_port(number)))).await;
+    let whole = fixture.next_check().await.unwrap();
+    fixture.finds(&whole, &[]).await;
+    fixture.send(&[fixture.opened_port(1)]).await;
+    let slow = fixture.next_check().await.unwrap();
     assert_eq!(slow.requested - whole.requested, 120, "600 reads take two minutes");
 
-    world.send(&[world.opened_port(2)]).await;
-    assert_eq!(world.next_check().await, None);
-    world.finds(&slow, &[]).await;
-    assert_eq!(targets(&world.next_check().await.unwrap()), ["g2"]);
+    fixture.send(&[fixture.opened_port(2)]).await;
+    assert_eq!(fixture.next_check().await, None);
+    fixture.finds(&slow, &[]).await;
+    assert_eq!(targets(&fixture.next_check().await.unwrap()), ["g2"]);
 }
 
 #[tokio::test]
 async fn no_check_starts_during_an_apply_and_one_that_overlapped_an_apply_is_repeated() {
-    let world = World::new(&[group(1)]).await;
-    let apply = world.begin("network", Mode::Deploy).await;
-    world.order(OrderAction::Check, &apply).await;
+    let fixture = Fixture::new(&[group(1)]).await;
+    let apply = fixture.begin("network", Mode::Deploy).await;
+    fixture.order(OrderAction::Check, &apply).await;
     let applying = |state: &mut RunState| state.status = Status::Applying;
-    world.states.change(&apply.estate, &apply.run, applying).await.unwrap();
-    world.send(&[world.opened_port(1)]).await;
-    assert_eq!(world.next_check().await, None);
-    world.end(&apply, Outcome::Failed, None).await;
-    let check = world.next_check().await.unwrap();
-    world.end(&check.reference(), Outcome::Failed, Some("superseded")).await;
-    assert_eq!(targets(&world.next_check().await.unwrap()), ["g1"]);
+    fixture.states.change(&apply.estate, &apply.run, applying).await.unwrap();
+    fixture.send(&[fixture.opened_port(1)]).await;
+    assert_eq!(fixture.next_check().await, None);
+    fixture.end(&apply, Outcome::Failed, None).await;
+    let check = fixture.next_check().await.unwrap();
+    fixture.end(&check.reference(), Outcome::Failed, Some("superseded")).await;
+    assert_eq!(targets(&fixture.next_check().await.unwrap()), ["g1"]);
 }
 
 #[tokio::test]
 async fn a_failed_targeted_check_is_followed_by_one_of_the_whole_estate() {
-    let world = World::new(&[group(1)]).await;
-    world.send(&[world.opened_port(1)]).await;
+    let fixture = Fixture::new(&[group(1)]).await;
+    fixture.send(&[fixture.opened_port(1)]).await;
     for expected in [vec!["g1"], vec![]] {
-        let check = world.next_check().await.unwrap();
+        let check = fixture.next_check().await.unwrap();
         assert_eq!(targets(&check), expected);
-        world.end(&check.reference(), Outcome::Failed, Some("plan")).await;
+        fixture.end(&check.reference(), Outcome::Failed, Some("plan")).await;
     }
-    assert_eq!(world.next_check().await, None);
+    assert_eq!(fixture.next_check().await, None);
 }
 
 #[tokio::test]
 async fn a_window_that_lost_its_execution_is_replaced_after_the_next_run() {
-    let world = World::new(&[group(1)]).await;
-    world.send(&[world.opened_port(1)]).await;
-    world.machine.windows.lock().unwrap().clear();
-    world.clock.advance(3_600);
-    world.end(&world.begin("network", Mode::Drift).await, Outcome::Failed, None).await;
-    assert_eq!(targets(&world.next_check().await.unwrap()), ["g1"]);
+    let fixture = Fixture::new(&[group(1)]).await;
+    fixture.send(&[fixture.opened_port(1)]).await;
+    fixture.machine.windows.lock().unwrap().clear();
+    fixture.clock.advance(3_600);
+    fixture.end(&fixture.begin("network", Mode::Drift).await, Outcome::Failed, None).await;
+    assert_eq!(targets(&fixture.next_check().await.unwrap()), ["g1"]);
 }
 
 #[tokio::test]
 async fn an_estate_without_a_repository_is_only_marked() {
-    let world = World::new(&[]).await;
-    world.applied("uploaded", &[group(1)]).await;
-    assert_eq!(world.send(&[world.opened_port(1)]).await.matched, 1);
-    assert!(world.machine.names.lock().unwrap().is_empty());
-    assert!(world.stored().await.contains(super::ALICE));
+    let fixture = Fixture::new(&[]).await;
+    fixture.applied("uploaded", &[group(1)]).await;
+    assert_eq!(fixture.send(&[fixture.opened_port(1)]).await.matched, 1);
+    assert!(fixture.machine.names.lock().unwrap().is_empty());
+    assert!(fixture.stored().await.contains(super::ALICE));
 }
 
 /// Simulates a crash at one write or call, which takes effect but gets no response.
@@ -166,39 +166,39 @@ impl Executions for Mortal<'_> {
 #[tokio::test]
 async fn an_event_is_checked_once_whenever_a_function_dies() {
     for writes in 1.. {
-        let world = World::new(&[group(1)]).await;
-        let environment = &world.scene.environment;
-        let events = [world.opened_port(1)];
+        let fixture = Fixture::new(&[group(1)]).await;
+        let environment = &fixture.scene.environment;
+        let events = [fixture.opened_port(1)];
         let life = Arc::new(Life { left: AtomicI64::new(writes), over: Notify::new() });
-        let executions = Mortal(&world.machine, life.clone());
+        let executions = Mortal(&fixture.machine, life.clone());
         let observer = life.clone();
         let observe =
             move |_: &Write| if observer.ends() { Answer::Withhold } else { Answer::Deliver };
         let store: Arc<dyn RecordStore> =
-            Arc::new(ObservedStore::new(world.store.clone(), observe));
-        let states = RunStates::new(store, world.clock.clone(), environment.random.clone());
+            Arc::new(ObservedStore::new(fixture.store.clone(), observe));
+        let states = RunStates::new(store, fixture.clock.clone(), environment.random.clone());
         let deployment = environment.deployment().await.unwrap();
         let mut is_received = false;
         let work = async {
             receive(environment, &states, &executions, &events).await.unwrap();
             is_received = true;
             let (window, _) =
-                world.machine.windows.lock().unwrap().values().next().unwrap().clone();
+                fixture.machine.windows.lock().unwrap().values().next().unwrap().clone();
             for _ in 0..2 {
                 Windows::new(&states, &deployment, &executions).handle(&window).await.unwrap();
-                world.clock.advance(10);
+                fixture.clock.advance(10);
             }
         };
         let survived = tokio::select! { () = work => true, () = life.over.notified() => false };
         // The queue delivers a batch again until it is received, and the state machine retries its
         // tasks.
         if !is_received {
-            world.send(&events).await;
+            fixture.send(&events).await;
         }
-        let check = world.next_check().await.unwrap();
+        let check = fixture.next_check().await.unwrap();
         assert_eq!(targets(&check), ["g1"], "after {writes} writes");
-        world.finds(&check, &[]).await;
-        assert_eq!(world.next_check().await, None, "after {writes} writes");
+        fixture.finds(&check, &[]).await;
+        assert_eq!(fixture.next_check().await, None, "after {writes} writes");
         if survived {
             assert!(writes > 7, "{writes}");
             break;

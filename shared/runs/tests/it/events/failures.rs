@@ -2,13 +2,13 @@
 //! events.
 
 use super::notifications::messages;
-use super::{ALICE, World, group};
+use super::{ALICE, Fixture, group};
 use run_model::reference::{Mode, Outcome};
 use run_model::state::RunState;
 use serde_json::{Value, json};
 use views::findings::{Finding, FindingKind};
 
-impl World {
+impl Fixture {
     /// Fails the next check, and returns the messages about it. It is reported twice, as after a
     /// crash.
     async fn fail_next(&self) -> Vec<Value> {
@@ -38,44 +38,44 @@ fn targets(check: &RunState) -> Vec<String> {
 
 #[tokio::test]
 async fn failing_checks_are_announced_once_until_they_have_recovered() {
-    let world = World::with_webhook().await;
-    let sent = world.fail_for(1).await;
+    let fixture = Fixture::with_webhook().await;
+    let sent = fixture.fail_for(1).await;
     let fields = sent.iter().map(|message| {
         json!([message["checked_estate"], message["not_checked"], message["looks"][0]["code"]])
     });
     assert_eq!(Value::from_iter(fields), json!([["network", 1, "credentials"]]));
     for number in [1, 2] {
-        assert!(world.fail_for(number).await.is_empty());
+        assert!(fixture.fail_for(number).await.is_empty());
     }
 
-    let scheduled = world.scene.state(&world.begin("network", Mode::Drift).await).await;
-    world.finds(&scheduled, &[]).await;
-    assert_eq!(world.next_check().await, None, "the scheduled check has read everything");
-    assert_eq!(world.fail_for(1).await.len(), 1);
+    let scheduled = fixture.scene.state(&fixture.begin("network", Mode::Drift).await).await;
+    fixture.finds(&scheduled, &[]).await;
+    assert_eq!(fixture.next_check().await, None, "the scheduled check has read everything");
+    assert_eq!(fixture.fail_for(1).await.len(), 1);
 }
 
 #[tokio::test]
 async fn the_instances_of_a_failed_check_are_checked_and_attributed_once_checks_work_again() {
-    let world = World::with_webhook().await;
-    world.fail_for(1).await;
-    assert_eq!(world.targets_of(world.opened_port(2)).await, [group(2).0]);
-    let retry = world.next_check().await.unwrap();
+    let fixture = Fixture::with_webhook().await;
+    fixture.fail_for(1).await;
+    assert_eq!(fixture.targets_of(fixture.opened_port(2)).await, [group(2).0]);
+    let retry = fixture.next_check().await.unwrap();
     assert_eq!(targets(&retry), [group(1).0]);
     let deleted = Finding::new(FindingKind::Deleted, &group(1).0, None, 0);
-    let found = world.finds(&retry, &[deleted]).await;
+    let found = fixture.finds(&retry, &[deleted]).await;
     assert_eq!(found[0].attribution.as_ref().unwrap().principal, ALICE);
-    assert_eq!(world.next_check().await, None);
+    assert_eq!(fixture.next_check().await, None);
 }
 
 #[tokio::test]
 async fn an_instance_that_always_fails_is_retried_hourly_at_most_and_hides_no_other() {
-    let world = World::with_webhook().await;
-    world.fail_for(1).await;
+    let fixture = Fixture::with_webhook().await;
+    fixture.fail_for(1).await;
     for _ in 0..2 {
-        assert_eq!(world.targets_of(world.opened_port(2)).await, [group(2).0]);
-        assert!(world.fail_both().await.is_empty());
-        assert_eq!(world.targets_of(world.opened_port(2)).await, [group(2).0]);
-        assert_eq!(world.next_check().await, None);
-        world.clock.advance(3_600);
+        assert_eq!(fixture.targets_of(fixture.opened_port(2)).await, [group(2).0]);
+        assert!(fixture.fail_both().await.is_empty());
+        assert_eq!(fixture.targets_of(fixture.opened_port(2)).await, [group(2).0]);
+        assert_eq!(fixture.next_check().await, None);
+        fixture.clock.advance(3_600);
     }
 }

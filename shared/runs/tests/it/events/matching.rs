@@ -1,6 +1,6 @@
 //! Which instances an event concerns, and what it costs if there are none.
 
-use super::{ACCOUNT, DEPLOYMENT, World, group, group_id, put_settings};
+use super::{ACCOUNT, DEPLOYMENT, Fixture, group, group_id, put_settings};
 use records::{Key, RecordStore};
 use run_model::reference::{Mode, Outcome};
 use serde_json::{Value, json};
@@ -40,7 +40,7 @@ fn resources() -> Vec<(String, Value)> {
 
 #[tokio::test]
 async fn a_call_leads_to_its_object_and_the_parts_of_that() {
-    let world = World::new(&resources()).await;
+    let fixture = Fixture::new(&resources()).await;
     let group =
         "aws_security_group.g1 aws_security_group_rule.old aws_vpc_security_group_ingress_rule.new";
     let function = "aws_lambda_function.main aws_lambda_permission.main";
@@ -98,7 +98,7 @@ async fn a_call_leads_to_its_object_and_the_parts_of_that() {
         ("dynamodb:DeleteTable", json!({"tableName": "main"}), ""),
         ("ssm:PutParameter", json!({"name": "canary"}), ""),
     ] {
-        let targets = world.targets_of(world.event(call, request.clone())).await;
+        let targets = fixture.targets_of(fixture.event(call, request.clone())).await;
         assert_eq!(targets.join(" "), expected, "{call} {request}");
     }
 }
@@ -135,7 +135,7 @@ async fn a_call_finds_a_resource_by_the_names_in_its_identity_or_its_arn() {
             "identity": {"region": "eu-west-1", "config_rule_name": "tags"},
         },
     });
-    let world = World::new(&Vec::from_iter(resources.as_object().unwrap().clone())).await;
+    let fixture = Fixture::new(&Vec::from_iter(resources.as_object().unwrap().clone())).await;
     for (call, request, expected) in [
         (
             "eks:UpdateNodegroupConfig",
@@ -170,16 +170,16 @@ async fn a_call_finds_a_resource_by_the_names_in_its_identity_or_its_arn() {
             "aws_config_config_rule.tags",
         ),
     ] {
-        let targets = world.targets_of(world.event(call, request.clone())).await;
+        let targets = fixture.targets_of(fixture.event(call, request.clone())).await;
         assert_eq!(targets.join(" "), expected, "{call} {request}");
     }
 }
 
 #[tokio::test]
 async fn unrelated_events_cost_one_request_and_start_nothing() {
-    let world = World::new(&resources()).await;
+    let fixture = Fixture::new(&resources()).await;
     let changed = |call: &str, request: Value, field: &str, value: &str| {
-        let mut event = world.event(call, request);
+        let mut event = fixture.event(call, request);
         event["detail"][field] = json!(value);
         event
     };
@@ -194,22 +194,22 @@ async fn unrelated_events_cost_one_request_and_start_nothing() {
             "444455556666",
         ),
     ];
-    events.extend((3..1_000).map(|number| world.opened_port(number)));
+    events.extend((3..1_000).map(|number| fixture.opened_port(number)));
     // Unrelated events do not need the deployment's settings either.
-    put_settings(&world.scene.environment, "not TOML").await;
+    put_settings(&fixture.scene.environment, "not TOML").await;
     for batch in [&events[..1], &events[..]] {
-        world.store.reset();
-        assert_eq!(world.send(batch).await.unmatched, batch.len());
-        assert_eq!(world.store.counts().total(), 1);
+        fixture.store.reset();
+        assert_eq!(fixture.send(batch).await.unmatched, batch.len());
+        assert_eq!(fixture.store.counts().total(), 1);
     }
-    assert!(world.machine.names.lock().unwrap().is_empty());
+    assert!(fixture.machine.names.lock().unwrap().is_empty());
 }
 
 #[tokio::test]
 async fn calls_that_change_nothing_and_malformed_events_are_only_counted() {
-    let world = World::new(&[group(1)]).await;
+    let fixture = Fixture::new(&[group(1)]).await;
     let with = |field: &str, value: Value| {
-        let mut event = world.opened_port(1);
+        let mut event = fixture.opened_port(1);
         event["detail"][field] = value;
         event
     };
@@ -223,16 +223,16 @@ async fn calls_that_change_nothing_and_malformed_events_are_only_counted() {
         json!({"detail": []}),
         Value::Null,
     ];
-    world.store.reset();
-    let receipt = world.send(&events).await;
-    assert_eq!((receipt.ignored, receipt.malformed, world.store.counts().total()), (4, 4, 0));
+    fixture.store.reset();
+    let receipt = fixture.send(&events).await;
+    assert_eq!((receipt.ignored, receipt.malformed, fixture.store.counts().total()), (4, 4, 0));
     events.push(with("errorCode", Value::Null)["detail"].clone());
-    assert_eq!(world.send(&events).await.matched, 1);
+    assert_eq!(fixture.send(&events).await.matched, 1);
 }
 
 #[tokio::test]
 async fn only_sessions_of_our_apply_roles_are_skipped() {
-    let world = World::new(&[group(1)]).await;
+    let fixture = Fixture::new(&[group(1)]).await;
     for (account, role, session, is_own) in [
         (ACCOUNT, "stack-ApplyRole", "stack-apply", true),
         (ACCOUNT, "teams/deploy", "plumbline-3ee7", true),
@@ -242,14 +242,14 @@ async fn only_sessions_of_our_apply_roles_are_skipped() {
         (ACCOUNT, "read", "plumbline-3ee7", false),
         ("444455556666", "stack-ApplyRole", "plumbline-3ee7", false),
     ] {
-        let mut event = world.opened_port(1);
+        let mut event = fixture.opened_port(1);
         let name = role.rsplit('/').next().unwrap();
         event["detail"]["userIdentity"] = json!({
             "type": "AssumedRole",
             "arn": format!("arn:aws:sts::{account}:assumed-role/{name}/{session}"),
             "sessionContext": {"sessionIssuer": {"arn": format!("arn:aws:iam::{account}:role/{role}")}},
         });
-        let receipt = world.send(&[event]).await;
+        let receipt = fixture.send(&[event]).await;
         let expected = if is_own { (1, 0) } else { (0, 1) };
         assert_eq!((receipt.own, receipt.matched), expected, "{role} {session}");
     }
@@ -257,28 +257,29 @@ async fn only_sessions_of_our_apply_roles_are_skipped() {
 
 #[tokio::test]
 async fn the_directory_is_rebuilt_and_follows_the_estates() {
-    let world = World::new(&[group(1)]).await;
-    world.applied("service", &[group(2)]).await;
+    let fixture = Fixture::new(&[group(1)]).await;
+    fixture.applied("service", &[group(2)]).await;
     let key = Key::new("~events/directory").unwrap();
-    let version = async || world.store.get(&key).await.unwrap().unwrap().version;
+    let version = async || fixture.store.get(&key).await.unwrap().unwrap().version;
     let any_run = async || {
-        world.end(&world.begin("network", Mode::Drift).await, Outcome::Failed, None).await;
+        fixture.end(&fixture.begin("network", Mode::Drift).await, Outcome::Failed, None).await;
     };
-    let matched = async || world.send(&[world.opened_port(1), world.opened_port(2)]).await.matched;
+    let matched =
+        async || fixture.send(&[fixture.opened_port(1), fixture.opened_port(2)]).await.matched;
     let before = version().await;
     any_run().await;
     assert_eq!(version().await, before);
 
-    world.store.put_if_version(&key, "damaged".into(), &before).await.unwrap();
+    fixture.store.put_if_version(&key, "damaged".into(), &before).await.unwrap();
     assert_eq!(matched().await, 0);
     any_run().await;
     assert_eq!(matched().await, 2);
 
-    world.applied("network", &[]).await;
+    fixture.applied("network", &[]).await;
     assert_eq!(matched().await, 1);
     let renamed = DEPLOYMENT.replace("estates.service", "estates.other");
-    put_settings(&world.scene.environment, &renamed).await;
+    put_settings(&fixture.scene.environment, &renamed).await;
     any_run().await;
-    let directory = world.store.get(&key).await.unwrap().unwrap().body;
+    let directory = fixture.store.get(&key).await.unwrap().unwrap().body;
     assert!(!String::from_utf8_lossy(&directory).contains("service"));
 }

@@ -88,7 +88,7 @@ impl Executions for Machine {
     }
 }
 
-struct World {
+struct Fixture {
     scene: Scene,
     clock: Arc<SetClock>,
     store: Arc<CountingStore<Arc<dyn RecordStore>>>,
@@ -126,9 +126,9 @@ async fn put_settings(environment: &FunctionEnvironment, text: &str) -> Arc<dyn 
     stores.runs().await.unwrap()
 }
 
-impl World {
+impl Fixture {
     /// The estate `network` has these resources.
-    async fn new(resources: &[(String, Value)]) -> World {
+    async fn new(resources: &[(String, Value)]) -> Fixture {
         let mut scene = scene(DEPLOYMENT);
         let clock = Arc::new(SetClock::at(1_000_000));
         let environment = &mut scene.environment;
@@ -141,9 +141,9 @@ impl World {
         let store = Arc::new(CountingStore::new(put_settings(environment, DEPLOYMENT).await));
         let states = RunStates::new(store.clone(), clock.clone(), environment.random.clone());
         let (machine, counter) = Default::default();
-        let world = World { scene, clock, store, states, machine, counter };
-        world.applied("network", resources).await;
-        world
+        let fixture = Fixture { scene, clock, store, states, machine, counter };
+        fixture.applied("network", resources).await;
+        fixture
     }
 
     /// Simulates the end of an apply that left these resources. In a resource's JSON, `sensitive`

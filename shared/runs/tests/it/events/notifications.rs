@@ -1,7 +1,7 @@
 //! The webhook's notifications about drift checks that are not part of a scan, and about automatic
 //! reverts.
 
-use super::{DEPLOYMENT, World, group, put_settings};
+use super::{DEPLOYMENT, Fixture, group, put_settings};
 use crate::as_run;
 use async_trait::async_trait;
 use aws_config::SdkConfig;
@@ -35,31 +35,31 @@ impl Secrets for Endpoint {
     }
 }
 
-impl World {
+impl Fixture {
     /// The estate `network` has groups 1 and 2, and the deployment has a webhook.
-    pub(super) async fn with_webhook() -> World {
-        let world = World::new(&[group(1), group(2)]).await;
+    pub(super) async fn with_webhook() -> Fixture {
+        let fixture = Fixture::new(&[group(1), group(2)]).await;
         let webhook = "[notifications]\nwebhook = { url = 'https://hooks.example', secret = 's' }";
         let settings =
             DEPLOYMENT.replace("[estates.service]", "auto_revert = true\n[estates.service]");
-        put_settings(&world.scene.environment, &format!("{settings}{webhook}")).await;
-        world
+        put_settings(&fixture.scene.environment, &format!("{settings}{webhook}")).await;
+        fixture
     }
 }
 
 /// The messages to the webhook about a run that has ended.
-pub(super) async fn messages(world: &World, run: &RunState) -> Vec<Value> {
-    let environment = &world.scene.environment;
+pub(super) async fn messages(fixture: &Fixture, run: &RunState) -> Vec<Value> {
+    let environment = &fixture.scene.environment;
     let endpoint = Arc::new(Endpoint::default());
     let hosts = RepositoryHosts {
         app_tokens: Default::default(),
         deployment: environment.deployment().await.unwrap(),
         secrets: endpoint.clone(),
         https: endpoint.clone(),
-        clock: world.clock.clone(),
+        clock: fixture.clock.clone(),
     };
     let outbox = Outbox::open(environment, &hosts).await.unwrap();
-    let state = world.scene.state(&run.reference()).await;
+    let state = fixture.scene.state(&run.reference()).await;
     for notifier in outbox.recipients(&SdkConfig::builder().build(), &as_run(&state)).await {
         notifier.unwrap().notify(&Report::new(&state, String::new(), None)).await.unwrap();
     }
@@ -68,7 +68,7 @@ pub(super) async fn messages(world: &World, run: &RunState) -> Vec<Value> {
 
 #[tokio::test]
 async fn the_webhook_hears_only_of_new_and_resolved_findings() {
-    let world = World::with_webhook().await;
+    let fixture = Fixture::with_webhook().await;
     let port = [Finding::new(FindingKind::Deleted, &group(1).0, None, 0)];
     for (findings, expected) in [
         (&[][..], json!([])),
@@ -77,10 +77,10 @@ async fn the_webhook_hears_only_of_new_and_resolved_findings() {
         (&[], json!([["network", 0, 0, 1]])),
     ] {
         let fields = ["checked_estate", "drifted", "new_findings", "resolved_findings"];
-        world.send(&[world.opened_port(1)]).await;
-        let check = world.next_check().await.unwrap();
-        world.finds(&check, findings).await;
-        let messages = messages(&world, &check).await;
+        fixture.send(&[fixture.opened_port(1)]).await;
+        let check = fixture.next_check().await.unwrap();
+        fixture.finds(&check, findings).await;
+        let messages = messages(&fixture, &check).await;
         let counts = messages.iter().map(|message| json!(fields.map(|field| &message[field])));
         assert_eq!(Value::from_iter(counts), expected);
     }
@@ -88,23 +88,23 @@ async fn the_webhook_hears_only_of_new_and_resolved_findings() {
 
 #[tokio::test]
 async fn the_findings_of_a_requested_check_reach_the_webhook() {
-    let world = World::with_webhook().await;
-    world.request("ci", "POST /estates/network/drift", String::new()).await;
-    let check = world.next_check().await.unwrap();
-    world.finds(&check, &[Finding::new(FindingKind::Deleted, &group(1).0, None, 0)]).await;
-    let sent = messages(&world, &check).await;
+    let fixture = Fixture::with_webhook().await;
+    fixture.request("ci", "POST /estates/network/drift", String::new()).await;
+    let check = fixture.next_check().await.unwrap();
+    fixture.finds(&check, &[Finding::new(FindingKind::Deleted, &group(1).0, None, 0)]).await;
+    let sent = messages(&fixture, &check).await;
     assert_eq!(Vec::from_iter(sent.iter().map(|message| &message["new_findings"])), [1]);
 }
 
 #[tokio::test]
 async fn a_failed_automatic_revert_has_both_its_trigger_and_its_error_code() {
-    let world = World::with_webhook().await;
-    world.send(&[world.opened_port(1)]).await;
+    let fixture = Fixture::with_webhook().await;
+    fixture.send(&[fixture.opened_port(1)]).await;
     let port = Finding::new(FindingKind::Changed, &group(1).0, Some("ingress"), 0);
-    world.finds(&world.next_check().await.unwrap(), &[port]).await;
-    let revert = world.next_check().await.unwrap();
-    world.end(&revert.reference(), Outcome::Failed, Some("plan")).await;
-    let message = &messages(&world, &revert).await[0];
+    fixture.finds(&fixture.next_check().await.unwrap(), &[port]).await;
+    let revert = fixture.next_check().await.unwrap();
+    fixture.end(&revert.reference(), Outcome::Failed, Some("plan")).await;
+    let message = &messages(&fixture, &revert).await[0];
     let fields = ["estate", "trigger", "code"].map(|field| &message[field]);
     assert_eq!(fields, ["network", "auto_revert", "plan"]);
 }

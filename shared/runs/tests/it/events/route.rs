@@ -1,6 +1,6 @@
 //! `POST /events`, and how the API shows the checks of events.
 
-use super::{World, group};
+use super::{Fixture, group};
 use async_trait::async_trait;
 use engine_model::environment::identifiers::Principal;
 use project_settings::secrets::{Secret, SecretError, Secrets};
@@ -18,7 +18,7 @@ impl Secrets for NoSecrets {
     }
 }
 
-impl World {
+impl Fixture {
     pub(super) async fn request(&self, principal: &str, route: &str, body: String) -> (u16, Value) {
         let (method, path) = route.split_once(' ').unwrap();
         let request = ApiRequest {
@@ -37,10 +37,11 @@ impl World {
 
 #[tokio::test]
 async fn events_count_only_for_the_estates_of_their_sender() {
-    let world = World::new(&[group(1)]).await;
-    world.applied("service", &[group(2)]).await;
-    let post = async |principal, body: String| world.request(principal, "POST /events", body).await;
-    let event = world.opened_port(1);
+    let fixture = Fixture::new(&[group(1)]).await;
+    fixture.applied("service", &[group(2)]).await;
+    let post =
+        async |principal, body: String| fixture.request(principal, "POST /events", body).await;
+    let event = fixture.opened_port(1);
     assert_eq!(post("", event.to_string()).await.0, 401);
     let (status, body) = post("ci", event.to_string()).await;
     let error = body["error"].as_str().unwrap();
@@ -53,30 +54,30 @@ async fn events_count_only_for_the_estates_of_their_sender() {
     assert_eq!(post("forwarder", "{".to_owned()).await.0, 400);
     let (status, body) = post("forwarder", " ".repeat(1 << 20) + "{}").await;
     assert!(status == 400 && body.to_string().contains("smaller batches"), "{body}");
-    assert_eq!(world.next_check().await, None);
+    assert_eq!(fixture.next_check().await, None);
 
     for body in [event.clone(), json!({"Records": [event["detail"]]})] {
         assert_eq!(post("forwarder", body.to_string()).await.1["matched"], 1);
     }
     let receipt = json!({"received": 3, "malformed": 1, "ignored": 0, "unmatched": 1, "own": 0, "matched": 1});
-    let batch = json!([event, world.opened_port(2), 7]);
+    let batch = json!([event, fixture.opened_port(2), 7]);
     assert_eq!(post("forwarder", batch.to_string()).await, (202, receipt));
-    assert_eq!(world.next_check().await.unwrap().estate.0.as_str(), "network");
-    assert_eq!(world.next_check().await, None);
+    assert_eq!(fixture.next_check().await.unwrap().estate.0.as_str(), "network");
+    assert_eq!(fixture.next_check().await, None);
 }
 
 #[tokio::test]
 async fn checks_of_events_crowd_out_neither_scheduled_checks_nor_other_runs() {
-    let world = World::new(&[group(1)]).await;
-    let scheduled = world.scene.state(&world.begin("network", Mode::Drift).await).await;
-    world.finds(&scheduled, &[]).await;
-    let get = async |route| world.request("ci", route, String::new()).await.1;
+    let fixture = Fixture::new(&[group(1)]).await;
+    let scheduled = fixture.scene.state(&fixture.begin("network", Mode::Drift).await).await;
+    fixture.finds(&scheduled, &[]).await;
+    let get = async |route| fixture.request("ci", route, String::new()).await.1;
     let before = (get("GET /drift").await, get("GET /estates/network/drift").await);
     for _ in 0..15 {
-        world.targets_of(world.opened_port(1)).await;
+        fixture.targets_of(fixture.opened_port(1)).await;
     }
     assert_eq!((get("GET /drift").await, get("GET /estates/network/drift").await), before);
-    assert_eq!(world.states.newest(&scheduled.estate, 50).await.unwrap().len(), 2);
+    assert_eq!(fixture.states.newest(&scheduled.estate, 50).await.unwrap().len(), 2);
     let runs = get("GET /runs").await;
     let authors =
         runs["runs"].as_array().unwrap().iter().map(|run| run["author"].as_str().unwrap());
@@ -85,13 +86,13 @@ async fn checks_of_events_crowd_out_neither_scheduled_checks_nor_other_runs() {
 
 #[tokio::test]
 async fn an_estate_stops_being_drifted_when_a_check_of_events_resolves_its_last_finding() {
-    let world = World::new(&[group(1), group(2)]).await;
+    let fixture = Fixture::new(&[group(1), group(2)]).await;
     let ports = [1, 2].map(|number| Finding::new(FindingKind::Changed, &group(number).0, None, 0));
-    let scheduled = world.scene.state(&world.begin("network", Mode::Drift).await).await;
-    world.finds(&scheduled, &ports).await;
+    let scheduled = fixture.scene.state(&fixture.begin("network", Mode::Drift).await).await;
+    fixture.finds(&scheduled, &ports).await;
     for (number, expected) in [(1, json!(["drifted", null])), (2, json!(["clean", "resolved"]))] {
-        world.targets_of(world.opened_port(number)).await;
-        let report = world.request("ci", "GET /drift", String::new()).await.1;
+        fixture.targets_of(fixture.opened_port(number)).await;
+        let report = fixture.request("ci", "GET /drift", String::new()).await.1;
         let last = &report["estates"][0]["looks"][0];
         assert_eq!(json!([last["outcome"], last["code"]]), expected);
     }
@@ -99,16 +100,16 @@ async fn an_estate_stops_being_drifted_when_a_check_of_events_resolves_its_last_
 
 #[tokio::test]
 async fn a_principal_named_cloudtrail_starts_ordinary_checks() {
-    let world = World::new(&[group(1)]).await;
-    world.clock.advance(1);
-    world.request("cloudtrail", "POST /estates/network/drift", String::new()).await;
-    let check = world.next_check().await.unwrap();
-    world.finds(&check, &[]).await;
-    assert_eq!(world.states.newest(&check.estate, 1).await.unwrap()[0].run, check.run);
-    let get = async |route| world.request("ci", route, String::new()).await.1;
+    let fixture = Fixture::new(&[group(1)]).await;
+    fixture.clock.advance(1);
+    fixture.request("cloudtrail", "POST /estates/network/drift", String::new()).await;
+    let check = fixture.next_check().await.unwrap();
+    fixture.finds(&check, &[]).await;
+    assert_eq!(fixture.states.newest(&check.estate, 1).await.unwrap()[0].run, check.run);
+    let get = async |route| fixture.request("ci", route, String::new()).await.1;
     assert_eq!(get("GET /estates/network/drift").await["run"]["run"], json!(check.run));
 
-    world.targets_of(world.opened_port(1)).await;
+    fixture.targets_of(fixture.opened_port(1)).await;
     let runs = get("GET /runs").await;
     let newest = [0, 1].map(|at| json!([runs["runs"][at]["author"], runs["runs"][at]["trigger"]]));
     assert_eq!(newest, [json!(["cloudtrail", "events"]), json!(["cloudtrail", null])]);

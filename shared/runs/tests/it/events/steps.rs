@@ -1,7 +1,7 @@
 //! The real steps' part in handling events: they publish the resource index, and read marked
 //! instances.
 
-use super::{World, group};
+use super::{Fixture, group};
 use crate::steps::success;
 use records::{Key, RecordStore};
 use run_model::reference::{Answer, Mode, Outcome};
@@ -21,14 +21,14 @@ approvals.required = false
 repository = "github.com/acme/infra"
 "#;
 
-impl World {
+impl Fixture {
     /// An estate whose configuration is applied.
-    async fn with_records() -> World {
-        let world = World::new(&[]).await;
-        let root = world.scene.environment.scratch.parent().unwrap().to_owned();
+    async fn with_records() -> Fixture {
+        let fixture = Fixture::new(&[]).await;
+        let root = fixture.scene.environment.scratch.parent().unwrap().to_owned();
         // The fixture uploads this file whenever it begins a run.
         std::fs::write(root.join("deployment"), DEPLOYMENT).unwrap();
-        let scene = &world.scene;
+        let scene = &fixture.scene;
         let run = success(scene.fetch(&scene.begin("apply", Mode::Deploy).await, FILES).await);
         let run = success(scene.plan(&run).await);
         let invocation = run_model::reference::Invocation { run: run.clone() };
@@ -36,8 +36,8 @@ impl World {
             jiff::Timestamp::from_second(1_000_600).unwrap(),
         );
         success(run_worker::apply::apply(&scene.environment, invocation, deadline).await.unwrap());
-        world.end(&run, Outcome::Applied, None).await;
-        world
+        fixture.end(&run, Outcome::Applied, None).await;
+        fixture
     }
 
     /// Plans, and returns the run's output.
@@ -57,41 +57,41 @@ impl World {
 
 #[tokio::test]
 async fn an_apply_publishes_the_index_and_a_plan_restores_it() {
-    let world = World::with_records().await;
+    let fixture = Fixture::with_records().await;
     let key = Key::new("~events/index/network.json").unwrap();
-    let published = world.store.get(&key).await.unwrap().unwrap();
+    let published = fixture.store.get(&key).await.unwrap().unwrap();
     assert!(String::from_utf8_lossy(&published.body).contains("\"instances\":2"));
-    world.clock.advance(1);
-    world.plan("current").await;
-    assert_eq!(world.store.get(&key).await.unwrap().unwrap().version, published.version);
-    world.store.delete(&key, &published.version).await.unwrap();
-    world.plan("deleted").await;
-    assert!(world.store.get(&key).await.unwrap().is_some());
+    fixture.clock.advance(1);
+    fixture.plan("current").await;
+    assert_eq!(fixture.store.get(&key).await.unwrap().unwrap().version, published.version);
+    fixture.store.delete(&key, &published.version).await.unwrap();
+    fixture.plan("deleted").await;
+    assert!(fixture.store.get(&key).await.unwrap().is_some());
 }
 
 #[tokio::test]
 async fn a_marked_instance_is_read_until_a_read_is_safely_later_than_its_event() {
-    let world = World::with_records().await;
-    world.plan("first").await;
-    assert!(world.plan("clean").await.contains("2 unchanged instances were skipped"));
-    world.index_as("terraform_data.a").await;
-    assert_eq!(world.send(&[world.opened_port(1)]).await.matched, 1);
+    let fixture = Fixture::with_records().await;
+    fixture.plan("first").await;
+    assert!(fixture.plan("clean").await.contains("2 unchanged instances were skipped"));
+    fixture.index_as("terraform_data.a").await;
+    assert_eq!(fixture.send(&[fixture.opened_port(1)]).await.matched, 1);
     for (name, seconds) in [("marked", 59), ("too-early", 1), ("late-enough", 1)] {
-        let text = world.plan(name).await;
+        let text = fixture.plan(name).await;
         assert!(text.contains("1 unchanged instance was skipped"), "{name}: {text}");
-        world.clock.advance(seconds);
+        fixture.clock.advance(seconds);
     }
-    assert!(world.plan("later").await.contains("2 unchanged instances were skipped"));
+    assert!(fixture.plan("later").await.contains("2 unchanged instances were skipped"));
 }
 
 #[tokio::test]
 async fn a_target_that_the_branch_does_not_have_does_not_fail_the_check() {
-    let world = World::with_records().await;
-    world.index_as("terraform_data.removed").await;
-    world.send(&[world.opened_port(1)]).await;
-    let check = world.next_check().await.unwrap().reference();
-    let planned = world.scene.plan(&success(world.scene.fetch(&check, FILES).await)).await;
-    let report = world.scene.report(planned.run(), Outcome::Planned, None).await;
+    let fixture = Fixture::with_records().await;
+    fixture.index_as("terraform_data.removed").await;
+    fixture.send(&[fixture.opened_port(1)]).await;
+    let check = fixture.next_check().await.unwrap().reference();
+    let planned = fixture.scene.plan(&success(fixture.scene.fetch(&check, FILES).await)).await;
+    let report = fixture.scene.report(planned.run(), Outcome::Planned, None).await;
     assert_eq!(report.status, Status::NothingToDo, "{}", report.text);
     assert!(!report.text.contains("not for routine use"), "{}", report.text);
 }

@@ -78,7 +78,7 @@ fn after_a_failure_of_the_host_the_next_check_plans_the_head() {
 fn a_change_of_a_file_that_no_plan_has_read_yet_is_applied_despite_an_outage() {
     scenario(|team| {
         let mut layout = Layout::default();
-        layout.places[OPEN] = InputLocation::DataFile(1);
+        layout.locations[OPEN] = InputLocation::DataFile(1);
         let moved = Commit::new(team.head(), team.tree(), "ada");
         let moved = team.commit(Commit { layout: Some(layout), ..moved });
         // Both webhooks arrive before the estate is known to read the file that the second changes.

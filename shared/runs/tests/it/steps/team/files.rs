@@ -32,7 +32,7 @@ pub(super) struct Names(pub(super) [usize; 3]);
 
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(super) struct Layout {
-    pub(super) places: [InputLocation; 3],
+    pub(super) locations: [InputLocation; 3],
     pub(super) names: Names,
     /// The number of an application's generated files. Hosts list them before any estate's files.
     pub(super) generated_files: usize,
@@ -68,7 +68,7 @@ impl Layout {
     /// Sets an input, in every estate that reads it.
     pub(super) fn set(self, tree: &mut Tree, estate: usize, resource: usize, input: u64) {
         let is_shared =
-            |estate: usize| resource == 1 && self.places[estate] == InputLocation::SharedFile;
+            |estate: usize| resource == 1 && self.locations[estate] == InputLocation::SharedFile;
         for (other, inputs) in tree.iter_mut().enumerate() {
             if other == estate || (is_shared(estate) && is_shared(other)) {
                 inputs[resource] = input;
@@ -170,15 +170,15 @@ impl Git {
     /// The path and content of each file that an estate reads.
     pub(super) fn files_of(&self, estate: usize, commit: usize) -> BTreeSet<(String, String)> {
         let name = ESTATES[estate];
-        let place = self.layout(commit).places[estate];
+        let location = self.layout(commit).locations[estate];
         let [a, b] = self.tree(commit)[estate].map(literal);
         if self.has_shared_directory {
-            return files_in_shared_directory(name, place, &a, &b).into();
+            return files_in_shared_directory(name, location, &a, &b).into();
         }
-        let (b, other_file) = second_input(place, name, b);
+        let (b, other_file) = second_input(location, name, b);
         let reads_upstream = estate == self.downstream && self.reads_upstream;
         let mut main = resources(&a, &b) + if reads_upstream { NOTE_OF_UPSTREAM } else { NOTE };
-        if place == InputLocation::Module {
+        if location == InputLocation::Module {
             main += &format!("module \"b\" {{ source = \"../modules/{name}\" }}\n");
         }
         other_file.into_iter().chain([(format!("{name}/main.tf"), main)]).collect()
@@ -194,14 +194,14 @@ fn resources(a: &str, b: &str) -> String {
     )
 }
 
-/// The root module and an estate's variable file. All estates must have the same `place`.
+/// The root module and an estate's variable file. All estates must have the same `location`.
 fn files_in_shared_directory(
     name: &str,
-    place: InputLocation,
+    location: InputLocation,
     a: &str,
     b: &str,
 ) -> [(String, String); 2] {
-    let (main, variables) = if place == InputLocation::SharedFile {
+    let (main, variables) = if location == InputLocation::SharedFile {
         (resources("var.a", b), format!("a = {a}\n"))
     } else {
         (resources("var.a", "var.b") + "variable \"b\" {}\n", format!("a = {a}\nb = {b}\n"))
@@ -229,12 +229,12 @@ fn literal(input: u64) -> String {
 /// The expression for an estate's second input, and the path and content of the file that it refers
 /// to.
 fn second_input(
-    place: InputLocation,
+    location: InputLocation,
     directory: &str,
     b: String,
 ) -> (String, Option<(String, String)>) {
     let read = |path: String| (format!("tonumber(file(\"${{path.module}}/../{path}\"))"), path);
-    let ((expression, path), content) = match place {
+    let ((expression, path), content) = match location {
         InputLocation::MainFile => return (b, None),
         InputLocation::SecondFile => (
             ("local.b".to_owned(), format!("{directory}/locals.tf")),

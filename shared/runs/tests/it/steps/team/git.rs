@@ -144,8 +144,8 @@ impl Git {
     /// Whether an estate's files, or its own settings in `plumb.toml`, differ between two commits.
     pub(super) fn differs(&self, estate: usize, one: usize, other: usize) -> bool {
         let content = |commit: usize| {
-            let Layout { places, names, .. } = self.layout(commit);
-            (self.tree(commit)[estate], places[estate], names.0[estate])
+            let Layout { locations, names, .. } = self.layout(commit);
+            (self.tree(commit)[estate], locations[estate], names.0[estate])
         };
         content(one) != content(other)
     }

@@ -86,11 +86,11 @@ impl Team {
         if has_shared_directory {
             team.oracle.count("a shared directory");
         }
-        let places = match team.pick(5) {
+        let locations = match team.pick(5) {
             0 | 1 => [InputLocation::MainFile; 3],
             _ if has_shared_directory => [InputLocation::SharedFile; 3],
-            2 => [InputLocation::SharedFile, team.any_place(), InputLocation::SharedFile],
-            _ => [(); 3].map(|()| team.any_place()),
+            2 => [InputLocation::SharedFile, team.any_location(), InputLocation::SharedFile],
+            _ => [(); 3].map(|()| team.any_location()),
         };
         let downstream =
             if stages.own_approval { REVIEWED } else { team.one_of(&[REVIEWED, OPEN, OPEN]) };
@@ -98,12 +98,12 @@ impl Team {
             team.one_of(&[(false, false), (true, false), (true, true), (true, true)]);
         let reads_upstream = reads_upstream && !has_shared_directory;
         team.note(format!(
-            "{:?}, {places:?}; estate {downstream} is chained: {is_chained}, reads: {reads_upstream}",
+            "{:?}, {locations:?}; estate {downstream} is chained: {is_chained}, reads: {reads_upstream}",
             team.oracle.setup
         ));
         let mut hosted = team.host.lock();
         let git = &mut hosted.git;
-        git.commits[0].layout = Some(Layout { places, ..Layout::default() });
+        git.commits[0].layout = Some(Layout { locations, ..Layout::default() });
         git.downstream = downstream;
         git.is_chained = is_chained;
         git.reads_upstream = reads_upstream;

@@ -7,10 +7,10 @@ use super::{APPROVER, MERGER, PLANNER, Stages, Team};
 use serde_json::json;
 
 impl Team {
-    /// Pushes a commit that has the earlier stage's second input in `place`.
-    fn push_with_place(&mut self, tree: Tree, place: InputLocation) {
+    /// Pushes a commit that has the earlier stage's second input in `location`.
+    fn push_with_location(&mut self, tree: Tree, location: InputLocation) {
         let mut layout = Layout::default();
-        layout.places[GUARDED] = place;
+        layout.locations[GUARDED] = location;
         let commit = Commit { layout: Some(layout), ..Commit::new(self.head(), tree, "ada") };
         let push = self.move_branch("ada", self.commit(commit));
         self.handle(push);
@@ -90,7 +90,7 @@ fn a_skipped_commit_passes_with_a_later_one_for_both_stages() {
 #[test]
 fn a_push_passes_if_the_earlier_stage_has_nothing_to_do_or_applies_it_on_a_retry() {
     scenario(TWO_STAGES, |team| {
-        team.push_with_place(team.changing(&[OPEN], 3), InputLocation::SecondFile);
+        team.push_with_location(team.changing(&[OPEN], 3), InputLocation::SecondFile);
         team.check_continued();
         team.change("ada", &[GUARDED, OPEN], 4);
         let rejected = team.reject_only();
@@ -104,7 +104,7 @@ fn a_push_passes_if_the_earlier_stage_has_nothing_to_do_or_applies_it_on_a_retry
 #[test]
 fn a_missed_push_passes_with_a_later_commit_that_leaves_its_files_unchanged() {
     scenario(TWO_STAGES, |team| {
-        team.push_with_place(team.tree(), InputLocation::SecondFile);
+        team.push_with_location(team.tree(), InputLocation::SecondFile);
         for (input, is_rejected) in [(3, true), (4, false)] {
             team.change("ada", &[GUARDED, OPEN], input);
             if is_rejected {
@@ -133,15 +133,15 @@ fn a_failed_push_that_is_fixed_for_the_earlier_stage_alone_needs_an_override() {
 fn a_missed_push_needs_an_override_if_the_earlier_stage_stops_using_its_file() {
     scenario(TWO_STAGES, |team| {
         let mut layout = Layout::default();
-        layout.places[GUARDED] = InputLocation::SharedFile;
-        layout.places[OPEN] = InputLocation::SharedFile;
+        layout.locations[GUARDED] = InputLocation::SharedFile;
+        layout.locations[OPEN] = InputLocation::SharedFile;
         let mut tree = team.tree();
-        for (place, inputs) in [
+        for (location, inputs) in [
             (InputLocation::SharedFile, (2, 2)),
             (InputLocation::SharedFile, (3, 3)),
             (InputLocation::MainFile, (4, 3)),
         ] {
-            layout.places[GUARDED] = place;
+            layout.locations[GUARDED] = location;
             (tree[GUARDED][1], tree[OPEN][1]) = inputs;
             let commit = Commit { layout: Some(layout), ..Commit::new(team.head(), tree, "ada") };
             let push = team.move_branch("ada", team.commit(commit));

@@ -217,7 +217,7 @@ fn a_change_of_a_file_that_no_plan_has_read_yet_waits_for_its_upstream_estate() 
         let team = &mut deploy_two_upstream_estates(HostKind::GitHub);
         let mut layout = Layout::default();
         let mut tree = team.with(REVIEWED, 1, 3);
-        layout.places[OPEN] = InputLocation::DataFile(0);
+        layout.locations[OPEN] = InputLocation::DataFile(0);
         let commit = Commit { layout: Some(layout), ..Commit::new(team.head(), tree, "ada") };
         let push = team.move_branch("ada", team.commit(commit));
         team.handle(push);

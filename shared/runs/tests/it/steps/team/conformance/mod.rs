@@ -66,9 +66,9 @@ trait Server {
 fn history() -> Git {
     let mut git = Git::new();
     let layout = |file, generated_files| {
-        let places =
+        let locations =
             [InputLocation::DataFile(file), InputLocation::Module, InputLocation::MainFile];
-        Some(Layout { places, generated_files, ..Layout::default() })
+        Some(Layout { locations, generated_files, ..Layout::default() })
     };
     let edit =
         |parent, input, author| git::Commit::new(parent, [[1, 1], [1, input], [1, 1]], author);

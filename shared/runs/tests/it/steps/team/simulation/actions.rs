@@ -16,8 +16,8 @@ impl Team {
         choices[self.pick(choices.len())]
     }
 
-    /// A place that only one estate reads.
-    pub(super) fn any_place(&self) -> InputLocation {
+    /// A location that only one estate reads.
+    pub(super) fn any_location(&self) -> InputLocation {
         let file = InputLocation::DataFile(self.pick(100));
         self.one_of(&[
             InputLocation::MainFile,
@@ -171,9 +171,9 @@ impl Team {
 
     pub(super) fn push_directly(&mut self, tree: Tree) {
         let before = self.tree();
-        let places = self.layout().places;
+        let locations = self.layout().locations;
         let changes_only_outside = |estate: usize| {
-            !matches!(places[estate], InputLocation::MainFile | InputLocation::SecondFile)
+            !matches!(locations[estate], InputLocation::MainFile | InputLocation::SecondFile)
                 && before[estate][0] == tree[estate][0]
                 && before[estate][1] != tree[estate][1]
         };
@@ -231,10 +231,10 @@ impl Team {
     /// is planned.
     fn move_file(&mut self, estate: usize) {
         let mut layout = self.layout();
-        if layout.places[estate] != InputLocation::SharedFile
+        if layout.locations[estate] != InputLocation::SharedFile
             && !self.oracle.setup.has_shared_directory
         {
-            layout.places[estate] = self.any_place();
+            layout.locations[estate] = self.any_location();
             self.oracle.count("moved files");
             self.rearrange(layout);
             self.pass_time(self.one_of(&[0, 2, 15]));
