@@ -5,6 +5,7 @@
 //! MAC covers, so only the reviewed plan can be applied. The apply step reads this record and does
 //! not trust the run's status.
 
+use crate::document::encode;
 use crate::keys;
 use crate::ledger::branch::Branch;
 use crate::states::{RunStateError, RunStates};
@@ -338,18 +339,15 @@ async fn store(
 ) -> Result<Approval, ApprovalError> {
     let Approval { run, decision, principal, .. } = &approval;
     let key = keys::approval(estate, run)?;
-    // Strings and numbers always serialize to JSON.
-    let body = serde_json::to_vec(&approval).unwrap_or_default();
-    match states.store().put_if_absent(&key, body.into()).await {
-        Ok(_) => Ok(approval),
-        Err(StoreError::Conflict { .. }) => match find(states, estate, run).await? {
-            Some(before) if before.decision == *decision && before.principal == *principal => {
-                Ok(before)
-            }
-            Some(before) => Err(ApprovalError::Decided(Box::new(before))),
-            None => Err(ApprovalError::Missing { run: run.clone() }),
-        },
-        Err(error) => Err(error.into()),
+    if states.create_record(&key, encode(&approval)).await? {
+        return Ok(approval);
+    }
+    match find(states, estate, run).await? {
+        Some(before) if before.decision == *decision && before.principal == *principal => {
+            Ok(before)
+        }
+        Some(before) => Err(ApprovalError::Decided(Box::new(before))),
+        None => Err(ApprovalError::Missing { run: run.clone() }),
     }
 }
 

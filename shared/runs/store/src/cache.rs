@@ -94,10 +94,8 @@ where
     let is_worth_saving = fresh.len() >= WORTH_SAVING;
     cache.extend(fresh.into_iter().flatten());
     if is_worth_saving {
-        // Strings and numbers always have a JSON form. If another reader has written first, its
-        // copies are as good.
-        let body = serde_json::to_vec(&cache).unwrap_or_default();
-        let _ = store.put_if_version(&source.cache, body.into(), &cache_version).await;
+        // If another reader has written first, its copies are as good.
+        let _ = store.put_if_version(&source.cache, document::encode(&cache), &cache_version).await;
     }
     let found = estates.iter().filter_map(|estate| cache.remove_entry(estate));
     Ok(found.map(|(estate, (_, value))| (estate, value)).collect())

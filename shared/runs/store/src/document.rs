@@ -1,7 +1,8 @@
 //! JSON documents in the store of runs that several functions change by compare-and-swap.
 
 use crate::states::{RunStateError, RunStates, retry_conflicts};
-use records::{Key, RecordStore, Version};
+use bytes::Bytes;
+use records::{Key, RecordStore, StoreError, Version};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -45,6 +46,16 @@ impl RunStates {
         Ok(Some((decode(key, &record.body)?, record.version)))
     }
 
+    /// Writes a record unless it exists, so that a repeated step keeps what its first attempt
+    /// wrote. Returns whether this call created it.
+    pub async fn create_record(&self, key: &Key, body: Bytes) -> Result<bool, StoreError> {
+        match self.store().put_if_absent(key, body).await {
+            Ok(_) => Ok(true),
+            Err(StoreError::Conflict { .. }) => Ok(false),
+            Err(error) => Err(error),
+        }
+    }
+
     /// Changes, or creates, a document and returns it. `change` may be called several times.
     /// Nothing is written if it changes nothing or leaves `None`.
     pub async fn change_document<T: Document>(
@@ -58,13 +69,13 @@ impl RunStates {
             let (before, version) = read::<T>(self.store(), key).await?;
             let mut after = before.clone();
             change(&mut after);
-            let Some(document) = after.as_ref().filter(|_| after != before) else {
-                return Ok(before);
-            };
-            // Strings and numbers always have a JSON form.
-            let body = serde_json::to_vec(document).unwrap_or_default();
-            self.store().put_if_version(key, body.into(), &version).await?;
-            Ok(after)
+            if let Some(document) = &after
+                && after != before
+            {
+                self.store().put_if_version(key, encode(document), &version).await?;
+                return Ok(after);
+            }
+            Ok(before)
         };
         retry_conflicts(ATTEMPTS, attempt).await
     }
@@ -91,6 +102,12 @@ pub(crate) async fn read<T: Document>(
         IfDamaged::Replace => decode(key, &record.body).ok(),
     };
     Ok((document, record.version))
+}
+
+/// The body of a JSON record.
+pub fn encode(content: &impl Serialize) -> Bytes {
+    // Records hold only strings, numbers and maps with string keys, which always have a JSON form.
+    serde_json::to_vec(content).unwrap_or_default().into()
 }
 
 fn decode<T: DeserializeOwned>(key: &Key, body: &[u8]) -> Result<T, RunStateError> {

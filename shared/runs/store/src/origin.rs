@@ -1,10 +1,11 @@
 //! Stores each run's [`Origin`], the trusted record of its request. Functions that run providers
 //! can read these records, but not write them.
 
+use crate::document::encode;
 use crate::keys;
 use crate::states::{Begun, RunStateError, RunStates, retry_for_run};
 use engine_model::environment::identifiers::RunId;
-use records::StoreError;
+
 use run_model::origin::Origin;
 use run_model::reference::EstateReference;
 use run_model::run::{Run, StoredRun};
@@ -32,14 +33,12 @@ impl RunStates {
             Err(error) => return Err(error),
         }
         let key = keys::origin(&origin.estate, &origin.run)?;
-        let origin = match self.store().put_if_absent(&key, encoded(&origin)).await {
-            Ok(_) => origin,
+        let origin = if self.create_record(&key, encode(&origin)).await? {
+            origin
+        } else {
             // An interrupted or concurrent request has written the origin first, so the state has
             // to be built from that one.
-            Err(StoreError::Conflict { .. }) => {
-                self.origin(&origin.estate, &origin.run).await?.unwrap_or(origin)
-            }
-            Err(error) => return Err(error.into()),
+            self.origin(&origin.estate, &origin.run).await?.unwrap_or(origin)
         };
         self.create_state(origin).await
     }
@@ -87,14 +86,9 @@ impl RunStates {
         let attempt = || async {
             let (mut origin, version) = self.read_json(&key).await?.ok_or_else(absent)?;
             change(&mut origin);
-            self.store().put_if_version(&key, encoded(&origin), &version).await?;
+            self.store().put_if_version(&key, encode(&origin), &version).await?;
             Ok(origin)
         };
         retry_for_run(run, ATTEMPTS, attempt).await
     }
-}
-
-fn encoded(origin: &Origin) -> bytes::Bytes {
-    // Strings and numbers always have a JSON form.
-    serde_json::to_vec(origin).unwrap_or_default().into()
 }

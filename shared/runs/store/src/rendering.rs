@@ -1,10 +1,10 @@
 //! A run's plan as people see it. Only `report`, which runs no providers, can write these records
 //! and the artifacts that they name.
 
+use crate::document::encode;
 use crate::states::{RunStateError, RunStates};
 use crate::{approval, keys};
 use engine_model::environment::identifiers::RunId;
-use records::StoreError;
 use run_model::artifact::ArtifactReference;
 use run_model::counts::{ChangeCounts, PlanCounts, RecordChanges};
 use run_model::person::Authorship;
@@ -100,16 +100,11 @@ impl RunStates {
         run: &RunId,
         rendering: Rendering,
     ) -> Result<Rendering, RunStateError> {
-        // Strings and numbers always have a JSON form.
-        let body = serde_json::to_vec(&rendering).unwrap_or_default();
-        match self.store().put_if_absent(&keys::rendering(estate, run)?, body.into()).await {
-            Ok(_) => Ok(rendering),
-            Err(StoreError::Conflict { .. }) => {
-                let first = self.rendering(estate, run).await?;
-                first.ok_or_else(|| RunStateError::Contended { run: run.clone() })
-            }
-            Err(error) => Err(error.into()),
+        if self.create_record(&keys::rendering(estate, run)?, encode(&rendering)).await? {
+            return Ok(rendering);
         }
+        let first = self.rendering(estate, run).await?;
+        first.ok_or_else(|| RunStateError::Contended { run: run.clone() })
     }
 
     /// Reads a run's state and passes it through [`RunStates::with_rendering`].

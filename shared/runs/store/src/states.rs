@@ -3,6 +3,7 @@
 //! Run states have their own store (`runs/`, next to `records/`), so that `api` can write them
 //! without any access to resource records.
 
+use crate::document::encode;
 use crate::keys;
 use crate::recent_keys::recent;
 use engine_model::environment::clock::Clock;
@@ -140,21 +141,14 @@ impl RunStates {
         // Write the index entry first. If the request is interrupted, recovery can only find and
         // finish a run that is in the index.
         let entry = recent(&state)?;
-        match self.store.put_if_absent(&entry, state.id.to_string().into()).await {
-            Ok(_) | Err(StoreError::Conflict { .. }) => {}
-            Err(error) => return Err(error.into()),
-        }
+        self.create_record(&entry, state.id.to_string().into()).await?;
         self.join_tallies(&state).await?;
         let key = keys::run_state(&state.estate, &state.id)?;
-        match self.store.put_if_absent(&key, encoded(&state)).await {
-            Ok(_) => {
-                self.index_new_run(&state).await;
-                Ok((state, Begun::New))
-            }
-            Err(StoreError::Conflict { .. }) => {
-                Ok((self.stored_run(&state.estate, &state.id).await?, Begun::Repeated))
-            }
-            Err(error) => Err(error.into()),
+        if self.create_record(&key, encoded(&state)).await? {
+            self.index_new_run(&state).await;
+            Ok((state, Begun::New))
+        } else {
+            Ok((self.stored_run(&state.estate, &state.id).await?, Begun::Repeated))
         }
     }
 
@@ -257,8 +251,7 @@ pub enum Begun {
 }
 
 fn encoded(state: &StoredRun) -> bytes::Bytes {
-    // Strings and numbers always serialize to JSON.
-    serde_json::to_vec(&RunState::from(state)).unwrap_or_default().into()
+    encode(&RunState::from(state))
 }
 
 fn decoded(key: &Key, body: &[u8]) -> Result<StoredRun, RunStateError> {

@@ -4,6 +4,7 @@
 //! The list of its runs is stored with the run states. The state machine reads it from there, so
 //! payloads do not grow with the number of estates.
 
+use crate::document::encode;
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use engine_model::environment::identifiers::RunId;
@@ -29,13 +30,10 @@ impl RunStates {
         id: &RunId,
         runs: Vec<RunReference>,
     ) -> Result<Vec<RunReference>, RunStateError> {
-        // References always have a JSON form.
-        let body = serde_json::to_vec(&runs).unwrap_or_default();
-        match self.store().put_if_absent(&key(id)?, body.into()).await {
-            Ok(_) => Ok(runs),
-            Err(StoreError::Conflict { .. }) => self.sweep(id).await,
-            Err(error) => Err(error.into()),
+        if self.create_record(&key(id)?, encode(&runs)).await? {
+            return Ok(runs);
         }
+        self.sweep(id).await
     }
 
     /// The runs of a drift scan.

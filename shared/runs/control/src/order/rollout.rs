@@ -10,7 +10,7 @@ use run_model::order::{Cause, Rollout};
 use run_model::reference::EstateReference;
 use run_model::run::{Run, StoredRun};
 use run_model::status::Status;
-use run_store::document::Document;
+use run_store::document::{Document, encode};
 use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
 use serde::{Deserialize, Serialize};
@@ -157,9 +157,8 @@ async fn enlist_one(states: &RunStates, state: &StoredRun) -> Result<(), RunStat
     let proposed = request.proposed_commit();
     let requested = request.requested;
     let rollout = proposed.map_or_else(|| request.rollout(), Rollout::of_previews);
-    if put_once(states, entry_key(&rollout, &state.estate)?, Entry::pending(&state.id, requested))
-        .await?
-    {
+    let key = entry_key(&rollout, &state.estate)?;
+    if states.create_record(&key, encode(&Entry::pending(&state.id, requested))).await? {
         return Ok(());
     }
     // The commit has had a run before. Downstream runs must not take that one's end for this one's.
@@ -196,7 +195,8 @@ impl Waiter {
         upstream: &RunId,
     ) -> Result<(), RunStateError> {
         let key = keys::waiting_run(upstream, &self.run)?;
-        put_once(states, key, self).await.map(drop)
+        states.create_record(&key, encode(&self)).await?;
+        Ok(())
     }
 
     pub(super) async fn all_of(
@@ -213,19 +213,4 @@ impl Waiter {
 
 fn entry_key(rollout: &Rollout, estate: &EstateReference) -> Result<Key, StoreError> {
     keys::rollout_entry(rollout.id().as_str(), estate)
-}
-
-/// Returns false if the record exists.
-async fn put_once(
-    states: &RunStates,
-    key: Key,
-    body: impl Serialize,
-) -> Result<bool, RunStateError> {
-    // Strings and numbers always have a JSON form.
-    let body = serde_json::to_vec(&body).unwrap_or_default();
-    match states.store().put_if_absent(&key, body.into()).await {
-        Ok(_) => Ok(true),
-        Err(StoreError::Conflict { .. }) => Ok(false),
-        Err(error) => Err(error.into()),
-    }
 }

@@ -13,6 +13,7 @@ use records::{Key, StoreError};
 use run_model::reference::EstateReference;
 use run_model::source::Commit;
 use run_model::status::Status;
+use run_store::document::encode;
 use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
 use serde::{Deserialize, Serialize};
@@ -44,17 +45,9 @@ impl ShownStore<'_> {
         keys::shown_comment(self.estate, &Hasher::new().add(comment.trim()).hex())
     }
 
-    /// Writes a record unless it exists, so that a repeated step keeps what its first attempt
-    /// wrote.
-    async fn create(&self, key: &Key, body: &impl Serialize) -> Result<(), StoreError> {
-        match self.states.store().put_if_absent(key, json(body)).await {
-            Ok(_) | Err(StoreError::Conflict { .. }) => Ok(()),
-            Err(error) => Err(error),
-        }
-    }
-
     pub(super) async fn add(&self, shown: &Shown) -> Result<(), StoreError> {
-        self.create(&keys::shown_changes(self.estate, &shown.run)?, shown).await
+        let key = keys::shown_changes(self.estate, &shown.run)?;
+        self.states.create_record(&key, encode(shown)).await.map(drop)
     }
 
     pub(super) async fn of_run(&self, run: &RunId) -> Result<Option<Shown>, RunStateError> {
@@ -65,7 +58,8 @@ impl ShownStore<'_> {
     /// Stores the changes of a plan that a run made while waiting for other estates. A run may make
     /// several, so they are stored by digest.
     pub(super) async fn add_early(&self, shown: &Shown) -> Result<(), StoreError> {
-        self.create(&keys::shown_early_changes(self.estate, &shown.changes.digest())?, shown).await
+        let key = keys::shown_early_changes(self.estate, &shown.changes.digest())?;
+        self.states.create_record(&key, encode(shown)).await.map(drop)
     }
 
     pub(super) async fn of_early_digest(
@@ -78,7 +72,7 @@ impl ShownStore<'_> {
     }
 
     pub(super) async fn add_comment(&self, comment: &str, run: &RunId) -> Result<(), StoreError> {
-        self.create(&self.comment_key(comment)?, run).await
+        self.states.create_record(&self.comment_key(comment)?, encode(run)).await.map(drop)
     }
 
     pub(super) async fn of_comment(&self, comment: &str) -> Result<Option<Shown>, RunStateError> {
@@ -100,13 +94,13 @@ impl ShownStore<'_> {
         let key = keys::used_review(self.estate, preview)?;
         let store = self.states.store();
         let written = match self.states.read_json::<RunId>(&key).await? {
-            None => store.put_if_absent(&key, json(run)).await,
+            None => store.put_if_absent(&key, encode(run)).await,
             Some((holder, version)) => {
                 let status = self.states.stored_run(self.estate, &holder).await?.status();
                 if !matches!(status, Status::Rejected | Status::Superseded) {
                     return Ok(holder);
                 }
-                store.put_if_version(&key, json(run), &version).await
+                store.put_if_version(&key, encode(run), &version).await
             }
         };
         match written {
@@ -118,9 +112,4 @@ impl ShownStore<'_> {
             Err(error) => Err(error.into()),
         }
     }
-}
-
-fn json(body: &impl Serialize) -> bytes::Bytes {
-    // Strings and numbers always have a JSON form.
-    serde_json::to_vec(body).unwrap_or_default().into()
 }

@@ -4,12 +4,11 @@
 //! `report` writes this record next to the run's rendering. It decides only what is shown and what
 //! is checked.
 
-use crate::document::Document;
+use crate::document::{Document, encode};
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use engine_model::environment::identifiers::RunId;
 use engine_model::saved_plan::SavedPlan;
-use records::StoreError;
 use run_model::reference::EstateReference;
 use run_model::run::Run;
 use run_model::status::Status;
@@ -100,12 +99,8 @@ impl RunStates {
         run: &RunId,
         basis: &PlanBasis,
     ) -> Result<(), RunStateError> {
-        // Strings and numbers always have a JSON form.
-        let body = serde_json::to_vec(basis).unwrap_or_default();
-        match self.store().put_if_absent(&keys::plan_basis(estate, run)?, body.into()).await {
-            Ok(_) | Err(StoreError::Conflict { .. }) => Ok(()),
-            Err(error) => Err(error.into()),
-        }
+        self.create_record(&keys::plan_basis(estate, run)?, encode(basis)).await?;
+        Ok(())
     }
 
     /// The instances that a run's plan reads and writes. `None` if the run has no signed plan, or

@@ -1,6 +1,7 @@
 //! Stores the log of each branch. A push writes nothing for the estates that it does not affect.
 
 use super::branch::Branch;
+use crate::document::encode;
 use crate::keys;
 use crate::states::{RunStateError, RunStates, retry_conflicts};
 use records::Version;
@@ -75,9 +76,7 @@ impl RunStates {
                 before.clone().unwrap_or_else(|| StoredLog::new(BranchLog::starting_at(start)));
             change(&mut stored);
             if before.as_ref() != Some(&stored) {
-                // Strings and numbers always have a JSON form.
-                let body = serde_json::to_vec(&stored).unwrap_or_default();
-                self.store().put_if_version(&key, body.into(), &version).await?;
+                self.store().put_if_version(&key, encode(&stored), &version).await?;
             }
             Ok(stored)
         };

@@ -17,6 +17,7 @@ pub mod standing;
 mod upgrade;
 
 use crate::cache::{self, Source};
+use crate::document::encode;
 use crate::keys;
 use crate::states::{RunStateError, RunStates, retry_conflicts};
 use engine_model::record_format::key::{Decoded, decode};
@@ -178,9 +179,7 @@ impl RunStates {
             let mut stored = Stored { format: FORMAT, written, ledger: before.ledger.clone() };
             let result = change(&mut stored.ledger);
             if stored.ledger != before.ledger || !before.is_fresh(written) {
-                // Strings and numbers always have a JSON form.
-                let body = serde_json::to_vec(&stored).unwrap_or_default();
-                self.store().put_if_version(&key, body.into(), &version).await?;
+                self.store().put_if_version(&key, encode(&stored), &version).await?;
             }
             Ok((stored.ledger, result))
         };

@@ -1,5 +1,6 @@
 //! The encoding of summary records.
 
+use crate::document::encode;
 use records::{Key, RecordStore, StoreError, Version};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -30,8 +31,5 @@ pub async fn write<T: Serialize + Sync>(
     content: &T,
     expected: &Version,
 ) -> Result<Version, StoreError> {
-    // Summaries hold only strings, numbers and maps with string keys, which always have a JSON
-    // form.
-    let body = serde_json::to_vec(&Body { format: FORMAT, content }).unwrap_or_default();
-    store.put_if_version(key, body.into(), expected).await
+    store.put_if_version(key, encode(&Body { format: FORMAT, content }), expected).await
 }

@@ -15,7 +15,7 @@ use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use bytes::Bytes;
 use engine_model::environment::identifiers::RunId;
-use records::{Entry, StoreError};
+use records::Entry;
 use run_model::ids::derived_id;
 use run_model::order::Rollout;
 use run_model::origin::Origin;
@@ -308,9 +308,7 @@ impl RunStates {
         name: &str,
         body: Bytes,
     ) -> Result<(), RunStateError> {
-        match self.store().put_if_absent(&keys::tally_entry(id.as_str(), &name)?, body).await {
-            Ok(_) | Err(StoreError::Conflict { .. }) => Ok(()),
-            Err(error) => Err(error.into()),
-        }
+        self.create_record(&keys::tally_entry(id.as_str(), &name)?, body).await?;
+        Ok(())
     }
 }

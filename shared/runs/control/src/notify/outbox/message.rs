@@ -12,6 +12,7 @@ use run_model::artifact::digest;
 use run_model::ids::derived_id;
 use run_model::reference::EstateReference;
 use run_model::source::Commit;
+use run_store::document::encode;
 use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
 use run_store::tally::TallyId;
@@ -149,12 +150,8 @@ impl Message {
             Body::Timer { tally, number, .. } => format!("timer {} {number}", tally.as_str()),
         };
         let id = digest(format!("{} {subject}", self.destination).as_bytes());
-        // Strings and numbers always have a JSON form.
-        let body = serde_json::to_vec(self).unwrap_or_default();
-        match states.store().put_if_absent(&keys::message(&id)?, body.into()).await {
-            Ok(_) | Err(StoreError::Conflict { .. }) => Ok(id),
-            Err(error) => Err(error),
-        }
+        states.create_record(&keys::message(&id)?, encode(self)).await?;
+        Ok(id)
     }
 
     pub(super) async fn load(states: &RunStates, id: &str) -> Result<Message, RunStateError> {

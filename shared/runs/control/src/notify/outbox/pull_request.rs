@@ -18,7 +18,7 @@ use run_model::artifact::digest;
 use run_model::deployment::HostKind;
 use run_model::pushes::Pushes;
 use run_model::reference::Mode;
-use run_store::document::Document;
+use run_store::document::{Document, encode};
 use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
 use run_store::tally::{Phase, Tally, TallyId};
@@ -175,12 +175,8 @@ impl PullRequest<'_> {
             .filter(|section| section.is_reviewable && comment.included.contains(&*section.estate));
         let runs: BTreeMap<&str, &RunId> =
             shown.map(|section| (&*section.estate, &section.run)).collect();
-        // Strings always have a JSON form.
-        let body = serde_json::to_vec(&runs).unwrap_or_default();
-        match self.states.store().put_if_absent(&self.text_key(&comment.text)?, body.into()).await {
-            Ok(_) | Err(StoreError::Conflict { .. }) => Ok(()),
-            Err(error) => Err(error),
-        }
+        self.states.create_record(&self.text_key(&comment.text)?, encode(&runs)).await?;
+        Ok(())
     }
 
     /// Reads the estates' sections of the comment, and returns the newest one and the full list.

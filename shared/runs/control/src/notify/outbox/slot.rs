@@ -15,6 +15,7 @@ use run_model::host_error::HostError;
 use run_model::kind::RunKind;
 use run_model::run::Run;
 use run_model::source::Commit;
+use run_store::document::encode;
 use run_store::keys;
 use run_store::states::{RunStateError, RunStates, retry_for_run};
 use serde::de::DeserializeOwned;
@@ -210,14 +211,11 @@ async fn update<T: Serialize + DeserializeOwned>(
         let record = states.store().get(key).await?;
         let slot =
             change(record.as_ref().and_then(|record| serde_json::from_slice(&record.body).ok()));
-        // Strings and numbers always have a JSON form.
-        let body = serde_json::to_vec(&slot).unwrap_or_default();
+        let body = encode(&slot);
         match record {
             Some(record) if record.body == body => return Ok(slot),
-            Some(record) => {
-                states.store().put_if_version(key, body.into(), &record.version).await?
-            }
-            None => states.store().put_if_absent(key, body.into()).await?,
+            Some(record) => states.store().put_if_version(key, body, &record.version).await?,
+            None => states.store().put_if_absent(key, body).await?,
         };
         Ok(slot)
     };
