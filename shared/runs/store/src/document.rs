@@ -1,4 +1,8 @@
 //! JSON documents in the store of runs that several functions change by compare-and-swap.
+//!
+//! Use [`RunStates::change_document`] for a record that changes, and
+//! [`RunStates::create_record`] for one that does not. A record with rules of its own, such as a
+//! ledger that is upgraded when it is read, passes its own attempt to `retry_conflicts`.
 
 use crate::states::{RunStateError, RunStates, retry_conflicts};
 use bytes::Bytes;

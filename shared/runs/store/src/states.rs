@@ -57,6 +57,18 @@ pub enum RunStateError {
     Contended { run: RunId },
 }
 
+impl RunStateError {
+    /// Reports a write conflict as [`RunStateError::Contended`]. Other errors stay as they are.
+    pub(crate) fn contended_for(self, run: &RunId) -> RunStateError {
+        match self {
+            RunStateError::Store(StoreError::Conflict { .. }) => {
+                RunStateError::Contended { run: run.clone() }
+            }
+            other => other,
+        }
+    }
+}
+
 /// Runs a compare-and-swap until its write does not conflict, at most `attempts` times. Each
 /// attempt must read the record again.
 pub(crate) async fn retry_conflicts<T, F>(
@@ -86,12 +98,7 @@ pub async fn retry_for_run<T, F>(
 where
     F: Future<Output = Result<T, RunStateError>>,
 {
-    retry_conflicts(attempts, attempt).await.map_err(|error| match error {
-        RunStateError::Store(StoreError::Conflict { .. }) => {
-            RunStateError::Contended { run: run.clone() }
-        }
-        other => other,
-    })
+    retry_conflicts(attempts, attempt).await.map_err(|error| error.contended_for(run))
 }
 
 /// The states of all runs.

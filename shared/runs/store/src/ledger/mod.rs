@@ -22,7 +22,7 @@ use crate::keys;
 use crate::states::{RunStateError, RunStates, retry_conflicts};
 use engine_model::record_format::key::{Decoded, decode};
 use futures::stream::{StreamExt, TryStreamExt, iter};
-use records::{StoreError, Version};
+use records::Version;
 use run_model::ledger::released::ReleasedLedger;
 use run_model::ledger::{self, Ending, Ledger, OpenRun};
 use run_model::reference::EstateReference;
@@ -151,12 +151,9 @@ impl RunStates {
         run: &Run,
         change: impl Fn(&mut Ledger) -> T + Send + Sync,
     ) -> Result<(Ledger, T), RunStateError> {
-        match self.change_ledger_of(&run.estate, run.request.source.branch(), change).await {
-            Err(RunStateError::Store(StoreError::Conflict { .. })) => {
-                Err(RunStateError::Contended { run: run.id.clone() })
-            }
-            result => result,
-        }
+        self.change_ledger_of(&run.estate, run.request.source.branch(), change)
+            .await
+            .map_err(|error| error.contended_for(&run.id))
     }
 
     /// Like [`Self::change_ledger`]. A missing ledger is derived from the runs of `branch`.

@@ -6,19 +6,20 @@
 
 use super::{EstateSummary, stored};
 use crate::keys;
-use crate::states::{RunStateError, RunStates};
+use crate::states::{RunStateError, RunStates, retry_conflicts};
 use records::{StoreError, Version};
 use run_model::author::Author;
 use run_model::reference::EstateReference;
 use run_model::run::StoredRun;
 use run_model::status::Status;
 use serde::{Deserialize, Serialize};
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// The number of runs from which a missing summary is rebuilt.
 const REBUILT_FROM: usize = 60;
 /// The most compare-and-swap attempts. Few are needed, because only the runs of one estate write
 /// its summary.
-const ATTEMPTS: usize = 8;
+const ATTEMPTS: u32 = 8;
 
 /// A summary and the version of its record, which is absent for an estate without runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -76,27 +77,23 @@ impl RunStates {
         change: impl Fn(&mut EstateSummary) + Send + Sync,
     ) -> Result<(VersionedSummary, usize), RunStateError> {
         let key = keys::summary(estate)?;
-        let mut requests = 0;
-        let mut attempts = 0;
-        loop {
-            let (stored, version) = stored::read::<EstateSummary>(self.store(), &key).await?;
-            requests += 1;
-            let mut summary = match &stored {
-                Some(summary) => summary.clone(),
-                None => self.rebuild_summary(estate, &mut requests).await?,
+        let requests = AtomicUsize::new(0);
+        let attempt = || async {
+            let (stored, mut version) = stored::read::<EstateSummary>(self.store(), &key).await?;
+            let (mut summary, rebuilding) = match &stored {
+                Some(summary) => (summary.clone(), 0),
+                None => self.rebuild_summary(estate).await?,
             };
+            requests.fetch_add(1 + rebuilding, Ordering::Relaxed);
             change(&mut summary);
-            if stored.as_ref() == Some(&summary) {
-                return Ok((VersionedSummary { version, summary }, requests));
+            if stored.as_ref() != Some(&summary) {
+                requests.fetch_add(1, Ordering::Relaxed);
+                version = stored::write(self.store(), &key, &summary, &version).await?;
             }
-            requests = requests + 1;
-            attempts = attempts + 1;
-            match stored::write(self.store(), &key, &summary, &version).await {
-                Ok(version) => return Ok((VersionedSummary { version, summary }, requests)),
-                Err(StoreError::Conflict { .. }) if attempts < ATTEMPTS => {}
-                Err(error) => return Err(error.into()),
-            }
-        }
+            Ok(VersionedSummary { version, summary })
+        };
+        let summary = retry_conflicts(ATTEMPTS, attempt).await?;
+        Ok((summary, requests.into_inner()))
     }
 
     /// Builds and stores the summary of an estate that has none yet. Also returns the number of
@@ -105,8 +102,7 @@ impl RunStates {
         &self,
         estate: &EstateReference,
     ) -> Result<(VersionedSummary, usize), RunStateError> {
-        let mut requests = 0;
-        let summary = self.rebuild_summary(estate, &mut requests).await?;
+        let (summary, mut requests) = self.rebuild_summary(estate).await?;
         let mut version = Version::absent();
         if summary != EstateSummary::default() {
             requests += 1;
@@ -121,13 +117,13 @@ impl RunStates {
         Ok((VersionedSummary { version, summary }, requests))
     }
 
+    /// Builds a summary from an estate's runs. Also returns the number of requests.
     async fn rebuild_summary(
         &self,
         estate: &EstateReference,
-        requests: &mut usize,
-    ) -> Result<EstateSummary, RunStateError> {
+    ) -> Result<(EstateSummary, usize), RunStateError> {
         let runs = self.listed(estate, REBUILT_FROM).await?;
-        *requests += 1 + runs.len();
+
         let states =
             futures::future::join_all(runs.iter().map(|run| self.stored_run(estate, run))).await;
         let mut summary = EstateSummary::default();
@@ -139,6 +135,6 @@ impl RunStates {
                 Err(error) => return Err(error),
             }
         }
-        Ok(summary)
+        Ok((summary, 1 + runs.len()))
     }
 }
