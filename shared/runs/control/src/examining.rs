@@ -1,5 +1,6 @@
 //! Asks the Git host how a branch has moved, and adds that to its log.
 
+use crate::lease::Leased;
 use engine_model::environment::identifiers::hexadecimal;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_model::branch_log::{BranchLog, LoggedCommit, Move};
@@ -19,13 +20,27 @@ use vcs::repository::{RefKind, Repository, read_file};
 /// The most commits of one stretch that are compared singly. Older ones share a move for each push.
 const MAX_SPLIT: usize = 50;
 const AT_ONCE: usize = 8;
-/// For how many seconds others wait for the function that examines a branch.
-const TURN: i64 = 10;
 const PAUSE_STEP: Duration = Duration::from_millis(50);
 const POLLS: u32 = 20;
 /// For how many seconds after a move a host may still report the earlier head.
 const LAG: i64 = 60;
 const ATTEMPTS: u32 = 4;
+
+/// Others wait for the function that examines a branch. Pushes write the log too, so its lease is
+/// taken and released as part of `change_log`, which retries conflicts.
+impl Leased for StoredLog {
+    type Holder = Option<String>;
+    const SECONDS: i64 = 10;
+
+    fn lease(&self) -> Option<(&Option<String>, i64)> {
+        Some((&self.holder, self.busy_until))
+    }
+
+    fn set_lease(&mut self, holder: Option<String>, expires: i64) {
+        self.holder = holder;
+        self.busy_until = expires;
+    }
+}
 
 #[derive(Clone, Copy)]
 pub(crate) struct Examiner<'a> {
@@ -83,8 +98,7 @@ impl Examiner<'_> {
         let moves = found.as_ref().ok();
         let now = self.now();
         let add = |stored: &mut StoredLog| {
-            stored.busy_until = 0;
-            stored.holder = None;
+            stored.set_lease(None, 0);
             match moves.filter(|_| stored.log.head() == base) {
                 Some(Some(moves)) => stored.log.append(moves.clone()),
                 // Each estate then asks about its own position, which the host may still know.
@@ -105,11 +119,10 @@ impl Examiner<'_> {
             let must_wait = AtomicBool::new(false);
             let take = |stored: &mut StoredLog| {
                 let is_needed = stored.log.head() == base;
-                let is_busy = stored.busy_until > now;
+                let is_busy = stored.is_held(now);
                 must_wait.store(is_needed && is_busy, Ordering::Relaxed);
                 if is_needed && !is_busy {
-                    stored.busy_until = now + TURN;
-                    stored.holder = Some(hexadecimal(self.states.random()));
+                    stored.grant(Some(hexadecimal(self.states.random())), now);
                 }
             };
             let stored = self.states.change_log(self.branch, base, take).await?;

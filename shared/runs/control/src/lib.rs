@@ -13,6 +13,7 @@ pub mod effects;
 mod examining;
 pub mod fetch;
 mod findings;
+mod lease;
 mod merges;
 pub mod network;
 pub mod notify;

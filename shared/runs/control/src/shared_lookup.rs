@@ -4,15 +4,15 @@
 //! The copies only save requests: if the store fails, or the wait is long, a function makes the
 //! request itself.
 
+use crate::lease::{HeldLease, Leased};
 use engine_model::environment::identifiers::hexadecimal;
-use records::{Key, StoreError, Version};
+use records::{Key, StoreError};
+use run_store::document::read_if_intact;
 use run_store::states::RunStates;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// For how many seconds others wait for the function that makes the request.
-const TURN: i64 = 10;
 const PAUSE_STEP: Duration = Duration::from_millis(50);
 const POLLS: u32 = 20;
 
@@ -36,10 +36,29 @@ struct Stored<T> {
     /// How many turns have begun.
     #[serde(default)]
     turns: u64,
-    /// A random ID. Without it, all who race for a turn would write the same body, and a store may
-    /// report each of those writes as a success.
+    /// A random ID of the last turn.
     #[serde(default)]
     holder: String,
+}
+
+impl<T> Stored<T> {
+    fn empty() -> Stored<T> {
+        Stored { response: None, busy_until: 0, turns: 0, holder: String::new() }
+    }
+}
+
+impl<T: Serialize> Leased for Stored<T> {
+    type Holder = String;
+    const SECONDS: i64 = 10;
+
+    fn lease(&self) -> Option<(&String, i64)> {
+        Some((&self.holder, self.busy_until))
+    }
+
+    fn set_lease(&mut self, holder: String, expires: i64) {
+        self.holder = holder;
+        self.busy_until = expires;
+    }
 }
 
 /// The stored response at `key`, or else that of `request`. `lifetime` says for how many
@@ -53,7 +72,8 @@ pub(crate) async fn shared<T: Clone + Serialize + DeserializeOwned, E>(
     let Ok(key) = key else { return request.await };
     let mut turns_at_start = None;
     for poll in 1..=POLLS {
-        let Ok((mut stored, version)) = read::<T>(states, &key).await else { break };
+        let Ok((stored, version)) = read_if_intact(states.store(), &key).await else { break };
+        let mut stored: Stored<T> = stored.unwrap_or_else(Stored::empty);
         let now = states.clock().seconds();
         let earlier_turns = *turns_at_start.get_or_insert(stored.turns);
         let is_fresh = |response: &mut Response<T>| {
@@ -62,20 +82,20 @@ pub(crate) async fn shared<T: Clone + Serialize + DeserializeOwned, E>(
         if let Some(response) = stored.response.take_if(is_fresh) {
             return Ok(response.value);
         }
-        if stored.busy_until > now {
+        if stored.is_held(now) {
             states.clock().sleep(PAUSE_STEP * poll).await;
             continue;
         }
-        stored.busy_until = now + TURN;
         stored.turns += 1;
-        stored.holder = hexadecimal(states.random());
-        let version = match write(states, &key, &stored, &version).await {
-            Ok(version) => version,
-            Err(StoreError::Conflict { .. }) => continue,
+        let holder = hexadecimal(states.random());
+        let mut lease = match HeldLease::take(states, &key, stored, &version, holder, now).await {
+            Ok(Some(lease)) => lease,
+            Ok(None) => continue,
             Err(_) => break,
         };
         let result = request.await;
         if let Ok(value) = &result {
+            let stored = &mut lease.record;
             let first_requested =
                 stored.response.as_ref().map_or(now, |earlier| earlier.first_requested);
             stored.response = Some(Response {
@@ -85,33 +105,8 @@ pub(crate) async fn shared<T: Clone + Serialize + DeserializeOwned, E>(
                 turn: stored.turns,
             });
         }
-        stored.busy_until = 0;
-        // After a failure, the turn expires by itself.
-        let _ = write(states, &key, &stored, &version).await;
+        lease.release().await;
         return result;
     }
     request.await
-}
-
-/// A record that cannot be decoded counts as empty.
-async fn read<T: DeserializeOwned>(
-    states: &RunStates,
-    key: &Key,
-) -> Result<(Stored<T>, Version), StoreError> {
-    let empty = Stored { response: None, busy_until: 0, turns: 0, holder: String::new() };
-    Ok(match states.store().get(key).await? {
-        Some(record) => (serde_json::from_slice(&record.body).unwrap_or(empty), record.version),
-        None => (empty, Version::absent()),
-    })
-}
-
-async fn write<T: Serialize>(
-    states: &RunStates,
-    key: &Key,
-    stored: &Stored<T>,
-    version: &Version,
-) -> Result<Version, StoreError> {
-    // Strings and numbers always have a JSON form.
-    let body = serde_json::to_vec(stored).unwrap_or_default();
-    states.store().put_if_version(key, body.into(), version).await
 }

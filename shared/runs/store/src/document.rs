@@ -95,6 +95,16 @@ impl RunStates {
     }
 }
 
+/// Reads a record that can be rebuilt, and its version. One that cannot be decoded counts as
+/// missing, so that the next write replaces it.
+pub async fn read_if_intact<T: DeserializeOwned>(
+    store: &dyn RecordStore,
+    key: &Key,
+) -> Result<(Option<T>, Version), StoreError> {
+    let Some(record) = store.get(key).await? else { return Ok((None, Version::absent())) };
+    Ok((serde_json::from_slice(&record.body).ok(), record.version))
+}
+
 /// Reads a document and the version of its record from a store of runs.
 pub(crate) async fn read<T: Document>(
     store: &dyn RecordStore,

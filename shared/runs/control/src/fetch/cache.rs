@@ -4,32 +4,46 @@
 //! run takes a lease and downloads, and the others wait for its result. Only the `fetch` Lambda
 //! function can write the cache, because every estate is planned from it.
 
+use crate::lease::{HeldLease, Leased};
 use bytes::Bytes;
 use engine_model::environment::identifiers::RunId;
-use records::{Key, PutMode, StoreError, Version};
+use records::{Key, PutMode, StoreError};
 use run_model::artifact;
 use run_model::host_error::{HostError, HostErrorKind, RepositoryError};
 use run_model::source::RevisionName;
 use run_step::error::StepError;
 use run_step::step::Step;
 use run_store::artifact::ArtifactError;
+use run_store::document::read_if_intact;
 use run_store::keys;
 use run_store::states::RunStateError;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// How long one run may hold the right to download, in seconds. It equals the timeout of the
-/// `fetch` Lambda function.
-const LEASE: i64 = 300;
 /// How many times a run polls for a download that another run is making. After that, about a minute
 /// in all, its step fails and is retried.
 const POLLS: u32 = 35;
 const PAUSE_STEP: Duration = Duration::from_millis(100);
 
+/// The right to download.
 #[derive(Serialize, Deserialize)]
-struct Lease {
+struct DownloadLease {
     run: RunId,
     expires: i64,
+}
+
+impl Leased for DownloadLease {
+    type Holder = RunId;
+    /// The timeout of the `fetch` Lambda function.
+    const SECONDS: i64 = 300;
+
+    fn lease(&self) -> Option<(&RunId, i64)> {
+        Some((&self.run, self.expires))
+    }
+
+    fn set_lease(&mut self, run: RunId, expires: i64) {
+        *self = DownloadLease { run, expires };
+    }
 }
 
 /// Returns the cached result of `download`, or runs it and caches the result. The cache key is
@@ -55,9 +69,7 @@ pub(super) async fn get_or_download(
         }
         if let Some(lease) = take_lease(step, &lease_key).await.map_err(RunStateError::from)? {
             let stored = download_and_store(step, &key, download).await;
-            // Release the lease. A failure is harmless, because the lease expires by itself.
-            let _ =
-                step.states.store().put_if_version(&lease_key, lease_until(step, 0), &lease).await;
+            lease.release().await;
             return stored;
         }
         step.environment.clock.sleep(PAUSE_STEP * poll).await;
@@ -83,26 +95,17 @@ async fn download_and_store(
     Ok(content)
 }
 
-/// Tries to take the lease that lets one run at a time download. Returns the lease record's
-/// version, or `None` if another run holds the lease.
-async fn take_lease(step: &Step<'_>, key: &Key) -> Result<Option<Version>, StoreError> {
-    let store = step.states.store();
+/// Tries to take the lease that lets one run at a time download. `None` if another run holds it.
+async fn take_lease<'a>(
+    step: &'a Step<'_>,
+    key: &'a Key,
+) -> Result<Option<HeldLease<'a, DownloadLease>>, StoreError> {
+    let run = &step.run.run;
     let now = step.environment.clock.seconds();
-    let is_held = |lease: Lease| lease.run != step.run.run && lease.expires > now;
-    let taken = match store.get(key).await? {
-        Some(record) if serde_json::from_slice(&record.body).is_ok_and(is_held) => return Ok(None),
-        Some(record) => {
-            store.put_if_version(key, lease_until(step, now + LEASE), &record.version).await
-        }
-        None => store.put_if_absent(key, lease_until(step, now + LEASE)).await,
-    };
-    match taken {
-        Err(StoreError::Conflict { .. }) => Ok(None),
-        taken => taken.map(Some),
+    let (stored, version) = read_if_intact(step.states.store(), key).await?;
+    let record = stored.unwrap_or_else(|| DownloadLease { run: run.clone(), expires: 0 });
+    if record.is_held_by_other(run, now) {
+        return Ok(None);
     }
-}
-
-fn lease_until(step: &Step<'_>, expires: i64) -> Bytes {
-    // A string and a number always have a JSON form.
-    serde_json::to_vec(&Lease { run: step.run.run.clone(), expires }).unwrap_or_default().into()
+    HeldLease::take(&step.states, key, record, &version, run.clone(), now).await
 }

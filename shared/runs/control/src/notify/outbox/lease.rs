@@ -5,16 +5,14 @@
 //! lease holder.
 
 use super::DeliveryError;
+use crate::lease::{HeldLease, Leased, write_unless_changed};
 use async_trait::async_trait;
 use engine_model::environment::identifiers::RunId;
-use records::{Key, StoreError, Version};
+use records::{Key, Version};
 use run_store::states::{RunStateError, RunStates};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 
-/// How long one run may hold the right to send a shared status or comment, in seconds. It is longer
-/// than the time limit for sending.
-const LEASE: i64 = 120;
 /// The most times that one run repeats the cycle of checking for newer content and sending it,
 /// before it gives up with an error.
 const ROUNDS: u32 = 8;
@@ -55,6 +53,20 @@ pub(super) struct Last<T> {
 struct Lease {
     holder: RunId,
     expires: i64,
+}
+
+impl<T: Serialize> Leased for Last<T> {
+    type Holder = RunId;
+    /// Longer than the time limit for sending.
+    const SECONDS: i64 = 120;
+
+    fn lease(&self) -> Option<(&RunId, i64)> {
+        self.lease.as_ref().map(|lease| (&lease.holder, lease.expires))
+    }
+
+    fn set_lease(&mut self, holder: RunId, expires: i64) {
+        self.lease = Some(Lease { holder, expires });
+    }
 }
 
 impl<T: Default + DeserializeOwned> Last<T> {
@@ -99,53 +111,33 @@ pub(super) async fn refresh<S: Shared>(
     for _ in 0..ROUNDS {
         let (last, version) = Last::<S::Sent>::read(states, key).await?;
         let now = states.clock().seconds();
-        if last.lease.as_ref().is_some_and(|lease| lease.holder != *holder && lease.expires > now) {
+        if last.is_held_by_other(holder, now) {
             return Ok(Refreshed::LeftToOther);
         }
         let Some(update) = shared.update(&last, is_recheck).await? else {
             return Ok(Refreshed::UpToDate);
         };
-        let until = |expires| Last {
-            sent: last.sent.clone(),
-            lease: Some(Lease { holder: holder.clone(), expires }),
-        };
-        let Some(version) = put(states, key, &until(now + LEASE), &version).await? else {
+        let lease =
+            HeldLease::take(states, key, last.clone(), &version, holder.clone(), now).await?;
+        let Some(lease) = lease else {
             continue;
         };
         let sent = match shared.send(update, &last).await {
             Ok(sent) => sent,
             Err(error) => {
-                // Mark the lease as expired, so that another run can try at once. If this write
-                // fails too, the lease times out by itself.
-                let _ = put(states, key, &until(0), &version).await;
+                lease.release().await;
                 return Err(error);
             }
         };
-        if put(states, key, &Last { sent, lease: None }, &version).await?.is_none() {
+        if !lease.replace(&Last { sent, lease: None }).await? {
             // Another run took over the lease while this one was sending, so this message may have
             // overwritten a newer one. Leave a lease in the record, which marks the content as
             // unknown and makes the next check send it again.
             let (mut last, version) = Last::<S::Sent>::read(states, key).await?;
             last.lease.get_or_insert_with(|| Lease { holder: holder.clone(), expires: 0 });
-            put(states, key, &last, &version).await?;
+            write_unless_changed(states, key, &last, &version).await?;
         }
         is_recheck = true;
     }
     Err(RunStateError::Contended { run: holder.clone() }.into())
-}
-
-/// Writes the record of the last sent message, and returns its new version. `None` if it no longer
-/// has the version `expected`.
-async fn put<T: Serialize + Sync>(
-    states: &RunStates,
-    key: &Key,
-    last: &Last<T>,
-    expected: &Version,
-) -> Result<Option<Version>, StoreError> {
-    // Strings and numbers always have a JSON form.
-    let body = serde_json::to_vec(last).unwrap_or_default();
-    match states.store().put_if_version(key, body.into(), expected).await {
-        Err(StoreError::Conflict { .. }) => Ok(None),
-        written => written.map(Some),
-    }
 }
