@@ -10,11 +10,11 @@ use run_model::reference::EstateReference;
 use run_model::run::StoredRun;
 use run_step::environment::function::{FunctionEnvironment, FunctionEnvironmentError};
 use run_store::artifact::{self, ArtifactError};
-use run_store::cache::{AT_ONCE, WORTH_SAVING};
+use run_store::cache::{AT_ONCE, SummaryCache};
 use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
 use run_store::summary::overview::Overview;
-use run_store::summary::{EstateSummary, ReadBudget, stored};
+use run_store::summary::{EstateSummary, ReadBudget};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use views::drift_report::{DriftLook, DriftOutcome, EstateDrift};
@@ -176,33 +176,33 @@ impl DriftReader<'_> {
         let store = self.states.store();
         let spent_before = self.budget.spent();
         let key = keys::drift_cache().map_err(RunStateError::from)?;
-        let (cache, version) = stored::read(store, &key).await.map_err(RunStateError::from)?;
-        let mut cache: BTreeMap<EstateReference, Findings> = cache.unwrap_or_default();
+        let mut cache =
+            SummaryCache::<Findings>::read(store, key).await.map_err(RunStateError::from)?;
         for (estate, summary) in &overview.estates {
-            match drifted_runs(summary).next() {
-                Some(_) => drop(cache.entry(estate.clone()).or_default()),
-                None => drop(cache.remove(estate)),
+            if drifted_runs(summary).next().is_some() {
+                cache.entries.entry(estate.clone()).or_default();
+            } else {
+                cache.entries.remove(estate);
             }
         }
-        let room = (ROOM / cache.len().max(1)).max(LEAST_ROOM);
+        let room = (ROOM / cache.entries.len().max(1)).max(LEAST_ROOM);
         let mut reads = Vec::new();
-        for (estate, known) in &cache {
-            let summary = overview.estates.get(estate);
-            if let Some(summary) =
-                summary.filter(|summary| !drifted_runs(summary).all(|run| known.has(run)))
+        for (estate, known) in &cache.entries {
+            if let Some(summary) = overview.estates.get(estate)
+                && !drifted_runs(summary).all(|run| known.has(run))
             {
                 reads.push(self.complete(estate, summary, known, room));
             }
         }
         let read: Vec<_> = iter(reads).buffer_unordered(AT_ONCE).try_collect().await?;
-        cache.extend(read);
-        for findings in cache.values_mut().filter(|findings| json_size(&findings.objects) > room) {
+        cache.entries.extend(read);
+        for findings in
+            cache.entries.values_mut().filter(|findings| json_size(&findings.objects) > room)
+        {
             *findings = findings.within(room);
         }
-        if self.budget.spent() - spent_before >= WORTH_SAVING || self.budget.is_exhausted() {
-            let _ = stored::write(store, &key, &cache, &version).await;
-        }
-        Ok(cache)
+        cache.save_if_worthwhile(store, self.budget.spent() - spent_before, &self.budget).await;
+        Ok(cache.entries)
     }
 
     /// Returns `known` plus the results of the estate's drift checks that it lacks, reading as many

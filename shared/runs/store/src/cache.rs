@@ -1,10 +1,14 @@
 //! Reads one record for each of many estates with a few requests.
 //!
 //! A cache holds a copy of every record with its version. One listing shows which copies are
-//! outdated, and only those are read.
+//! outdated, and only those are read. `read_all` and `read_some` do all of this.
+//!
+//! The caches behind the pages about all estates use [`SummaryCache`] instead. Each has its own
+//! rule for which entries are outdated, and reads those within a [`ReadBudget`].
 
 use crate::document::{self, Document, IfDamaged};
 use crate::states::{RunStateError, RunStates};
+use crate::summary::{ReadBudget, stored};
 use futures::future::try_join;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use records::{Key, RecordStore, StoreError, Version};
@@ -16,7 +20,7 @@ use std::collections::BTreeMap;
 /// The number of records that are read at once.
 pub const AT_ONCE: usize = 16;
 /// A cache is large, so it is written only if that saves the next reader this many requests.
-pub const WORTH_SAVING: usize = 8;
+pub(crate) const WORTH_SAVING: usize = 8;
 
 /// The version of each record below a prefix.
 pub(crate) async fn versions(
@@ -24,6 +28,35 @@ pub(crate) async fn versions(
     prefix: &str,
 ) -> Result<BTreeMap<Key, Version>, StoreError> {
     Ok(store.list(prefix).await?.into_iter().map(|entry| (entry.key, entry.version)).collect())
+}
+
+/// One record, in the format of summaries, with a derived value for each estate.
+pub struct SummaryCache<T> {
+    key: Key,
+    version: Version,
+    pub entries: BTreeMap<EstateReference, T>,
+}
+
+impl<T: Serialize + DeserializeOwned + Sync> SummaryCache<T> {
+    /// A cache that is missing or cannot be decoded is empty.
+    pub async fn read(store: &dyn RecordStore, key: Key) -> Result<SummaryCache<T>, StoreError> {
+        let (entries, version) = stored::read(store, &key).await?;
+        Ok(SummaryCache { key, version, entries: entries.unwrap_or_default() })
+    }
+
+    /// Stores the entries if updating them took many `requests`, or if the budget ran out, so that
+    /// the next reader continues from here.
+    pub async fn save_if_worthwhile(
+        &self,
+        store: &dyn RecordStore,
+        requests: usize,
+        budget: &ReadBudget<'_>,
+    ) {
+        if requests >= WORTH_SAVING || budget.is_exhausted() {
+            // The next reader repeats the work if this fails.
+            let _ = stored::write(store, &self.key, &self.entries, &self.version).await;
+        }
+    }
 }
 
 /// A cache, and the records that it follows: one for each estate.

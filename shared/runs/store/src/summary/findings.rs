@@ -2,8 +2,7 @@
 //! differ from a cache.
 
 use super::budget::ReadBudget;
-use super::stored;
-use crate::cache::{self, AT_ONCE, WORTH_SAVING};
+use crate::cache::{self, AT_ONCE, SummaryCache};
 use crate::drift::FindingsRecord;
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
@@ -18,7 +17,7 @@ const ROOM: usize = 2 << 20;
 /// The bytes that an estate may always use, however many estates there are.
 const LEAST_ROOM: usize = 1 << 10;
 
-type Cache = BTreeMap<EstateReference, (Version, Vec<Finding>)>;
+type Cache = SummaryCache<(Version, Vec<Finding>)>;
 
 impl RunStates {
     /// The most urgent findings of each estate. An estate is missing if the budget ran out before
@@ -33,14 +32,14 @@ impl RunStates {
             return Ok(estates.iter().map(|estate| (estate.clone(), Vec::new())).collect());
         }
         let room = (ROOM / versions.len()).max(LEAST_ROOM);
-        let key = keys::findings_cache()?;
-        let (cache, cache_version) = stored::read::<Cache>(self.store(), &key).await?;
-        let mut cache = cache.unwrap_or_default();
+        let mut cache = Cache::read(self.store(), keys::findings_cache()?).await?;
         let mut found = BTreeMap::new();
         let mut stale = Vec::new();
         for estate in estates {
-            match (versions.get(&keys::findings(estate)?), cache.get(estate)) {
-                (None, _) => drop(found.insert(estate.clone(), Vec::new())),
+            match (versions.get(&keys::findings(estate)?), cache.entries.get(estate)) {
+                (None, _) => {
+                    found.insert(estate.clone(), Vec::new());
+                }
                 (Some(version), Some((cached, findings))) if version == cached => {
                     found.insert(estate.clone(), FindingsRecord::findings_within(findings, room));
                 }
@@ -48,15 +47,12 @@ impl RunStates {
             }
         }
         let read: Vec<_> = iter(stale).buffer_unordered(AT_ONCE).try_collect().await?;
-        let is_worth_saving = read.len() >= WORTH_SAVING;
+        let requests = read.len();
         for (estate, (version, findings)) in read.into_iter().flatten() {
             found.insert(estate.clone(), findings.clone());
-            cache.insert(estate, (version, findings));
+            cache.entries.insert(estate, (version, findings));
         }
-        if is_worth_saving || budget.is_exhausted() {
-            // The next reader repeats the work if this fails.
-            let _ = stored::write(self.store(), &key, &cache, &cache_version).await;
-        }
+        cache.save_if_worthwhile(self.store(), requests, budget).await;
         Ok(found)
     }
 

@@ -11,7 +11,7 @@ mod findings;
 pub mod overview;
 mod recovery;
 mod run_index;
-pub mod stored;
+pub(crate) mod stored;
 
 pub use budget::ReadBudget;
 

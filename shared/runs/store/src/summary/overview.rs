@@ -6,8 +6,8 @@
 
 use super::budget::ReadBudget;
 use super::estate_records::VersionedSummary;
-use super::{EstateSummary, RunSummary, stored};
-use crate::cache::{self, AT_ONCE, WORTH_SAVING};
+use super::{EstateSummary, RunSummary};
+use crate::cache::{self, AT_ONCE, SummaryCache};
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use engine_model::environment::random::Random;
@@ -19,8 +19,6 @@ use std::collections::BTreeMap;
 
 /// The number of unfinished runs whose states one reader checks.
 const VERIFIED: usize = 10;
-
-type Cache = BTreeMap<EstateReference, VersionedSummary>;
 
 /// The summaries of the estates that a reader asked for.
 #[derive(Debug)]
@@ -41,25 +39,22 @@ impl RunStates {
         let key = keys::summaries_cache()?;
         let prefix = keys::summaries();
         let listing = cache::versions(self.store(), &prefix);
-        let ((cache, cache_version), versions) =
-            try_join(stored::read::<Cache>(self.store(), &key), listing).await?;
+        let cache = SummaryCache::<VersionedSummary>::read(self.store(), key);
+        let (mut cache, versions) = try_join(cache, listing).await?;
         let version_of = |estate: &EstateReference| {
             let listed = keys::summary(estate).ok().and_then(|key| versions.get(&key));
             listed.cloned().unwrap_or_else(Version::absent)
         };
-        let mut cache = cache.unwrap_or_default();
-        cache.retain(|estate, copy| copy.version == version_of(estate));
+        cache.entries.retain(|estate, copy| copy.version == version_of(estate));
 
         let mut reads = Vec::new();
-        for estate in estates.iter().filter(|estate| !cache.contains_key(estate)) {
+        for estate in estates.iter().filter(|estate| !cache.entries.contains_key(estate)) {
             reads.push(self.read_within(estate, version_of(estate), budget));
         }
         let read: Vec<_> = iter(reads).buffer_unordered(AT_ONCE).try_collect().await?;
-        cache.extend(read.into_iter().flatten());
-        if budget.spent() >= WORTH_SAVING || budget.is_exhausted() {
-            let _ = stored::write(self.store(), &key, &cache, &cache_version).await;
-        }
-        let found = estates.iter().filter_map(|estate| cache.remove_entry(estate));
+        cache.entries.extend(read.into_iter().flatten());
+        cache.save_if_worthwhile(self.store(), budget.spent(), budget).await;
+        let found = estates.iter().filter_map(|estate| cache.entries.remove_entry(estate));
         let found: BTreeMap<_, _> = found.map(|(estate, copy)| (estate, copy.summary)).collect();
         Ok(Overview { loading: estates.len() - found.len(), estates: found })
     }

@@ -1,6 +1,6 @@
 //! The encoding of summary records.
 
-use crate::document::encode;
+use crate::document::{encode, read_if_intact};
 use records::{Key, RecordStore, StoreError, Version};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -15,17 +15,16 @@ struct Body<T> {
 
 /// A record's content and version. A record that cannot be decoded has no content, so that it is
 /// rebuilt.
-pub async fn read<T: DeserializeOwned>(
+pub(crate) async fn read<T: DeserializeOwned>(
     store: &dyn RecordStore,
     key: &Key,
 ) -> Result<(Option<T>, Version), StoreError> {
-    let Some(record) = store.get(key).await? else { return Ok((None, Version::absent())) };
-    let body = serde_json::from_slice::<Body<T>>(&record.body).ok();
-    Ok((body.filter(|body| body.format == FORMAT).map(|body| body.content), record.version))
+    let (body, version) = read_if_intact::<Body<T>>(store, key).await?;
+    Ok((body.filter(|body| body.format == FORMAT).map(|body| body.content), version))
 }
 
 /// Writes a record if it still has the version `expected`.
-pub async fn write<T: Serialize + Sync>(
+pub(crate) async fn write<T: Serialize + Sync>(
     store: &dyn RecordStore,
     key: &Key,
     content: &T,
