@@ -45,15 +45,16 @@ impl EarlyStarts {
 
     /// Starts the providers of an authentic plan's changes.
     pub(crate) fn start_for(&self, plan: &Plan) {
-        let used: BTreeSet<_> = plan.effective_changes().map(|it| &it.provider.provider).collect();
+        let used: BTreeSet<_> =
+            plan.effective_changes().map(|change| &change.provider.provider).collect();
         used.into_iter().for_each(|address| self.request(address));
     }
 
     /// A context that starts another process for each one that it takes, if the parallelism has
     /// room for both. An apply's checks use it, because its changes need processes of their own.
     pub(crate) fn restocking(&self, context: &OperationContext, plan: &Plan) -> OperationContext {
-        let planned = plan.changes.resources.iter().map(|it| &it.provider);
-        let read = plan.refreshed.values().map(|it| &it.provider);
+        let planned = plan.changes.resources.iter().map(|change| &change.provider);
+        let read = plan.refreshed.values().map(|instance| &instance.provider);
         let configurations: BTreeSet<_> = planned.chain(read).collect();
         let mut context = context.clone();
         if 2 * configurations.len() <= context.environment.parallelism {

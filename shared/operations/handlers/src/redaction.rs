@@ -219,7 +219,7 @@ impl Redactor {
         self.whole.extend(number.map(ToString::to_string));
         let mut open = vec![value.clone()];
         while let Some(part) = open.pop() {
-            let text = part.as_str().filter(|it| part.marks().is_secret() && !it.is_empty());
+            let text = part.as_str().filter(|text| part.marks().is_secret() && !text.is_empty());
             self.whole.extend(text.map(str::to_owned));
             part.for_each_child(|_, child| open.push(child.clone().with_marks(part.marks())));
         }
@@ -241,7 +241,7 @@ impl Redactor {
                 {
                     paths.push(path);
                 } else {
-                    part.for_each_child(|step, it| open.push((path.child(step), it.clone())));
+                    part.for_each_child(|step, child| open.push((path.child(step), child.clone())));
                 }
             }
             *value = value.mark_paths(paths.iter().map(|path| (path, Marks::CONCEALED)));
@@ -272,7 +272,8 @@ impl Redactor {
         let results: Vec<&String> = observed.results.iter().filter(is_secret).collect();
         // If a secret argument contains a secret that a provider returned, only the inner secret
         // counts, because the text around it is often what an error is about.
-        let is_opaque = |word: &&String| !results.iter().any(|it| word.contains(it.as_str()));
+        let is_opaque =
+            |word: &&String| !results.iter().any(|result| word.contains(result.as_str()));
         let mut found =
             Vec::from_iter(observed.arguments.iter().filter(is_secret).filter(is_opaque));
         found.extend(self.marked.iter().filter(is_secret).chain(self.words.iter().filter(occurs)));

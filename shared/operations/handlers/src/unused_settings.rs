@@ -51,7 +51,7 @@ impl PlanSettings<'_> {
             !plan.schemas.0.keys().any(|(provider, _, ty)| limit.applies_to(provider, ty))
                 && !matches(limit, configuration)
         });
-        let mut seen: BTreeSet<_> = self.estate.iter().map(|it| &it.directory).collect();
+        let mut seen: BTreeSet<_> = self.estate.iter().map(|estate| &estate.directory).collect();
         for estate in self.project.estates.values() {
             if limits.is_empty() || !seen.insert(&estate.directory) {
                 continue;
@@ -81,7 +81,7 @@ fn matches(limit: &CallLimit, configuration: &Configuration) -> bool {
 }
 
 fn limit_warning(limit: &CallLimit) -> Diagnostic {
-    let provider = limit.provider.iter().map(|it| format!(" of the provider {it:?}"));
+    let provider = limit.provider.iter().map(|provider| format!(" of the provider {provider:?}"));
     let types = (!limit.types.is_empty()).then(|| format!(" with a type in {:?}", limit.types));
     let wanted: String = provider.chain(types).collect();
     let detail = format!(

@@ -132,7 +132,7 @@ impl Checkout {
         let original = std::mem::replace(&mut self.bundle.directory, copy);
         let table = &mut self.bundle.settings;
         let files = table.var_files.iter_mut().chain(&mut table.backend_files);
-        files.for_each(|it| *it = original.join(&*it));
+        files.for_each(|file| *file = original.join(&*file));
         Ok(())
     }
 
@@ -160,7 +160,8 @@ impl Checkout {
     }
 
     pub(crate) fn configure(&self, context: &mut OperationContext) {
-        if let Some(parallelism) = self.preparation.unit.as_ref().and_then(|it| it.parallelism) {
+        if let Some(parallelism) = self.preparation.unit.as_ref().and_then(|unit| unit.parallelism)
+        {
             let environment = &mut context.environment;
             let limits = CallLimits {
                 refreshes: RefreshConcurrency::Fixed,
@@ -215,7 +216,8 @@ impl Checkout {
         // Terragrunt or a `prepare` command may have put a dependency's sensitive output or a
         // secret into any variable.
         if self.bundle.settings.is_prepared() {
-            let is_stored = |name: &str| module.variables.get(name).is_some_and(|it| !it.ephemeral);
+            let is_stored =
+                |name: &str| module.variables.get(name).is_some_and(|variable| !variable.ephemeral);
             let stored = resolved.values.iter_mut().filter(|(name, _)| is_stored(name));
             step.redactor.mark_copies(stored.map(|(_, given)| &mut given.value));
         }

@@ -32,10 +32,12 @@ pub(crate) struct Downloads(PackageSources<'static>);
 impl Downloads {
     pub(crate) fn new(function: &FunctionEnvironment, inputs: &EstateInputs) -> Downloads {
         let environment = inputs.environment(&function.inherited);
-        let text = environment.iter().filter_map(|(name, it)| Some((name.to_str()?, it.to_str()?)));
+        let text =
+            environment.iter().filter_map(|(name, value)| Some((name.to_str()?, value.to_str()?)));
         let text: BTreeMap<&str, &str> = text.collect();
         let https = Arc::new(inputs.https(TIME_OUT).https_only());
-        let credentials = Credentials::of_environment(text.iter().map(|(name, it)| (*name, *it)));
+        let credentials =
+            Credentials::of_environment(text.iter().map(|(name, value)| (*name, *value)));
         let github_token = inputs.variable(GITHUB_TOKEN).map(|token| Secret::new(&token));
         let login = |password: Secret| GitLogin {
             host: GITHUB.to_owned(),
@@ -66,7 +68,7 @@ impl Downloads {
         bundle: &OpenBundle,
     ) -> Result<Option<String>, StepError> {
         let remote = RemoteModule::parse(source).ok().filter(|_| self.0.git.is_none());
-        let Some(remote) = remote.filter(|it| it.package.starts_with("git::")) else {
+        let Some(remote) = remote.filter(|remote| remote.package.starts_with("git::")) else {
             return Ok(None);
         };
         // Terragrunt copies what it needs from here into the checkout.
@@ -98,7 +100,8 @@ impl Downloads {
             return Ok(Diagnostics::new());
         }
         let path = directory.join(ModuleManifest::PATH);
-        let manifest = std::fs::read(&path).ok().and_then(|it| ModuleManifest::parse(&it).ok());
+        let manifest =
+            std::fs::read(&path).ok().and_then(|bytes| ModuleManifest::parse(&bytes).ok());
         let root = RootModule { module, directory, inputs, sources };
         let installed = remote_modules::install(
             root,

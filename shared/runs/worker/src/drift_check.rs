@@ -38,7 +38,9 @@ pub(crate) async fn conclude(
     }
     let scope = masked.plan.is_partial().then(|| checked_addresses(&masked));
     // Collapse the same objects in the run's output as in the drift report.
-    let outside = found.iter().filter(|it| it.needs_attention() && it.kind != FindingKind::Pending);
+    let outside = found
+        .iter()
+        .filter(|finding| finding.needs_attention() && finding.kind != FindingKind::Pending);
     let outside: BTreeSet<&str> = outside.map(|finding| &*finding.address).collect();
     masked.plan.drift.retain(|change| outside.contains(&*change.address.to_string()));
     let view = PlanView::new(&masked.plan);

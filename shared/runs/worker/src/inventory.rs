@@ -29,10 +29,10 @@ pub(crate) async fn after_plan(step: &Step<'_>, estate: &Estate, outcome: &PlanO
         ResourceIndex::is_current(&step.states, &step.run.estate, outcome.saved.serial),
         Manifest::is_current(&step.states, &step.run.estate, outcome.saved.serial),
     );
-    let is_current = published.ok().flatten().is_some_and(|it| {
-        it.serial == outcome.saved.serial
-            && !it.has_problems()
-            && estate.now() - it.updated < REFRESH
+    let is_current = published.ok().flatten().is_some_and(|inventory| {
+        inventory.serial == outcome.saved.serial
+            && !inventory.has_problems()
+            && estate.now() - inventory.updated < REFRESH
     });
     // In-doubt creates and conflicting results cause warnings, and may not change the serial.
     if !is_current || !is_indexed || !is_catalogued || !outcome.diagnostics.is_empty() {
@@ -53,12 +53,14 @@ pub(crate) async fn after_apply(
             let after = &reading.state.outputs;
             let names = before.keys().chain(after.keys());
             let differs = |name: &&std::sync::Arc<str>| {
-                before.get(*name).map(|it| &it.value) != after.get(*name).map(|it| &it.value)
+                before.get(*name).map(|output| &output.value)
+                    != after.get(*name).map(|output| &output.value)
             };
             names.filter(differs).map(ToString::to_string).collect()
         }
         None => {
-            let planned = plan.changes.outputs.iter().filter(|(_, it)| it.action != Action::NoOp);
+            let planned =
+                plan.changes.outputs.iter().filter(|(_, change)| change.action != Action::NoOp);
             planned.map(|(name, _)| name.to_string()).collect()
         }
     };

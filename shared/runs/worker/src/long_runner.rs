@@ -38,8 +38,10 @@ pub(crate) async fn movable_step<'a>(
         step.location = Some(StepLocation { step: name, compute: runner.compute.clone() });
         if runner.compute.is_long() {
             // The run page names the build while it is still running.
-            let output =
-                runner.warning().iter().fold(StepOutput::default(), |it, text| it.line(text));
+            let output = runner
+                .warning()
+                .iter()
+                .fold(StepOutput::default(), |output, text| output.line(text));
             step.note(output, |_| {}).await?;
         }
         Box::pin(trial::probe(step, name, runner)).await?;

@@ -69,7 +69,9 @@ impl Collector {
         let inputs = saved.inputs().unwrap_or_default();
         inputs.written_files().any(|(_, file)| is_outside(file.path()))
             || saved.plan.refreshed.iter().any(|(address, read)| {
-                read.configuration.as_ref().is_some_and(|it| self.is_outside_archive(address, it))
+                read.configuration
+                    .as_ref()
+                    .is_some_and(|configuration| self.is_outside_archive(address, configuration))
             })
     }
 
@@ -91,7 +93,8 @@ impl Collector {
         // The other half is for the checkout's files. The apply builds a file that is not stored.
         let mut room = Bounds::default().bytes / 2;
         let stored = paths.into_iter().filter_map(|(path, real)| {
-            let metadata = real.metadata().ok().filter(|it| self.is_built(&real, it))?;
+            let metadata =
+                real.metadata().ok().filter(|metadata| self.is_built(&real, metadata))?;
             room = room.checked_sub(metadata.len())?;
             let content = fs::read(real).ok()?.into();
             Some(OutsideFile { path: path.to_owned(), mode: metadata.mode(), content })

@@ -120,7 +120,7 @@ pub(crate) async fn defer_unit(
     step: &mut Step<'_>,
     inputs: &EstateInputs,
 ) -> Result<Answer, StepError> {
-    let awaited = inputs.overlay.as_ref().map(|it| note_awaited(step, &it.upstream));
+    let awaited = inputs.overlay.as_ref().map(|overlay| note_awaited(step, &overlay.upstream));
     if let Some(draft) = &step.draft {
         draft.lock().0.dependencies.outputs = Some(PlannedOutputs::Deferred);
     }
@@ -145,7 +145,7 @@ fn note_awaited(step: &Step<'_>, upstream: &PlannedUpstream) -> String {
 fn listed(entries: impl IntoIterator<Item = impl Display>, separator: &str) -> String {
     let mut entries = entries.into_iter();
     let mut shown: Vec<String> =
-        entries.by_ref().take(MAX_LISTED).map(|it| it.to_string()).collect();
+        entries.by_ref().take(MAX_LISTED).map(|entry| entry.to_string()).collect();
     let more = entries.count();
     shown.extend((more > 0).then(|| format!("and {more} more")));
     shown.join(separator)

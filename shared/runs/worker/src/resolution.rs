@@ -154,5 +154,5 @@ fn is_open(reading: &EstateReading, address: &ResourceInstance, unresolved: &Unr
     let mut strays = reading.strays.iter().filter(|stray| stray.address == *address);
     has_doubt && run.is_none()
         || unresolved.id.is_none()
-            && strays.any(|it| run.is_none_or(|run| *run == it.written_by.run))
+            && strays.any(|stray| run.is_none_or(|run| *run == stray.written_by.run))
 }

@@ -34,10 +34,10 @@ impl Caller for RunFacts {
     }
 
     fn repository(&self, _: &Repository) -> Repository {
-        let names = self.commit.iter().map(|it| it.repository.clone());
+        let names = self.commit.iter().map(|commit| commit.repository.clone());
         Repository {
             names: names.filter(|name| !name.starts_with(WITHOUT_HOST)).collect(),
-            commits: self.commit.iter().map(|it| it.sha.clone()).collect(),
+            commits: self.commit.iter().map(|commit| commit.sha.clone()).collect(),
             ..Repository::default()
         }
     }

@@ -27,9 +27,9 @@ pub(crate) async fn publish(
     if !protected.contains(estate) || step.state.kind() == RunKind::Preview {
         return Ok(());
     }
-    let mut all = deployment.estates.keys().filter_map(|it| EstateName::new(it).ok());
+    let mut all = deployment.estates.keys().filter_map(|name| EstateName::new(name).ok());
     let has_readers =
-        all.any(|it| !protected.contains(&it) && deployment.lists_reader(estate, &it));
+        all.any(|reader| !protected.contains(&reader) && deployment.lists_reader(estate, &reader));
     Ok(write(step, name, has_readers).await.map_err(RunError::from)?)
 }
 
@@ -60,7 +60,7 @@ async fn write(step: &Step<'_>, name: &EstateName, has_readers: bool) -> Result<
     let by = WrittenBy { transaction: None, run: step.run.run.clone(), principal };
     for _ in 0..ATTEMPTS {
         // The version is read before the records, so older outputs never replace newer ones.
-        let version = store.get(&key).await?.map_or_else(Version::absent, |it| it.version);
+        let version = store.get(&key).await?.map_or_else(Version::absent, |record| record.version);
         let mut excerpt = Excerpt::without_outputs(&estate).await?;
         if has_readers {
             excerpt.add_outputs(&estate, &by).await?;

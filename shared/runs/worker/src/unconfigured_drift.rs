@@ -31,7 +31,8 @@ pub(crate) async fn find(
     }
     let mut warnings = Vec::new();
     let questions = open.iter().map(|suspect| &suspect.question);
-    let questions: Vec<_> = questions.filter(|it| it.concerns_other_estates()).collect();
+    let questions: Vec<_> =
+        questions.filter(|question| question.concerns_other_estates()).collect();
     let mut related = events::estates_related_to(&step.states, &questions).await?;
     let protected = step.environment.protected_estates();
     if protected.contains(&step.run.estate.0) {
@@ -46,9 +47,11 @@ pub(crate) async fn find(
             ));
             continue;
         };
-        let mut explanations = Explanations::for_questions(open.iter().map(|it| &it.question));
+        let mut explanations =
+            Explanations::for_questions(open.iter().map(|suspect| &suspect.question));
         explanations.add_state(&state);
-        open.iter_mut().for_each(|it| explanations.answer_for_other_estate(&mut it.question));
+        open.iter_mut()
+            .for_each(|suspect| explanations.answer_for_other_estate(&mut suspect.question));
         open.retain(|suspect| suspect.question.is_open());
         if !open.iter().any(|suspect| suspect.question.concerns_other_estates()) {
             break;
@@ -62,14 +65,14 @@ async fn records(
     deployment: &Deployment,
     estate: &EstateReference,
 ) -> Result<Arc<State>, StepError> {
-    let named = deployment.estate(&estate.0).ok().and_then(|it| it.workspace.clone());
+    let named = deployment.estate(&estate.0).ok().and_then(|settings| settings.workspace.clone());
     let workspace = match named {
         Some(workspace) => Some(workspace),
         None => only_workspace(&open(step, estate.0.clone()).await?).await?,
     };
     let project = step.environment.project()?;
     let name =
-        workspace.and_then(|it| WorkspaceName::new(&it).ok()?.estate(&estate.0, &project).ok());
+        workspace.and_then(|name| WorkspaceName::new(&name).ok()?.estate(&estate.0, &project).ok());
     let opened = open(step, name.unwrap_or_else(|| estate.0.clone())).await?;
     Ok(opened.read().await.map_err(RunError::from)?.state)
 }

@@ -74,8 +74,8 @@ where
     workspaces.extend(step.settings(&deployment)?.workspace.clone());
     let mut estates = vec![default];
     for workspace in workspaces {
-        let name =
-            WorkspaceName::new(&workspace).and_then(|it| it.estate(name, &Project::default()));
+        let name = WorkspaceName::new(&workspace)
+            .and_then(|workspace| workspace.estate(name, &Project::default()));
         let name = name.map_err(FunctionEnvironmentError::from)?;
         let store = store_of(name.clone()).await?;
         estates.push(open(step, store, name)?);

@@ -28,7 +28,7 @@ pub(crate) async fn resume(
     output: StepOutput,
 ) -> Result<Answer, StepError> {
     let attempts = if outcome.diagnostics.has_errors() {
-        transaction(context, outcome).await?.map_or(0, |it| it.progressless_attempts)
+        transaction(context, outcome).await?.map_or(0, |body| body.progressless_attempts)
     } else {
         0
     };
@@ -67,7 +67,7 @@ pub(crate) async fn may_be_partly_applied(
     outcome: &ApplyOutcome,
 ) -> Result<bool, RunError> {
     let transaction = transaction(context, outcome).await?;
-    Ok(transaction.is_none_or(|it| matches!(it.phase, Phase::Executing | Phase::Fenced)))
+    Ok(transaction.is_none_or(|body| matches!(body.phase, Phase::Executing | Phase::Fenced)))
 }
 
 /// Fails a run whose plan was rejected when it was resumed. To report a rejection would say that
@@ -86,7 +86,8 @@ pub(crate) async fn fail_to_resume(
 /// Names the calls that an earlier invocation started and did not see finish.
 pub(crate) fn interrupted_calls(outcome: &ApplyOutcome) -> String {
     let members = outcome.progress.members.iter();
-    let in_flight = members.filter(|(_, it)| ChangeStanding::from(*it) == ChangeStanding::InFlight);
+    let in_flight =
+        members.filter(|(_, member)| ChangeStanding::from(*member) == ChangeStanding::InFlight);
     let line = |(address, _)| {
         format!(
             "\n\nThe call for {address} was interrupted, so its result is not recorded. The next plan says how that is resolved."

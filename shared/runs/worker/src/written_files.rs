@@ -82,7 +82,8 @@ pub(crate) async fn settle(step: &Step<'_>, bundle: &OpenBundle) -> Result<Vec<S
     let archive = read(step, step.bundle_reference()?).await?;
     let root = &bundle.root;
     let (written, links) = find(&archive, root)?;
-    let is_gone = |path: &&str| !root.join(path).symlink_metadata().is_ok_and(|it| !it.is_dir());
+    let is_gone =
+        |path: &&str| !root.join(path).symlink_metadata().is_ok_and(|metadata| !metadata.is_dir());
     let paths =
         archive.iter().map(|(path, _)| path).chain(archive.links().keys().map(String::as_str));
     let removed: Vec<String> = paths.filter(is_gone).map(str::to_owned).collect();
@@ -110,7 +111,7 @@ fn change(
         }
         std::fs::remove_file(root.join(path))
             .map_err(|source| StepError::Machine { what: "a file that was deleted", source })?;
-        let mut folders = path.ancestors().skip(1).filter(|it| !it.as_os_str().is_empty());
+        let mut folders = path.ancestors().skip(1).filter(|folder| !folder.as_os_str().is_empty());
         // Stops at the first directory that is not empty.
         let _ = folders.try_for_each(|folder| std::fs::remove_dir(root.join(folder)));
     }

@@ -56,7 +56,7 @@ impl WrittenLinks {
             // Below another link, `..` would start from a different directory.
             let is_confined = is_storable(link)
                 && is_storable(target)
-                && !link.ancestors().skip(1).any(|it| self.contains(it));
+                && !link.ancestors().skip(1).any(|ancestor| self.contains(ancestor));
             let Some(folder) = link.parent().filter(|_| is_confined) else {
                 return Err(io::Error::other(format!("{} may leave the checkout", link.display())));
             };

@@ -413,7 +413,7 @@ impl Target {
         let sent = plan.creates().then(|| self.walk.creates.send(&self.address.resource.ty));
         let answer = self.walk.answer(self.provider.apply_resource(request)).await;
         if let Some(sent) = sent {
-            sent.answered(answer.as_ref().and_then(|it| it.as_ref().ok()?.value.as_ref()));
+            sent.answered(answer.as_ref().and_then(|result| result.as_ref().ok()?.value.as_ref()));
         }
         let taken = self.take_answer(change, &plan, search.as_ref(), answer).await;
         stopwatch.stop(taken.ok);

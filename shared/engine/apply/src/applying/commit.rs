@@ -155,7 +155,9 @@ fn add_heirs<'a>(walk: &'a ApplyWalk, records: &mut Records<'a>) {
 
 /// Whether the instance's current object matches its configuration, or was changed to do so.
 fn is_up_to_date(walk: &ApplyWalk, address: &ResourceInstance) -> bool {
-    let Some(change) = walk.change(address).filter(|it| !it.after.is_null()) else { return false };
+    let Some(change) = walk.change(address).filter(|change| !change.after.is_null()) else {
+        return false;
+    };
     let is_new = || walk.records.get(address).current != walk.records.at_first(address);
     change.action == Action::NoOp
         || (walk.records.is_touched(address) && (walk.members.has_succeeded(address) || is_new()))

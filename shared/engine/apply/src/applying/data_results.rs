@@ -38,7 +38,7 @@ enum Difference {
 
 /// `None` unless the instance is a data source that this run has read only while planning.
 pub(super) fn newest(walk: &ApplyWalk, address: &ResourceInstance, now: &State) -> Option<Newest> {
-    compare(walk, address, now).map(|it| it.newest)
+    compare(walk, address, now).map(|comparison| comparison.newest)
 }
 
 /// A plan's result in relation to the records.
@@ -102,8 +102,9 @@ pub(super) fn configured_differently<'a>(
     changed: impl Iterator<Item = &'a ResourceInstance>,
     now: &State,
 ) -> BTreeSet<ConfigResource> {
-    let (results, inputs): (Vec<_>, Vec<_>) = changed
-        .partition(|address| compare(walk, address, now).is_some_and(|it| it.has_other_arguments));
+    let (results, inputs): (Vec<_>, Vec<_>) = changed.partition(|address| {
+        compare(walk, address, now).is_some_and(|comparison| comparison.has_other_arguments)
+    });
     let mut blocks = BTreeSet::from_iter(results.into_iter().map(ResourceInstance::config));
     if blocks.is_empty() {
         return blocks;
@@ -119,8 +120,9 @@ pub(super) fn configured_differently<'a>(
     let id = |block: ConfigResource| graph.id(&Vertex::Resource(block));
     // A result that both runs have found changed is not in `changed`, but explains arguments too.
     let unclear = walk.plan.refreshed.keys().filter(|address| {
-        compare(walk, address, now)
-            .is_some_and(|it| it.newest == Newest::Unknown && !it.has_other_arguments)
+        compare(walk, address, now).is_some_and(|comparison| {
+            comparison.newest == Newest::Unknown && !comparison.has_other_arguments
+        })
     });
     let causes = inputs
         .into_iter()
@@ -171,7 +173,8 @@ fn with_planned_result(
     let read = walk.plan.refreshed.get(address)?;
     let schema = schema(walk, address, &read.provider.provider)?;
     let mut object = stored(&read.provider, &schema, read.current.as_ref()?).ok()?;
-    let recorded = record.current.as_ref().filter(|it| it.schema_version <= schema.version)?;
+    let recorded =
+        record.current.as_ref().filter(|object| object.schema_version <= schema.version)?;
     let both = object.dependencies.iter().chain(recorded.dependencies.iter());
     object.dependencies = BTreeSet::from_iter(both.cloned()).into_iter().collect();
     Some(InstanceState { current: Some(object), ..record.clone() })

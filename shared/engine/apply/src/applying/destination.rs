@@ -198,7 +198,8 @@ fn arguments(config: &Value, credentials: Option<Credentials>) -> BTreeMap<Strin
             Some(listed) => listed.covers(&path.to_string()),
             None => {
                 let name = path.to_string();
-                let is_place = name.rsplit(['.', '_']).next().is_some_and(|it| PLACE.contains(&it));
+                let is_place =
+                    name.rsplit(['.', '_']).next().is_some_and(|word| PLACE.contains(&word));
                 value.marks().is_sensitive() && !is_place
             }
         };
@@ -208,7 +209,8 @@ fn arguments(config: &Value, credentials: Option<Credentials>) -> BTreeMap<Strin
         name.contains("endpoint") || !name.split('_').any(|word| NO_PLACE.contains(&word))
     };
     let mut digests = BTreeMap::new();
-    for (name, value) in config.as_map().into_iter().flatten().filter(|(it, _)| may_select(it)) {
+    for (name, value) in config.as_map().into_iter().flatten().filter(|(name, _)| may_select(name))
+    {
         let mut found = Vec::new();
         leaves(&Path::attribute(name.clone()), value, &is_left_out, &mut found);
         found.sort();

@@ -32,13 +32,16 @@ impl NextToDeletes {
     pub(super) fn from_plan(plan: &Plan) -> NextToDeletes {
         let dependencies = |change: &ResourceInstanceChange| {
             let instance = plan.prior.instances.get(&change.address).into_iter();
-            let objects = instance.flat_map(|it| it.current.iter().chain(it.deposed.values()));
+            let objects = instance
+                .flat_map(|instance| instance.current.iter().chain(instance.deposed.values()));
             objects.flat_map(|object| object.dependencies.iter())
         };
-        let changes = || plan.changes.resources.iter().filter(|it| it.action != Action::NoOp);
+        let changes =
+            || plan.changes.resources.iter().filter(|change| change.action != Action::NoOp);
         let deletes = || changes().filter(|change| deletes(change.action));
         let deleted: HashSet<_> = deletes().map(|change| change.address.config()).collect();
-        let dependents = changes().filter(|it| dependencies(it).any(|on| deleted.contains(on)));
+        let dependents =
+            changes().filter(|change| dependencies(change).any(|on| deleted.contains(on)));
         let dependents = dependents.map(|change| change.address.config());
         NextToDeletes(deletes().flat_map(dependencies).cloned().chain(dependents).collect())
     }
@@ -74,8 +77,9 @@ impl ApplyWalk {
             (Intent::Delete(_), _) if now.is_none() => return false,
             (Intent::Delete(deposed), _) => (deposed, filled_by_others(&schema.block)),
             (Intent::Update(config), change) => {
-                let paths =
-                    change.zip(now).map(|(it, now)| not_determined(it, config, planned, now));
+                let paths = change
+                    .zip(now)
+                    .map(|(change, now)| not_determined(change, config, planned, now));
                 (None, paths.unwrap_or_default())
             }
         };
@@ -117,7 +121,8 @@ impl ApplyWalk {
 /// The arguments that another resource may manage: computed attributes and all nested blocks, since
 /// the schema does not say which blocks are computed.
 fn filled_by_others(block: &Block) -> Vec<Path> {
-    let computed = block.attributes.iter().filter(|(_, it)| it.computed).map(|(name, _)| name);
+    let computed =
+        block.attributes.iter().filter(|(_, attribute)| attribute.computed).map(|(name, _)| name);
     computed.chain(block.blocks.keys()).map(|name| Path::attribute(&**name)).collect()
 }
 

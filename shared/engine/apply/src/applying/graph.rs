@@ -87,7 +87,9 @@ fn assemble(
         .chain(unchecked.keys().cloned())
         .collect();
     let mut deposed = HashMap::default();
-    for change in plan.changes.resources.iter().filter(|it| it.action == Action::CreateThenDelete) {
+    for change in
+        plan.changes.resources.iter().filter(|change| change.action == Action::CreateThenDelete)
+    {
         let aside = resumed
             .and_then(|progress| progress.members.get(&change.address))
             .and_then(|member| put_aside(&member.standing));
@@ -107,14 +109,16 @@ fn assemble(
     if !skipped.is_empty() {
         let vertices = graph.ids().map(|id| graph.vertex(id));
         let keep = Vec::from_iter(
-            vertices.map(|it| !(it.makes_calls() && selection.skipped.contains(it))),
+            vertices.map(|vertex| !(vertex.makes_calls() && selection.skipped.contains(vertex))),
         );
         graph = graph.retain(&keep);
     }
     let wanted: Vec<VertexId> = graph
         .ids()
         .filter(|id| match graph.vertex(*id) {
-            Vertex::Resource(it) if selection.skipped.contains(&Vertex::Expansion(it.clone())) => {
+            Vertex::Resource(resource)
+                if selection.skipped.contains(&Vertex::Expansion(resource.clone())) =>
+            {
                 false
             }
             vertex @ Vertex::Output(..) if selection.skipped.contains(vertex) => false,

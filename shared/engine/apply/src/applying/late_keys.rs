@@ -33,7 +33,8 @@ pub(super) async fn check(
     change: &ResourceInstanceChange,
     object: &Value,
 ) -> Result<(), RecordError> {
-    let [planned, key] = [&change.after, object].map(|it| key_of(&walk.context, change, it));
+    let [planned, key] =
+        [&change.after, object].map(|object| key_of(&walk.context, change, object));
     let Some(key) = key.filter(|key| Some(key) != planned.as_ref()) else { return Ok(()) };
     let address = &change.address;
     let late = &walk.late_keys;
@@ -76,7 +77,7 @@ fn recorded_by_others(walk: &ApplyWalk, now: &State, group: &Group) -> ObjectKey
                 .previous
                 .instances
                 .get(*address)
-                .is_none_or(|it| it.revision != instance.revision)
+                .is_none_or(|previous| previous.revision != instance.revision)
     });
     for (address, _) in others {
         let [then, now] = [&*walk.plan.previous, now]

@@ -67,8 +67,8 @@ pub(super) struct Sent<'a> {
 
 impl Sent<'_> {
     pub(super) fn answered(self, response: Option<&ApplyResourceResponse>) {
-        let identity = response.and_then(|it| identity_text(it.identity.as_ref()?));
-        let id = response.and_then(|it| text(it.new_state.as_ref()?, "id"));
+        let identity = response.and_then(|response| identity_text(response.identity.as_ref()?));
+        let id = response.and_then(|response| text(response.new_state.as_ref()?, "id"));
         self.creates.with(self.ty, |own| own.returned.extend(identity.into_iter().chain(id)));
     }
 }
@@ -160,7 +160,8 @@ async fn identities(settling: &Settling<'_>, config: &Value) -> Identities {
     let mut listed = BTreeMap::new();
     let mut has_all = true;
     let take = |object: ListedObject| {
-        let keyed = object.identity.and_then(|it| Some((identity_text(&it)?, it)));
+        let keyed =
+            object.identity.and_then(|identity| Some((identity_text(&identity)?, identity)));
         has_all &= keyed.is_some();
         listed.extend(keyed);
     };

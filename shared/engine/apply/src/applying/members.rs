@@ -153,7 +153,9 @@ impl Members {
 
     /// Whether all steps of an instance's change have ended, and none has failed.
     pub(crate) fn has_succeeded(&self, address: &ResourceInstance) -> bool {
-        self.remaining().get(address).is_some_and(|it| it.parts == 0 && !it.failed)
+        self.remaining()
+            .get(address)
+            .is_some_and(|remaining| remaining.parts == 0 && !remaining.failed)
     }
 
     /// Notes that an instance failed in an earlier invocation.

@@ -101,8 +101,11 @@ fn key_paths<'a>(ty: &str, schema: &'a TypedSchema, object: &Value) -> Option<Ve
         return Some(names);
     }
     if let Some(identity) = schema.identity() {
-        let mut required =
-            identity.attributes.iter().filter(|(_, it)| it.required_for_import).peekable();
+        let mut required = identity
+            .attributes
+            .iter()
+            .filter(|(_, attribute)| attribute.required_for_import)
+            .peekable();
         if required.peek().is_some() && required.all(|(name, _)| is_set(name)) {
             return Some(identity.attributes.keys().map(|name| &**name).collect());
         }
@@ -110,15 +113,20 @@ fn key_paths<'a>(ty: &str, schema: &'a TypedSchema, object: &Value) -> Option<Ve
     if facts.object_key.first().is_some_and(|name| is_set(name)) {
         return Some(facts.object_key.iter().map(String::as_str).collect());
     }
-    let arguments = schema.block.attributes.iter().filter(|(name, it)| {
-        (it.required || it.optional) && it.implied_type() == Type::String && &***name != "id"
+    let arguments = schema.block.attributes.iter().filter(|(name, attribute)| {
+        (attribute.required || attribute.optional)
+            && attribute.implied_type() == Type::String
+            && &***name != "id"
     });
     let mut arguments = Vec::from_iter(arguments.map(|(name, _)| &**name));
     let name = NAMES.into_iter().find(|name| arguments.contains(name))?;
     // The digest outlives the object and a purge of its history, and would confirm a guess.
     let marked = mark_by_schema(schema, object);
-    let is_public = |it: &str| marked.attribute(it).is_none_or(|value| value.marks().is_empty());
-    arguments.retain(|it| *it == name || is_public(it) && !CONTENTS.contains(it));
+    let is_public =
+        |argument: &str| marked.attribute(argument).is_none_or(|value| value.marks().is_empty());
+    arguments.retain(|argument| {
+        *argument == name || is_public(argument) && !CONTENTS.contains(argument)
+    });
     is_set(name).then_some(arguments)
 }
 

@@ -145,7 +145,8 @@ fn merge(
 ) -> Merged {
     let previous = &walk.plan.previous.outputs;
     let definitions = walk.recorder.output_definitions();
-    let assumptions = walk.context.inputs.planned.as_ref().and_then(|it| it.assumptions.as_ref());
+    let assumptions =
+        walk.context.inputs.planned.as_ref().and_then(|inputs| inputs.assumptions.as_ref());
     let latest = derived.and_then(|working| collect(walk, working, ending));
     let affected = OnceCell::new();
     let is_affected = |name: &Arc<str>| {
@@ -155,17 +156,20 @@ fn merge(
     let names = own.keys().chain(previous.keys()).chain(latest.iter().flat_map(Outputs::keys));
     for name in BTreeSet::from_iter(names) {
         let record = now.outputs.get(name);
-        let is_untouched = record.map(|it| &it.value) == previous.get(name).map(|it| &it.value);
+        let is_untouched =
+            record.map(|record| &record.value) == previous.get(name).map(|record| &record.value);
         let change = walk.plan.changes.outputs.get(name);
         let is_shown = is_shown(walk, name);
         // A value that only the apply computes, such as `timestamp()`, is not older than the
         // record.
-        let is_fresh = || change.is_some_and(|it| !it.after.is_wholly_known()) || is_affected(name);
+        let is_fresh =
+            || change.is_some_and(|change| !change.after.is_wholly_known()) || is_affected(name);
         let is_evaluated = [&walk.context.working].into_iter().chain(derived).all(|working| {
             working.named(&ModuleInstance::root(), Named::Output(name.clone())).is_some()
         });
-        let definition = assumptions.and_then(|it| it.outputs.get(&**name));
-        let is_ours = |it: &OutputDefinition| it.is_planned(definitions.get(&**name));
+        let definition = assumptions.and_then(|assumptions| assumptions.outputs.get(&**name));
+        let is_ours =
+            |definition: &OutputDefinition| definition.is_planned(definitions.get(&**name));
         // A replaced definition does not fit the latest records. For example, it would miss the
         // instances of a renamed resource.
         let is_derived = is_evaluated && definition.is_none_or(is_ours);
@@ -177,10 +181,15 @@ fn merge(
             None => is_untouched,
             // This is the change that the plan showed, even if another run has changed the
             // definition.
-            Some(it) if is_untouched => is_ours(it) || is_shown && it.planned.is_some(),
+            Some(definition) if is_untouched => {
+                is_ours(definition) || is_shown && definition.planned.is_some()
+            }
             // The record has the value of a definition whose result the plan has not seen.
-            Some(it) if it.is_changed() && it.is_pending => false,
-            Some(it) => is_ours(it) && (it.is_changed() && is_shown || is_evaluated && is_fresh()),
+            Some(definition) if definition.is_changed() && definition.is_pending => false,
+            Some(definition) => {
+                is_ours(definition)
+                    && (definition.is_changed() && is_shown || is_evaluated && is_fresh())
+            }
         };
         let kept = record.map(|record| &record.value);
         if !writes && is_shown && kept.is_some() && kept != value {
@@ -275,7 +284,7 @@ fn collect(walk: &ApplyWalk, working: &Working, ending: Ending) -> Option<Output
         let change = walk.plan.changes.outputs.get(name);
         let now = working.named(&ModuleInstance::root(), Named::Output(name.clone()));
         // A refresh without other changes takes only planned outputs whose values are now known.
-        let now = now.filter(|it| !is_idle_refresh || change.is_some() && it.is_wholly_known());
+        let now = now.filter(|now| !is_idle_refresh || change.is_some() && now.is_wholly_known());
         let planned = || {
             let after = &change?.after;
             after.is_wholly_known().then(|| after.clone())

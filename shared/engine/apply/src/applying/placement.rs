@@ -67,7 +67,8 @@ impl TimeBudget {
             all.map(|call| (estimator.estimate(&call), call)).collect()
         };
         let slowest = |id: VertexId| {
-            let (estimate, call) = estimated(id).into_iter().max_by_key(|(it, _)| it.duration)?;
+            let (estimate, call) =
+                estimated(id).into_iter().max_by_key(|(estimate, _)| estimate.duration)?;
             Some(LongCall::new(&call, estimate))
         };
         let mut long = Vec::new();

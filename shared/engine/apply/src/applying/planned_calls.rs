@@ -30,14 +30,17 @@ impl<'a> PlannedCalls<'a> {
     pub(super) fn new(configuration: &'a Configuration, plan: &'a Plan) -> PlannedCalls<'a> {
         let changes = plan.changes.resources.iter();
         let commands = plan.changes.actions.all.iter();
-        let commands = commands.filter(|it| it.trigger == InvocationTrigger::Command);
+        let commands =
+            commands.filter(|invocation| invocation.trigger == InvocationTrigger::Command);
         PlannedCalls {
             configuration,
             plan,
             removed: RemovedProvisioners::find(configuration),
             facts: PlanFacts::from_plan(plan),
-            changes: changes.map(|it| ((&it.address, it.deposed.as_ref()), it)).collect(),
-            commands: commands.map(|it| (&it.address, it)).collect(),
+            changes: changes
+                .map(|change| ((&change.address, change.deposed.as_ref()), change))
+                .collect(),
+            commands: commands.map(|invocation| (&invocation.address, invocation)).collect(),
         }
     }
 
@@ -77,9 +80,12 @@ impl<'a> PlannedCalls<'a> {
         match vertex {
             Vertex::Change(address) => actions.at(address, true).cloned().collect(),
             Vertex::InvokedAfter(address) => actions.at(address, false).cloned().collect(),
-            Vertex::Invoked(address) => {
-                self.commands.get(address).map(|it| (*it).clone()).into_iter().collect()
-            }
+            Vertex::Invoked(address) => self
+                .commands
+                .get(address)
+                .map(|invocation| (*invocation).clone())
+                .into_iter()
+                .collect(),
             _ => Vec::new(),
         }
     }

@@ -78,7 +78,7 @@ impl<'a> Rebase<'a> {
             let map = Path(map.to_vec());
             if [&expected, planned]
                 .iter()
-                .all(|value| map.get(value).is_some_and(|it| is_empty(&it)))
+                .all(|value| map.get(value).is_some_and(|entry| is_empty(&entry)))
             {
                 expected = restore_path(&expected, planned, &map);
             }

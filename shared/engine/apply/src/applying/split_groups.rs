@@ -39,7 +39,8 @@ pub(super) fn finish_first(
         graph.ids().map(|id| needed[groups.index_of(id)]).collect()
     };
     let must_wait = |id: &VertexId| {
-        let reads = remaining[id.index()].change.is_some_and(|it| it.action == Action::Read);
+        let reads =
+            remaining[id.index()].change.is_some_and(|change| change.action == Action::Read);
         (reads || groups.bond_of(*id).is_some() && has_calls(*id)) && !is_needed[id.index()]
     };
     let waiting: Vec<VertexId> = graph.ids().filter(must_wait).collect();

@@ -206,12 +206,14 @@ impl Target {
         let valid = accepted(self.provider.validate_resource_config(ty, &unmarked, true).await);
         valid.map_err(|failure| self.report_failure(failure)).ok()?;
         let ignore = &self.block()?.lifecycle.ignore_changes;
-        let ignored = seen.map(|it| ignored_paths(ignore, schema, &it.value)).unwrap_or_default();
+        let ignored =
+            seen.map(|seen| ignored_paths(ignore, schema, &seen.value)).unwrap_or_default();
         let fresh = match seen {
             Some(seen) => self.fresh_object(seen, &ignored).await.ok()?,
             None => None,
         };
-        let mut rebase = fresh.and_then(|it| Rebase::new(schema, change, config, &ignored, it));
+        let mut rebase =
+            fresh.and_then(|fresh| Rebase::new(schema, change, config, &ignored, fresh));
         while let Some(tried) = rebase {
             let plan = self.plan_from(Some(&tried.prior()), config, &ignored).await?;
             match inconsistencies(schema, &tried.expected(&plan.planned), &plan).first() {
@@ -375,7 +377,7 @@ fn inconsistencies(schema: &Block, approved: &Value, plan: &FinalPlan) -> Vec<St
 fn has_write_only(block: &Block) -> bool {
     fn is_or_has(attribute: &Attribute) -> bool {
         attribute.write_only
-            || matches!(&attribute.ty, AttributeType::Nested(it) if it.attributes.values().any(is_or_has))
+            || matches!(&attribute.ty, AttributeType::Nested(nested) if nested.attributes.values().any(is_or_has))
     }
     block.attributes.values().any(is_or_has)
         || block.blocks.values().any(|nested| has_write_only(&nested.block))

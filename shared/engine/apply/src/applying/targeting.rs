@@ -71,7 +71,7 @@ impl Selection {
             }
             _ => vertex.to_string(),
         };
-        self.skipped.iter().filter(|it| it.makes_calls()).map(name).collect()
+        self.skipped.iter().filter(|vertex| vertex.makes_calls()).map(name).collect()
     }
 }
 
@@ -115,7 +115,7 @@ fn modules_with_leftovers(
         !plan.refreshed.contains_key(*address)
             && configuration.resource(&address.config()).is_none()
     });
-    leftovers.filter_map(|it| graph.id(&Vertex::WholeModule(it.module.path()))).collect()
+    leftovers.filter_map(|address| graph.id(&Vertex::WholeModule(address.module.path()))).collect()
 }
 
 fn listed(skipped: &BTreeSet<String>) -> String {

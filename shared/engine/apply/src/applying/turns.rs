@@ -43,7 +43,9 @@ impl VisitTurns {
 /// How many of a plan's changes may wait for a parent's turn.
 pub(super) fn most_waiting(plan: &Plan) -> usize {
     let changes = plan.effective_changes();
-    changes.filter(|it| edits_a_parent(&it.provider.provider, &it.address.resource.ty)).count()
+    changes
+        .filter(|change| edits_a_parent(&change.provider.provider, &change.address.resource.ty))
+        .count()
 }
 
 fn needed(change: &ResourceInstanceChange, part: Part<'_>, values: &Value) -> BTreeSet<Turn> {

@@ -29,9 +29,10 @@ struct ValidatedUpdate {
 
 impl ValidatedUpdates {
     pub(crate) fn new(saved: &SavedPlan, replanning: Option<&Replanning>) -> ValidatedUpdates {
-        let updates = saved.plan.changes.resources.iter().filter(|it| it.action == Action::Update);
+        let updates =
+            saved.plan.changes.resources.iter().filter(|change| change.action == Action::Update);
         let updates = updates.filter_map(|ResourceInstanceChange { address, .. }| {
-            let reading = replanning.and_then(|it| it.reading(address)).cloned();
+            let reading = replanning.and_then(|replanning| replanning.reading(address)).cloned();
             let used = saved.write_set.get(address)?.looked_at.clone();
             Some((address.clone(), ValidatedUpdate { reading, used }))
         });
@@ -59,7 +60,7 @@ impl Target {
             return Ok(Some(reading));
         }
         let update = self.walk.validated.0.get(&self.address);
-        let mut reading = update.and_then(|it| it.reading.clone());
+        let mut reading = update.and_then(|update| update.reading.clone());
         let has_turn = !self.walk.turns.parents_of(&self.address).is_empty();
         let is_outdated = has_turn || update.is_some() && self.walk.summary() != Summary::default();
         let context = &self.walk.context;

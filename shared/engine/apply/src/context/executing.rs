@@ -24,7 +24,8 @@ impl Context {
     /// it, and checks the plan's files itself.
     #[must_use]
     pub fn with_validation(self, saved: &SavedPlan, replanning: Option<&Replanning>) -> Context {
-        let has_files = self.inputs.planned.iter().any(|it| it.written_files().next().is_some());
+        let has_files =
+            self.inputs.planned.iter().any(|inputs| inputs.written_files().next().is_some());
         let with_files = (has_files && replanning.is_none()).then(|| Arc::new(saved.clone()));
         Context {
             validated: Arc::new(ValidatedUpdates::new(saved, replanning)),

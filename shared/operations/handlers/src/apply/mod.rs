@@ -302,7 +302,7 @@ async fn check_and_apply(
             {
                 let occasion = if is_first { Occasion::FirstApply } else { Occasion::Change };
                 match registration.run(estate, occasion).await {
-                    Ok(missing) => diagnostics.extend(missing.map(|it| it.warning())),
+                    Ok(missing) => diagnostics.extend(missing.map(|missing| missing.warning())),
                     Err(error) => {
                         let _ = transaction.put_off().await;
                         return Err(error);
@@ -407,7 +407,7 @@ async fn exceeding(
 }
 
 fn targets_of(saved: &SavedPlan) -> Vec<Target> {
-    saved.options.targets.iter().filter_map(|it| it.parse().ok()).collect()
+    saved.options.targets.iter().filter_map(|target| target.parse().ok()).collect()
 }
 
 impl CallTiming {
@@ -519,7 +519,8 @@ async fn admit(
         Some(plan) => {
             let digest = plan.digest().to_string();
             let saved = plan.into_contents();
-            let is_decided = transaction.is_some_and(|it| it.phase == Phase::Executing);
+            let is_decided =
+                transaction.is_some_and(|transaction| transaction.phase == Phase::Executing);
             Ok(Box::new(Admitted { saved, digest, verdicts, reread: true, is_decided }))
         }
     })

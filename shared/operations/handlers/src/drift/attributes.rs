@@ -21,7 +21,7 @@ pub(super) fn strings(value: &Value) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     let mut open = vec![value.clone()];
     while let Some(value) = open.pop() {
-        found.extend(value.as_str().filter(|it| !it.is_empty()).map(str::to_owned));
+        found.extend(value.as_str().filter(|text| !text.is_empty()).map(str::to_owned));
         value.for_each_child(|_, child| open.push(child.clone()));
     }
     found

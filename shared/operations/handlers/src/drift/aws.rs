@@ -10,7 +10,9 @@ const CONTROLLER_RULES: [&str; 2] = ["elbv2.k8s.aws/", "kubernetes.io/rule/"];
 /// An instance lists its root volume in `ebs_block_device` once its last other volume is detached.
 pub(super) fn is_root_volume(instance: &Value, device: &Value) -> bool {
     let id = |device: &Value| member(device, &["volume_id"]);
-    let root = instance.attribute("root_block_device").and_then(|it| id(it.as_slice()?.first()?));
+    let root = instance
+        .attribute("root_block_device")
+        .and_then(|devices| id(devices.as_slice()?.first()?));
     root.is_some() && root == id(device)
 }
 
@@ -18,13 +20,13 @@ pub(super) fn is_root_volume(instance: &Value, device: &Value) -> bool {
 /// whatever its description says.
 pub(super) fn is_controller_rule(rule: &Value, source: &str) -> bool {
     let description = member(rule, &["description"]).unwrap_or_default();
-    CONTROLLER_RULES.iter().any(|it| description.starts_with(it)) && !source.ends_with("/0")
+    CONTROLLER_RULES.iter().any(|prefix| description.starts_with(prefix)) && !source.ends_with("/0")
 }
 
 pub(super) fn is_default(default: &ServiceDefault, parent: &Value, value: &Value) -> bool {
     match default {
         ServiceDefault::None => false,
-        ServiceDefault::Only(text) => strings(value).iter().all(|it| it == text),
+        ServiceDefault::Only(text) => strings(value).iter().all(|string| string == text),
         ServiceDefault::OwnerGrant => is_owner_only(value),
         ServiceDefault::TopicPolicy => is_default_topic_policy(parent, value),
         ServiceDefault::KeyPolicy => is_default_key_policy(parent, value),

@@ -63,7 +63,8 @@ impl ConfiguredCollector {
         bundle: &mut Bundle,
     ) {
         let providers = plan.effective_changes().map(|change| &change.provider.provider);
-        let providers: BTreeSet<_> = providers.filter(|it| has_remote_effects(it)).collect();
+        let providers: BTreeSet<_> =
+            providers.filter(|provider| has_remote_effects(provider)).collect();
         let changes = plan.changes.resources.iter();
         let parents = changes.filter(|change| providers.contains(&change.provider.provider));
         let drifted = plan.drift.iter().filter(|change| change.action == Action::Update);

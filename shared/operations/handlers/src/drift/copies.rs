@@ -16,13 +16,16 @@ use values::{Marks, Path, Value};
 /// Also marks secret manifests.
 pub fn mark_copies_of_secrets(plan: &mut Plan) {
     let changes = plan.changes.resources.iter().chain(&plan.drift);
-    let secret = changes
-        .filter(|it| it.before.deep_marks().is_secret() || it.after.deep_marks().is_secret());
+    let secret = changes.filter(|change| {
+        change.before.deep_marks().is_secret() || change.after.deep_marks().is_secret()
+    });
     let secret: BTreeSet<_> = secret.map(|change| change.address.resource.ty.clone()).collect();
     for change in plan.changes.resources.iter_mut().chain(&mut plan.drift) {
         mark_secret_manifest(change);
         let parts = parts_of(&change.address.resource.ty);
-        for part in parts.filter(|part| part.children.iter().any(|it| secret.contains(&*it.ty))) {
+        for part in
+            parts.filter(|part| part.children.iter().any(|child| secret.contains(&*child.ty)))
+        {
             let path = Path::attribute(part.attribute.as_str());
             for value in [&mut change.before, &mut change.after] {
                 *value = value.mark_paths([(&path, Marks::SENSITIVE)]);

@@ -66,14 +66,19 @@ impl Entries for Part {
         };
         let elements = value.as_slice().unwrap_or_default().iter();
         match &self.form {
-            _ if self.filled_by_service_if.as_ref().is_some_and(|it| has_values(parent, it)) => {
+            _ if self
+                .filled_by_service_if
+                .as_ref()
+                .is_some_and(|condition| has_values(parent, condition)) =>
+            {
                 Vec::new()
             }
             Form::Rules => {
                 let sources = elements.flat_map(|rule| {
                     sources(rule, &id).into_iter().map(move |source| (rule, source))
                 });
-                let sources = sources.filter(|(rule, it)| !aws::is_controller_rule(rule, it));
+                let sources =
+                    sources.filter(|(rule, source)| !aws::is_controller_rule(rule, source));
                 let entries = sources.map(|(rule, source)| {
                     let key = rule_key(rule, &source);
                     entry(&key, &key, Some(rule), Some(with_only(rule, &source, &id)))
@@ -81,7 +86,7 @@ impl Entries for Part {
                 entries.collect()
             }
             Form::Elements(names) => {
-                let elements = elements.filter(|it| !aws::is_root_volume(parent, it));
+                let elements = elements.filter(|element| !aws::is_root_volume(parent, element));
                 let entries = elements.filter_map(|element| {
                     let key = if names.is_empty() {
                         text(element)
@@ -143,14 +148,18 @@ fn first_set(object: &Value, names: &[String]) -> Option<Value> {
 }
 
 fn sources(rule: &Value, group: &str) -> BTreeSet<String> {
-    let named = SOURCES.iter().filter_map(|name| rule.attribute(name)).flat_map(|it| strings(&it));
-    let is_self = rule.attribute("self").and_then(|it| it.as_bool()) == Some(true);
-    named.map(|it| normal_source(&it)).chain(is_self.then(|| group.to_owned())).collect()
+    let named = SOURCES
+        .iter()
+        .filter_map(|name| rule.attribute(name))
+        .flat_map(|sources| strings(&sources));
+    let is_self = rule.attribute("self").and_then(|flag| flag.as_bool()) == Some(true);
+    named.map(|source| normal_source(&source)).chain(is_self.then(|| group.to_owned())).collect()
 }
 
 /// A group of another account may be written as `ACCOUNT/sg-ID`.
 fn normal_source(source: &str) -> String {
-    let group = source.split_once('/').map(|(_, it)| it).filter(|it| it.starts_with("sg-"));
+    let group =
+        source.split_once('/').map(|(_, group)| group).filter(|group| group.starts_with("sg-"));
     group.unwrap_or(source).to_ascii_lowercase()
 }
 
@@ -174,7 +183,8 @@ fn rule_key(rule: &Value, source: &str) -> String {
 /// source.
 fn with_only(rule: &Value, source: &str, group: &str) -> Value {
     rule.map_children(&mut |step, value| {
-        let is_source = |it: &Value| it.as_str().is_some_and(|it| normal_source(it) == source);
+        let is_source =
+            |element: &Value| element.as_str().is_some_and(|text| normal_source(text) == source);
         let value = match step {
             PathStep::Attribute(name) if SOURCES.contains(&&*name) => retained(value, is_source),
             PathStep::Attribute(name) if &*name == "self" && source != group => {
@@ -189,7 +199,7 @@ fn with_only(rule: &Value, source: &str, group: &str) -> Value {
 /// A list or set with only some of its elements.
 pub(super) fn retained(collection: &Value, keep: impl Fn(&Value) -> bool) -> Value {
     let elements = collection.as_slice().unwrap_or_default().iter();
-    with_elements(collection, elements.filter(|it| keep(it)).cloned().collect())
+    with_elements(collection, elements.filter(|element| keep(element)).cloned().collect())
 }
 
 /// A list or set with other elements. Any other value is returned as it is.
@@ -222,7 +232,9 @@ pub(super) fn content(value: &Value) -> String {
             let members = members.filter(|(_, content)| !content.is_empty());
             members.map(|(name, content)| format!("{}:{name}={content}", name.len())).collect()
         }
-        (_, Some(elements)) => elements.iter().map(content).filter(|it| !it.is_empty()).collect(),
+        (_, Some(elements)) => {
+            elements.iter().map(content).filter(|text| !text.is_empty()).collect()
+        }
         _ if value.as_bool() == Some(false) => return String::new(),
         _ => return text(value).map(|text| format!("{}:{text}", text.len())).unwrap_or_default(),
     };

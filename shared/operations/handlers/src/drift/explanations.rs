@@ -124,7 +124,7 @@ impl Explanations {
     }
 
     pub(super) fn has_any(&self, identifiers: &[String], keys: &[String]) -> bool {
-        let mut known = identifiers.iter().filter_map(|it| self.keys.get(it));
+        let mut known = identifiers.iter().filter_map(|identifier| self.keys.get(identifier));
         known.any(|known| keys.iter().any(|key| known.contains(key)))
     }
 }
@@ -149,7 +149,9 @@ mod tests {
         children.iter().for_each(|(ty, record)| known.add(ty, &value(record)));
         let of_part = |part: &Part| {
             let mut entries = part.entries(&parent);
-            entries.retain(|it| !known.has_any(&identifiers(&parent), &part.explaining_keys(it)));
+            entries.retain(|entry| {
+                !known.has_any(&identifiers(&parent), &part.explaining_keys(entry))
+            });
             entries
         };
         parts_of(ty).flat_map(of_part).map(|entry| entry.key).collect()

@@ -56,8 +56,9 @@ impl EstateDriftLog {
         plan: Arc<Plan>,
     ) -> EstateDriftLog {
         let changes = plan.changes.resources.iter().enumerate();
-        let changes = changes.filter(|(_, it)| it.deposed.is_none() && it.action != Action::NoOp);
-        let changes = changes.map(|(index, it)| (it.address.clone(), index)).collect();
+        let changes =
+            changes.filter(|(_, change)| change.deposed.is_none() && change.action != Action::NoOp);
+        let changes = changes.map(|(index, change)| (change.address.clone(), index)).collect();
         let drift = header.unaccepted_drift();
         EstateDriftLog {
             estate: estate.clone(),
@@ -86,7 +87,8 @@ impl EstateDriftLog {
         let read = plan.refreshed.keys().filter(|_| plan.mode == PlanMode::Destroy);
         let drifted = plan.drift.iter().map(|change| &change.address);
         let addresses: BTreeSet<_> = listed.keys().chain(drifted).chain(read).collect();
-        let drift: BTreeMap<_, _> = plan.drift.iter().map(|it| (&it.address, &it.before)).collect();
+        let drift: BTreeMap<_, _> =
+            plan.drift.iter().map(|change| (&change.address, &change.before)).collect();
         // This includes the objects that the plan deletes, because a delete may fail or never
         // start.
         let changes = addresses.into_iter();
@@ -107,7 +109,8 @@ impl EstateDriftLog {
                     self.remove_resolved(object, change, is_alone);
                 }
             }
-            drift.objects = objects.into_iter().map(|(at, it)| (at.to_string(), it)).collect();
+            drift.objects =
+                objects.into_iter().map(|(at, object)| (at.to_string(), object)).collect();
             add(drift, &found, add_unaccepted);
         })
         .await
@@ -156,11 +159,15 @@ impl EstateDriftLog {
             if self.accepted.names(&change.address) {
                 resolved = &in_record | &in_object;
             }
-            value.unaccepted.retain(|it| !resolved.contains(it));
+            value.unaccepted.retain(|digest| !resolved.contains(digest));
             if is_alone {
-                value.unaccepted.retain(|it| in_record.contains(it) || in_object.contains(it));
+                value
+                    .unaccepted
+                    .retain(|digest| in_record.contains(digest) || in_object.contains(digest));
                 if value.unaccepted.is_empty() {
-                    value.accepted.retain(|it| in_object.contains(it) && !in_record.contains(it));
+                    value
+                        .accepted
+                        .retain(|digest| in_object.contains(digest) && !in_record.contains(digest));
                 }
             }
             watched.is_listed(&path)
@@ -184,7 +191,8 @@ impl EstateDriftLog {
 
     fn watched<'a>(&self, address: &'a ResourceInstance) -> Watched<'a> {
         let change = self.changes.get(address).and_then(|at| self.plan.changes.resources.get(*at));
-        let record = self.plan.prior.instances.get(address).and_then(|it| it.current.as_ref());
+        let record =
+            self.plan.prior.instances.get(address).and_then(|instance| instance.current.as_ref());
         Watched::new(&address.resource.ty, self.arguments(address), change, record)
     }
 
@@ -199,7 +207,7 @@ impl EstateDriftLog {
         let watched = self.watched(address);
         let attributes = new.arguments();
         let additions = attributes.iter().flat_map(|name| watched.additions(&old, &new, name));
-        let additions = additions.filter(|it| is_wanted(&watched, &it.path)).collect();
+        let additions = additions.filter(|addition| is_wanted(&watched, &addition.path)).collect();
         (ObjectAdditions { address, old, additions }, new)
     }
 
@@ -256,8 +264,8 @@ fn is_listed(drift: &UnacceptedDrift, found: &[ObjectAdditions<'_>]) -> bool {
     found.iter().all(|ObjectAdditions { address, additions, .. }| {
         let object = drift.objects.get(&address.to_string());
         additions.iter().flat_map(|addition| &addition.added).all(|digest| {
-            let mut values = object.into_iter().flat_map(|it| &it.values);
-            values.any(|it| it.unaccepted.contains(digest) || it.accepted.contains(digest))
+            let mut values = object.into_iter().flat_map(|object| &object.values);
+            values.any(|value| value.unaccepted.contains(digest) || value.accepted.contains(digest))
         })
     })
 }

@@ -27,10 +27,13 @@ impl OwnExplanations {
     /// for its group as well.
     pub(super) fn of_plan(plan: &Plan) -> OwnExplanations {
         let mut own = OwnExplanations::of_records(plan, &[&plan.prior], &|_| true);
-        let imported =
-            plan.changes.resources.iter().filter(|it| plan.imports.contains_key(&it.address));
-        let real = plan.drift.iter().map(|it| (it, &it.after));
-        for (change, value) in real.chain(imported.map(|it| (it, &it.before))) {
+        let imported = plan
+            .changes
+            .resources
+            .iter()
+            .filter(|change| plan.imports.contains_key(&change.address));
+        let real = plan.drift.iter().map(|change| (change, &change.after));
+        for (change, value) in real.chain(imported.map(|change| (change, &change.before))) {
             own.add(&change.address.resource.ty, &change.provider, &value.unmark_deep());
         }
         own
@@ -93,7 +96,8 @@ impl OwnExplanations {
         let identifiers = identifiers(&object.value);
         let entries = part.entries(&object.value);
         let entries = entries.into_iter();
-        let explained = entries.filter(|it| known.has_any(&identifiers, &part.explaining_keys(it)));
+        let explained =
+            entries.filter(|entry| known.has_any(&identifiers, &part.explaining_keys(entry)));
         explained.map(|entry| entry.digest).collect()
     }
 }

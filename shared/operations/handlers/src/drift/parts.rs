@@ -10,7 +10,7 @@ pub(super) fn parts_of(ty: &str) -> impl Iterator<Item = &'static Part> {
 
 /// The attributes that separate resources are known to fill, even if others may fill them too.
 pub(super) fn managed_parts_of(ty: &str) -> impl Iterator<Item = &'static Part> {
-    parts(ty).iter().filter(move |part| part.parents.iter().any(|it| it == ty))
+    parts(ty).iter().filter(move |part| part.parents.iter().any(|parent| parent == ty))
 }
 
 pub(super) fn is_child(ty: &str) -> bool {

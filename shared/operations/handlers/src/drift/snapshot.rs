@@ -39,8 +39,9 @@ impl<'a> Snapshot<'a> {
 
     /// The top-level attributes and blocks that a configuration can leave unset, wholly or in part.
     pub(super) fn arguments(&self) -> Vec<Arc<str>> {
-        let attributes = self.schema.attributes.iter().filter(|(_, it)| {
-            it.optional || it.required && matches!(it.ty, AttributeType::Nested(_))
+        let attributes = self.schema.attributes.iter().filter(|(_, attribute)| {
+            attribute.optional
+                || attribute.required && matches!(attribute.ty, AttributeType::Nested(_))
         });
         attributes.map(|(name, _)| name).chain(self.schema.blocks.keys()).cloned().collect()
     }
@@ -48,7 +49,7 @@ impl<'a> Snapshot<'a> {
     /// The set that a path leads into, or else the path itself.
     pub(super) fn holder(&self, path: &Path) -> Path {
         let mut prefixes = (1..path.0.len()).map(|length| Path(path.0[..length].to_vec()));
-        prefixes.find(|it| self.size_of_set(it).is_some()).unwrap_or_else(|| path.clone())
+        prefixes.find(|prefix| self.size_of_set(prefix).is_some()).unwrap_or_else(|| path.clone())
     }
 
     fn size_of_set(&self, path: &Path) -> Option<usize> {
@@ -61,13 +62,14 @@ impl<'a> Snapshot<'a> {
     /// The values of each argument in a set of blocks, except null.
     fn arguments_in(&self, set: &Path) -> BTreeMap<Path, Vec<Value>> {
         let mut found = BTreeMap::<_, Vec<_>>::new();
-        let mut open = Vec::from_iter(set.get(&self.configurable).map(|it| (set.clone(), it)));
+        let mut open =
+            Vec::from_iter(set.get(&self.configurable).map(|value| (set.clone(), value)));
         while let Some((path, value)) = open.pop() {
             if let Some(elements) = value.as_slice() {
                 found.entry(path.clone()).or_default();
-                open.extend(elements.iter().map(|it| (path.clone(), it.clone())));
+                open.extend(elements.iter().map(|element| (path.clone(), element.clone())));
             } else if matches!(value.kind(), Kind::Object(_)) {
-                value.for_each_child(|step, it| open.push((path.child(step), it.clone())));
+                value.for_each_child(|step, child| open.push((path.child(step), child.clone())));
             } else if !value.is_null() {
                 found.entry(path).or_default().push(value);
             }
@@ -86,7 +88,7 @@ impl<'a> Snapshot<'a> {
             return part.entries(&self.value).into_iter().map(|entry| entry.digest).collect();
         }
         let content_of = |value: &Value| {
-            Some(content(value)).filter(|it| !it.is_empty() || value.as_bool().is_some())
+            Some(content(value)).filter(|text| !text.is_empty() || value.as_bool().is_some())
         };
         let holder = self.holder(path);
         let name = path.to_string();
@@ -131,14 +133,15 @@ impl<'a> Snapshot<'a> {
             return [top].into();
         }
         let is_list =
-            self.schema.blocks.get(attribute).is_some_and(|it| it.nesting == Nesting::List);
+            self.schema.blocks.get(attribute).is_some_and(|block| block.nesting == Nesting::List);
         if before.is_null() || is_list && before.as_slice().is_some_and(<[Value]>::is_empty) {
             return BTreeSet::new();
         }
         let changed = changed_paths(&before, &after).into_iter();
         // In a manifest, null means that the server has no such field, not that it was never read.
-        let is_manifest = computed_fields(self.ty).is_some_and(|it| *it.result == **attribute);
-        let is_first = |path: &Path| path.get(&before).is_some_and(|it| it.is_null());
+        let is_manifest =
+            computed_fields(self.ty).is_some_and(|fields| *fields.result == **attribute);
+        let is_first = |path: &Path| path.get(&before).is_some_and(|value| value.is_null());
         let changed = changed.filter(|path| is_manifest || !is_first(path));
         let whole = changed.map(|mut path| {
             // An element is recognised by its content, wherever it is in its list.

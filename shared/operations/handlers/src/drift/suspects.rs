@@ -48,7 +48,8 @@ pub async fn suspects(
     let header = context.estate.read_header().await?;
     let unaccepted = header.map(|header| header.unaccepted_drift()).unwrap_or_default();
     let unaccepted = by_instance(unaccepted, &plan.prior, &plan.moves);
-    let drift: BTreeMap<_, _> = plan.drift.iter().map(|it| (&it.address, &it.before)).collect();
+    let drift: BTreeMap<_, _> =
+        plan.drift.iter().map(|change| (&change.address, &change.before)).collect();
     let own = LazyCell::new(|| OwnExplanations::of_plan(plan));
     let mut found = Vec::new();
     for change in &plan.changes.resources {
@@ -67,7 +68,8 @@ pub async fn suspects(
             continue;
         };
         let record = drift.get(address).copied().unwrap_or(&change.before);
-        let stored = plan.prior.instances.get(address).and_then(|it| it.current.as_ref());
+        let stored =
+            plan.prior.instances.get(address).and_then(|instance| instance.current.as_ref());
         let instance = Instance {
             change,
             watched: Watched::new(&resource.ty, arguments, Some(change), stored),
@@ -103,8 +105,8 @@ impl Instance<'_> {
         for addition in self.watched.additions(&self.recorded, &self.real, attribute) {
             let accepted = listed.iter().find(|(path, _)| *path == addition.path);
             let is_accepted =
-                |it: &String| accepted.is_some_and(|(_, at)| at.accepted.contains(it));
-            let added = addition.added.into_iter().filter(|it| !is_accepted(it));
+                |digest: &String| accepted.is_some_and(|(_, at)| at.accepted.contains(digest));
+            let added = addition.added.into_iter().filter(|digest| !is_accepted(digest));
             outside.extend(added.map(|digest| (digest, addition.path.clone())));
         }
         for (path, value) in &listed {
@@ -172,7 +174,8 @@ impl Instance<'_> {
     /// For each value that the attribute has gained since it was `old`, the keys of the resources
     /// that would explain it.
     fn explaining_keys(&self, attribute: &str, old: &Value) -> Vec<Vec<String>> {
-        let Some(part) = managed_parts_of(self.real.ty).find(|it| it.attribute == attribute) else {
+        let Some(part) = managed_parts_of(self.real.ty).find(|part| part.attribute == attribute)
+        else {
             return vec![Vec::new()];
         };
         part.keys_of_additions(&with_attribute(&self.real.value, attribute, old), &self.real.value)
@@ -185,7 +188,7 @@ impl Instance<'_> {
         is_entry: bool,
         open: Vec<Vec<String>>,
     ) -> Suspect {
-        let marks = self.recorded.marked.attribute(attribute).map(|it| it.deep_marks());
+        let marks = self.recorded.marked.attribute(attribute).map(|value| value.deep_marks());
         let object = |value: Value| {
             with_attribute(
                 &self.change.before,
@@ -200,7 +203,7 @@ impl Instance<'_> {
             ..self.change.clone()
         };
         mark_secret_manifest(&mut difference);
-        let part = managed_parts_of(self.real.ty).find(|it| it.attribute == attribute);
+        let part = managed_parts_of(self.real.ty).find(|part| part.attribute == attribute);
         let manager = part.and_then(|part| part.children.first()).map(|child| child.ty.as_str());
         Suspect {
             change: UnconfiguredChange {

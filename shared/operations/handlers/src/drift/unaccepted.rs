@@ -40,7 +40,8 @@ pub(super) fn by_instance(
         let Ok(was) = address.parse::<ResourceInstance>() else { continue };
         let mut address = targets.get(&was).map_or(was.clone(), |now| (*now).clone());
         if let Some(id) = id.clone().filter(|id| id_at(&address).as_ref() != Some(id))
-            && let Some(moved) = by_id.get(&(&address.resource.ty, id)).map(|it| (*it).clone())
+            && let Some(moved) =
+                by_id.get(&(&address.resource.ty, id)).map(|holder| (*holder).clone())
         {
             address = moved;
         }
@@ -124,7 +125,7 @@ pub(super) fn add_unaccepted(object: &mut ObjectDrift, old: &Snapshot<'_>, addit
         // An attribute that separate resources fill may be a copy of their sensitive arguments.
         let may_keep = old.part(path).is_none()
             && secret_result(old.ty, old.marked).is_none()
-            && !top.is_some_and(|it| it.deep_marks().is_secret());
+            && !top.is_some_and(|top| top.deep_marks().is_secret());
         let before = old.holder(path).get(&old.value).filter(|_| may_keep);
         let json = before.and_then(|before| values::json::to_json(&before, &before.ty()).ok());
         value.before = json.filter(|json| json.len() <= LARGEST_VALUE);
@@ -158,7 +159,7 @@ pub(super) fn as_accepted(
         let Some(now) = path.get(&object) else { continue };
         let entries = recorded.part(path).map(|part| part.entries(&recorded.value));
         let entries =
-            entries.into_iter().flatten().filter(|it| value.unaccepted.contains(&it.digest));
+            entries.into_iter().flatten().filter(|entry| value.unaccepted.contains(&entry.digest));
         let elements: BTreeSet<Value> = entries.filter_map(|entry| entry.element).collect();
         let before = match &value.before {
             Some(json) => values::json::from_json(json.as_bytes(), &now.ty()).ok(),
@@ -178,7 +179,9 @@ pub(super) fn object_as_accepted<'a>(
 ) -> Value {
     attributes.fold(recorded.marked.clone(), |whole, attribute| {
         let accepted = as_accepted(recorded, attribute, &values_of(Some(object), attribute));
-        match accepted.filter(|it| Some(it) != recorded.value.attribute(attribute).as_ref()) {
+        match accepted
+            .filter(|accepted| Some(accepted) != recorded.value.attribute(attribute).as_ref())
+        {
             Some(accepted) => with_attribute(&whole, attribute, &accepted),
             None => whole,
         }
@@ -219,8 +222,8 @@ mod tests {
         let values = values_of(listed.get(&address), "ingress");
         let group = record(&reading.state, &address).unwrap();
         let rules = parts_of("aws_security_group").flat_map(|part| part.entries(&group));
-        let rules =
-            rules.filter(|rule| values.iter().any(|(_, it)| it.unaccepted.contains(&rule.digest)));
+        let rules = rules
+            .filter(|rule| values.iter().any(|(_, value)| value.unaccepted.contains(&rule.digest)));
         rules.map(|rule| rule.key).collect()
     }
 
@@ -240,7 +243,8 @@ mod tests {
         let state = &reading.state;
         let migrated = estate.change_unaccepted_drift(header, |drift, _| {
             let objects = by_instance(std::mem::take(drift), state, &MovedInstances::new());
-            drift.objects = objects.into_iter().map(|(at, it)| (at.to_string(), it)).collect();
+            drift.objects =
+                objects.into_iter().map(|(at, object)| (at.to_string(), object)).collect();
         });
         assert!(migrated.await.unwrap().unaccepted_drift().released.is_empty());
         assert_eq!(unaccepted_rules(&estate).await, ["ingress tcp 22 22 0.0.0.0/0"]);

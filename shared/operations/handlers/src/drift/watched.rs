@@ -28,9 +28,11 @@ impl<'a> Watched<'a> {
         record: Option<&StoredObject>,
     ) -> Watched<'a> {
         let change = change.filter(|change| change.action != Action::NoOp).into_iter();
-        let planned =
-            change.flat_map(|it| changed_paths(&it.before.unmark_deep(), &it.after.unmark_deep()));
-        let stored = record.and_then(|it| values::json::decode(it.attributes.as_bytes()).ok());
+        let planned = change.flat_map(|change| {
+            changed_paths(&change.before.unmark_deep(), &change.after.unmark_deep())
+        });
+        let stored =
+            record.and_then(|record| values::json::decode(record.attributes.as_bytes()).ok());
         Watched { ty, arguments, planned: planned.collect(), stored }
     }
 

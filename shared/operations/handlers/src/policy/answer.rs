@@ -86,8 +86,10 @@ fn of_item(item: &Value, redactor: &Redactor) -> Result<Objection, String> {
         Value::String(text) => Ok(objection(&redactor.conceal(text), None)),
         Value::Object(fields) => {
             let text = ["msg", "message"].into_iter().find_map(|name| fields.get(name)?.as_str());
-            let address =
-                fields.get("address").and_then(Value::as_str).map(|it| redactor.conceal(it));
+            let address = fields
+                .get("address")
+                .and_then(Value::as_str)
+                .map(|address| redactor.conceal(address));
             let text = text.ok_or("a violation has no \"msg\" string")?;
             Ok(objection(&redactor.conceal(text), address))
         }

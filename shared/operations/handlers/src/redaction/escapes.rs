@@ -16,10 +16,12 @@ pub(super) fn without_escapes(text: &str) -> (String, &str) {
         // A control sequence has parameters. Any other has only intermediate bytes. Both end with
         // one more character.
         let end = match sequence.strip_prefix('[') {
-            Some(parameters) => parameters.trim_start_matches(|it| (' '..='?').contains(&it)),
-            None => sequence.trim_start_matches(|it| (' '..='/').contains(&it)),
+            Some(parameters) => {
+                parameters.trim_start_matches(|character| (' '..='?').contains(&character))
+            }
+            None => sequence.trim_start_matches(|character| (' '..='/').contains(&character)),
         };
-        rest = match end.strip_prefix(|it| ('0'..='~').contains(&it)) {
+        rest = match end.strip_prefix(|character| ('0'..='~').contains(&character)) {
             Some(after) => after,
             None if end.is_empty() && sequence.len() < LONGEST => return (plain, &rest[start..]),
             None => sequence,

@@ -26,10 +26,13 @@ impl Names {
         if resource.mode != ResourceMode::Managed || GENERATORS.contains(&provider) {
             return;
         }
-        let is_name =
-            |it: &str| ATTRIBUTES.contains(&it) || ENDINGS.iter().any(|end| it.ends_with(end));
+        let is_name = |attribute: &str| {
+            ATTRIBUTES.contains(&attribute) || ENDINGS.iter().any(|end| attribute.ends_with(end))
+        };
         let marked = BTreeSet::from_iter(secret_words(object.clone(), false));
-        for (_, name) in object.as_map().into_iter().flatten().filter(|(it, _)| is_name(it)) {
+        for (_, name) in
+            object.as_map().into_iter().flatten().filter(|(attribute, _)| is_name(attribute))
+        {
             for word in secret_words(name.clone(), true) {
                 if marked.contains(&word) {
                     self.secret.insert(word)

@@ -4,7 +4,7 @@ use crate::OperationContext;
 use crate::apply::PlanToApply;
 use crate::plan::PlanOutcome;
 use crate::source::{self, Modules};
-use crate::tests::saved_plans::BuiltinOnly;
+use crate::tests::saved_plans::builtin_only;
 use crate::tests::usual_requests::{to_apply, to_plan};
 use async_trait::async_trait;
 use aws_config::{BehaviorVersion, Region, SdkConfig};
@@ -21,7 +21,6 @@ use engine_model::saved_plan::HmacKey;
 use engine_transaction::estate::{Estate, TransactionConfig};
 use language::files::{FileSystem, Memory};
 use project_settings::Project;
-use providers::builtin::BuiltinProvider;
 use records::Opening;
 use records::kubernetes::{ClusterAccess, ManagedCluster};
 use std::collections::{BTreeMap, BTreeSet};
@@ -83,7 +82,7 @@ pub(crate) async fn open_context(
         home_directory: None,
         clock,
         random: random.clone(),
-        providers: Arc::new(BuiltinOnly(Arc::new(BuiltinProvider::new(random, None)))),
+        providers: Arc::new(builtin_only(random)),
         hooks: Vec::new(),
         parallelism: 10,
         workspace: "default".into(),
@@ -164,7 +163,7 @@ impl Costs {
     fn from_server(server: &BucketServer) -> Costs {
         let mut costs = Costs::default();
         let is_probe = |received: &Received| received.key.contains("~probe/");
-        for received in server.take_received().into_iter().filter(|it| !is_probe(it)) {
+        for received in server.take_received().into_iter().filter(|request| !is_probe(request)) {
             let owner = received.headers.get("x-amz-expected-bucket-owner").map(String::as_str);
             assert_eq!(owner, Some(BucketServer::OWNER), "{received:?}");
             let key = received.key.replacen("/production", "", 1);

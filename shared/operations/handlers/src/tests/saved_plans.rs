@@ -5,7 +5,6 @@ use crate::apply::{ApplyOutcome, PlanToApply};
 use crate::plan::PlanOutcome;
 use crate::source::{self, Modules};
 use crate::tests::usual_requests::{to_apply, to_plan};
-use async_trait::async_trait;
 use backends::RunError;
 use engine_model::environment::Environment;
 use engine_model::environment::random::Random;
@@ -16,27 +15,17 @@ use engine_model::verdict::{Stage, Verdict};
 use engine_transaction::estate::{Estate, TransactionConfig};
 use language::files::{FileSystem, Memory};
 use providers::builtin::BuiltinProvider;
-use providers::{Provider, ProviderError, Providers};
 use records::{CountingStore, MemoryStore, Method, RecordStore};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use test_environment::{Counter, SetClock};
-use values::address::ProviderAddress;
+use test_kit::TestProviders;
 
 const CONFIGURATION: &str = "resource \"terraform_data\" \"a\" {\n  input = \"x\"\n}\n";
 
-pub(crate) struct BuiltinOnly(pub(crate) Arc<BuiltinProvider>);
-
-#[async_trait]
-impl Providers for BuiltinOnly {
-    async fn start(&self, address: &ProviderAddress) -> Result<Arc<dyn Provider>, ProviderError> {
-        if *address == ProviderAddress::builtin() {
-            Ok(self.0.clone())
-        } else {
-            Err(ProviderError::NotInstalled { provider: address.clone() })
-        }
-    }
+pub(super) fn builtin_only(random: Arc<dyn Random>) -> TestProviders {
+    TestProviders::default().with_instance(BuiltinProvider::new(random, None))
 }
 
 pub(super) struct Scene {
@@ -61,7 +50,7 @@ pub(super) fn scene(configuration: &str) -> Scene {
         home_directory: None,
         clock: clock.clone(),
         random: random.clone(),
-        providers: Arc::new(BuiltinOnly(Arc::new(BuiltinProvider::new(random, None)))),
+        providers: Arc::new(builtin_only(random)),
         hooks: Vec::new(),
         parallelism: 10,
         workspace: "default".into(),

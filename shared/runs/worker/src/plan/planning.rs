@@ -82,8 +82,11 @@ pub(super) async fn plan(
     outcome.saved.lineage.take_if(|_| *is_scratch);
     outcome.saved.options.archive_digest =
         step.run.bundle.as_ref().map(|bundle| bundle.digest.clone());
-    outcome.diagnostics =
-        outcome.diagnostics.into_iter().filter(|it| Some(it) != advice.as_ref()).collect();
+    outcome.diagnostics = outcome
+        .diagnostics
+        .into_iter()
+        .filter(|diagnostic| Some(diagnostic) != advice.as_ref())
+        .collect();
     let mut diagnostics = std::mem::take(warnings);
     diagnostics.extend(outcome.diagnostics.iter().cloned());
     diagnostics.extend(options.unmatched(outcome.plan()));
@@ -107,7 +110,7 @@ pub(super) async fn plan(
     // No apply follows these runs, so an unknown identity must not hide their findings.
     let only_reports = purpose == Purpose::Check || checkout.settings.estate.read_only;
     let identity = inputs.identities.check(&outcome.saved, &source.configuration).into_iter();
-    diagnostics.extend(identity.map(|it| if only_reports { it.as_warning() } else { it }));
+    diagnostics.extend(identity.map(|error| if only_reports { error.as_warning() } else { error }));
     step.redactor.of_plan(outcome.plan());
     let mut used = observer.usage(&outcome.saved);
     used.is_complete &= !diagnostics.has_errors() && outcome.plan().changes.deferred.is_empty();

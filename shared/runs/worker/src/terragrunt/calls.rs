@@ -126,7 +126,7 @@ impl Calls {
         if read.planned.is_some() {
             let reading = dependency.read(&self.recorded, &self.checkout, &self.workspace);
             // The backend of a new unit may not be readable.
-            let recorded = Box::pin(reading).await.map(|it| it.outputs).unwrap_or_default();
+            let recorded = Box::pin(reading).await.map(|state| state.outputs).unwrap_or_default();
             self.replaced.extend(recorded.into_values());
         }
         self.outputs.entry(key).or_insert(read).to_json()

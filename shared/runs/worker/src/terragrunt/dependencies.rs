@@ -56,7 +56,8 @@ impl Dependency {
         let path = checkout.join(&self.unit).join("terraform.tfstate");
         let by_directory = json!({"type": BackendSettings::LOCAL, "config": {"path": path}});
         let note: Json = serde_json::from_str(&self.backend).unwrap_or_default();
-        let by_backend = Some(&note["backend"]).filter(|it| it["type"] != BackendSettings::LOCAL);
+        let by_backend =
+            Some(&note["backend"]).filter(|backend| backend["type"] != BackendSettings::LOCAL);
         let mut outputs = Outputs::new();
         let mut planned = None;
         for backend in by_backend.into_iter().chain([&by_directory]) {
@@ -72,7 +73,8 @@ impl Dependency {
                     outputs = found.map_err(|error| failed(error.to_string()))?;
                     planned = states.planned_change(&request);
                     // A deferred estate is only a guess for a state that does not exist.
-                    if !outputs.is_empty() || planned.as_ref().is_none_or(|it| it.outputs.is_some())
+                    if !outputs.is_empty()
+                        || planned.as_ref().is_none_or(|planned| planned.outputs.is_some())
                     {
                         break;
                     }
@@ -90,7 +92,8 @@ impl Dependency {
     fn verdicts(&self, now: &Dependency) -> Vec<Verdict> {
         let unit = self.unit.display();
         let names: BTreeSet<&String> = self.outputs.keys().chain(now.outputs.keys()).collect();
-        let changed = names.into_iter().filter(|it| self.outputs.get(*it) != now.outputs.get(*it));
+        let changed =
+            names.into_iter().filter(|name| self.outputs.get(*name) != now.outputs.get(*name));
         let rejections = changed.map(|name| {
             stale(format!(
                 "the output {name} of the dependency {unit} has changed since the plan was made"
@@ -127,7 +130,9 @@ fn with_placeholders(value: &Value) -> Value {
     if value.is_wholly_known() {
         value.clone()
     } else if let Some(members) = value.as_map() {
-        Value::object(members.iter().map(|(name, it)| (name.clone(), with_placeholders(it))))
+        Value::object(
+            members.iter().map(|(name, member)| (name.clone(), with_placeholders(member))),
+        )
     } else if let Some(items) = value.as_slice() {
         Value::tuple(items.iter().map(with_placeholders).collect::<Vec<_>>())
     } else {
@@ -168,8 +173,9 @@ pub(crate) async fn check(
 /// without remote states uses no other estates.
 pub(crate) fn add_verdicts(verdicts: &mut Vec<Verdict>, of_dependencies: Vec<Verdict>) {
     if !of_dependencies.is_empty() {
-        verdicts.retain(|it| {
-            (it.stage, it.outcome) != (Stage::Upstream, Outcome::NotChecked) || it.remedy.is_some()
+        verdicts.retain(|verdict| {
+            (verdict.stage, verdict.outcome) != (Stage::Upstream, Outcome::NotChecked)
+                || verdict.remedy.is_some()
         });
     }
     verdicts.extend(of_dependencies);

@@ -50,7 +50,7 @@ pub(super) struct UnitFiles {
 impl UnitFiles {
     pub(super) fn read(found: &[u8], unit: &Path, checkout: &Path) -> Result<UnitFiles, String> {
         let found: Vec<DiscoveredUnit> = serde_json::from_slice(found).unwrap_or_default();
-        let own = found.into_iter().find(|it| it.path == Path::new("."));
+        let own = found.into_iter().find(|file| file.path == Path::new("."));
         let own = own.ok_or("`terragrunt find` does not list it. Check that it has a terragrunt.hcl, and that no filter excludes it")?;
         let resolve = |path: PathBuf| normalize(&unit.join(path));
         let rendered = OWN_FILES.map(PathBuf::from).into_iter().chain(own.include.into_values());
@@ -69,7 +69,9 @@ impl UnitFiles {
         all.extend(rendered.iter().cloned());
         let is_configuration = |path: &&PathBuf| {
             rendered.contains(*path)
-                || [".hcl", ".hcl.json"].iter().any(|it| path.to_string_lossy().ends_with(it))
+                || [".hcl", ".hcl.json"]
+                    .iter()
+                    .any(|extension| path.to_string_lossy().ends_with(extension))
         };
         let files = all.iter().filter(is_configuration).filter_map(|path| {
             Some(File {
@@ -100,14 +102,14 @@ impl UnitFiles {
             let code = lines.concat().replace(' ', "");
             let name = name.display();
             if let Some(function) =
-                COMMAND_FUNCTIONS.iter().find(|it| code.contains(&format!("{it}(")))
+                COMMAND_FUNCTIONS.iter().find(|function| code.contains(&format!("{function}(")))
             {
                 return Err(format!(
                     "{name} calls {function}(), but Terragrunt runs only for the plan, which is then applied. Use one value for both, and set plan.role and apply.role in deployment.toml for different credentials"
                 ));
             }
             if let Some(variable) =
-                differing.iter().find(|it| code.contains(&format!("get_env(\"{it}\"")))
+                differing.iter().find(|variable| code.contains(&format!("get_env(\"{variable}\"")))
             {
                 return Err(format!(
                     "{name} reads {variable}, which has another value in the apply, but Terragrunt runs only for the plan. Let the provider read it, or set it in the estate's `environment`"

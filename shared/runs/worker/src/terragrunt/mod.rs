@@ -97,7 +97,7 @@ pub(crate) async fn run(
     pinned.redirect(&mut terragrunt.variables);
     let json = terragrunt.output(step, "terragrunt render --json --write --out \"$0\"").await;
     let deferral = Deferral::find(step, &mut terragrunt, bundle, json.is_ok()).await?;
-    if let Some(deferral) = deferral.as_ref().filter(|it| !it.lacks_output) {
+    if let Some(deferral) = deferral.as_ref().filter(|deferral| !deferral.lacks_output) {
         deferral.note(inputs);
         return Ok(None);
     }
@@ -135,7 +135,8 @@ pub(crate) async fn run(
     // that exists.
     let source = rendered.source().and_then(|source| source.split("//").next());
     unit.sources = files.paths;
-    unit.sources.extend(source.map(|it| bundle.directory.join(it)).filter(|it| it.is_dir()));
+    unit.sources
+        .extend(source.map(|source| bundle.directory.join(source)).filter(|path| path.is_dir()));
     unit.sources.extend(pinned.follows(&settings.branch).then(|| bundle.root.clone()));
     Ok(Some((unit, warning.into_iter().collect())))
 }
@@ -169,7 +170,8 @@ fn tidy(calls: &mut Calls, bundle: &OpenBundle) -> io::Result<()> {
         // directory.
         let _ = std::fs::remove_dir_all(dependency.join(CACHE));
     }
-    let mut folders = Vec::from_iter(Some(bundle.directory.join(CACHE)).filter(|it| it.is_dir()));
+    let mut folders =
+        Vec::from_iter(Some(bundle.directory.join(CACHE)).filter(|cache| cache.is_dir()));
     while let Some(folder) = folders.pop() {
         for entry in std::fs::read_dir(folder)? {
             let entry = entry?;
@@ -241,10 +243,11 @@ pub(crate) fn refuse_ephemeral(
     without_unit: &engine_apply::context::Variables,
 ) -> Diagnostics {
     let value = |given: &engine_apply::context::Variables, name: &str| {
-        given.get(name).map(|it| it.value.clone())
+        given.get(name).map(|input| input.value.clone())
     };
     let ephemeral = module.variables.values().filter(|variable| variable.ephemeral);
-    let given = ephemeral.filter(|it| value(with_unit, &it.name) != value(without_unit, &it.name));
+    let given = ephemeral
+        .filter(|variable| value(with_unit, &variable.name) != value(without_unit, &variable.name));
     let refusals = given.map(|variable| {
         let detail = format!(
             "Terragrunt sets the ephemeral variable \"{}\", but does not run again for the apply. Set it in `variables` in deployment.toml.",

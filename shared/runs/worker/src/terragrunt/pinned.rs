@@ -38,13 +38,16 @@ impl PinnedSources {
         let dependencies = unit.all_dependencies(&environment);
         let units = || dependencies.iter().chain([&unit]);
         // With any map, Terragrunt fails on an address like `git@host:path`.
-        let allows_map = units().filter_map(git_source).all(|it| {
-            it.address.contains("::") || it.address.contains("://") || !it.address.contains(':')
+        let allows_map = units().filter_map(git_source).all(|source| {
+            source.address.contains("::")
+                || source.address.contains("://")
+                || !source.address.contains(':')
         });
-        let fetched = units().filter_map(|unit| git_source(unit).filter(|it| is_fetched(unit, it)));
+        let fetched =
+            units().filter_map(|unit| git_source(unit).filter(|source| is_fetched(unit, source)));
         let fetched: Vec<GitSource> = fetched.collect();
-        let mapped = fetched.iter().filter(|it| allows_map && it.subdirectory.is_some());
-        let mut mapped: BTreeSet<String> = mapped.map(|it| it.address.clone()).collect();
+        let mapped = fetched.iter().filter(|source| allows_map && source.subdirectory.is_some());
+        let mut mapped: BTreeSet<String> = mapped.map(|source| source.address.clone()).collect();
         // The map would also catch a unit that has the same URL and no archive. Terragrunt then
         // clones for all of them.
         for (unit, source) in units().filter_map(|unit| Some((unit, git_source(unit)?))) {
@@ -53,16 +56,17 @@ impl PinnedSources {
             }
         }
         let own = fetched.last().filter(|_| fetched.len() == dependencies.len() + 1);
-        let replacement = own
-            .filter(|it| !allows_map || it.subdirectory.is_none())
-            .map(|it| format!("./{PINNED_ARCHIVE}//{}", it.subdirectory.as_deref().unwrap_or(".")));
+        let replacement =
+            own.filter(|source| !allows_map || source.subdirectory.is_none()).map(|source| {
+                format!("./{PINNED_ARCHIVE}//{}", source.subdirectory.as_deref().unwrap_or("."))
+            });
         PinnedSources { unit, mapped, replacement }
     }
 
     /// Whether each commit on `branch` can change the unit's source.
     pub(super) fn follows(&self, branch: &str) -> bool {
-        let source = git_source(&self.unit).filter(|it| is_fetched(&self.unit, it));
-        source.is_some_and(|it| ["HEAD", branch].contains(&branch_name(it.revision())))
+        let source = git_source(&self.unit).filter(|source| is_fetched(&self.unit, source));
+        source.is_some_and(|source| ["HEAD", branch].contains(&branch_name(source.revision())))
     }
 
     /// Sets Terragrunt's variables. What the deployment sets takes precedence.
@@ -70,9 +74,11 @@ impl PinnedSources {
         if let Some(replacement) = &self.replacement {
             variables.entry(SOURCE.into()).or_insert_with(|| replacement.into());
         } else if !self.mapped.is_empty() {
-            let entries = self.mapped.iter().map(|it| format!("{it}=./{PINNED_ARCHIVE}"));
+            let entries = self.mapped.iter().map(|address| format!("{address}=./{PINNED_ARCHIVE}"));
             let mut map = OsString::from(entries.collect::<Vec<_>>().join(","));
-            if let Some(given) = variables.get(OsStr::new(SOURCE_MAP)).filter(|it| !it.is_empty()) {
+            if let Some(given) =
+                variables.get(OsStr::new(SOURCE_MAP)).filter(|given| !given.is_empty())
+            {
                 map.extend([OsStr::new(","), given]);
             }
             variables.insert(SOURCE_MAP.into(), map);
@@ -92,21 +98,24 @@ impl PinnedSources {
         variables: &mut Variables,
     ) -> Result<bool, String> {
         let Unit { directory, root, .. } = &self.unit;
-        let computed = match source.and_then(|it| UnitSource::parse(it, directory, root)) {
+        let computed = match source.and_then(|source| UnitSource::parse(source, directory, root)) {
             Some(UnitSource::Git(computed)) => Some(computed),
             _ => None,
         };
         let is_redirected = self.replacement.is_some()
-            || computed.as_ref().is_some_and(|it| self.mapped.contains(&it.address));
+            || computed.as_ref().is_some_and(|source| self.mapped.contains(&source.address));
         let is_expected = computed == git_source(&self.unit);
-        if is_redirected && is_expected && computed.iter().any(|it| is_fetched(&self.unit, it)) {
+        if is_redirected
+            && is_expected
+            && computed.iter().any(|source| is_fetched(&self.unit, source))
+        {
             return Ok(true);
         }
         if is_redirected {
             variables.clone_from(original);
         }
         let is_replaced =
-            [SOURCE, SOURCE_MAP].iter().any(|it| original.contains_key(OsStr::new(it)));
+            [SOURCE, SOURCE_MAP].iter().any(|name| original.contains_key(OsStr::new(name)));
         match computed {
             Some(GitSource { repository: GitRepository::Own, .. }) if !is_replaced => Err(
                 "its source pins the estate's own repository, and could not be fetched before Terragrunt ran. Write it as git::PATH//DIRECTORY?ref=REF, from literals, committed files and plain text in the estate's `environment`".to_owned(),

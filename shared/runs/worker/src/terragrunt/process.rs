@@ -70,7 +70,7 @@ impl<'a> Terragrunt<'a> {
         let mut variables = inputs.environment(&function.inherited);
         let mut path = OsString::from(bin);
         path.extend([":".into(), variables.remove(&OsString::from("PATH")).unwrap_or_default()]);
-        variables.retain(|name, _| !UNSET.iter().any(|it| name == it));
+        variables.retain(|name, _| !UNSET.iter().any(|unset| name == unset));
         variables.extend(SWITCHED_ON.map(|name| (name.into(), "true".into())));
         variables.extend(command::run_variables(step, bundle));
         variables.extend([
@@ -123,7 +123,9 @@ impl<'a> Terragrunt<'a> {
         outputs.chain(&self.calls.replaced).for_each(|output| step.redactor.add_marked(output));
         let finished = ran.redact(&step.redactor);
         let remedy = match finished.end {
-            End::Success => return self.calls.failure.take().map_or(Ok(()), |it| Err(refusal(it))),
+            End::Success => {
+                return self.calls.failure.take().map_or(Ok(()), |failure| Err(refusal(failure)));
+            }
             End::Exited(NOT_FOUND) => "\n\nList terragrunt under [tools] in deployment.toml.",
             _ => "",
         };

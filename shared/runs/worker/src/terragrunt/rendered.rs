@@ -74,12 +74,17 @@ struct DependencyBlock {
 }
 
 fn has(commands: &[String], command: &str) -> bool {
-    commands.iter().any(|it| it == command)
+    commands.iter().any(|listed| listed == command)
 }
 
 /// A list of strings in a parsed block, if all are known.
 fn strings(block: &Value, name: &str) -> Option<Vec<String>> {
-    block.attribute(name)?.as_slice()?.iter().map(|it| it.as_str().map(str::to_owned)).collect()
+    block
+        .attribute(name)?
+        .as_slice()?
+        .iter()
+        .map(|element| element.as_str().map(str::to_owned))
+        .collect()
 }
 
 impl Rendered {
@@ -99,10 +104,11 @@ impl Rendered {
         let hooks = |kind: &str| {
             let hooks =
                 unit.blocks(&["terraform", kind]).into_iter().filter_map(|(name, block)| {
-                    let condition = match block.attribute("if").filter(|it| !it.is_null()) {
-                        Some(condition) => Some(condition.as_bool()?),
-                        None => None,
-                    };
+                    let condition =
+                        match block.attribute("if").filter(|condition| !condition.is_null()) {
+                            Some(condition) => Some(condition.as_bool()?),
+                            None => None,
+                        };
                     Some((name, Hook { commands: strings(&block, "commands")?, condition }))
                 });
             Some(hooks.collect())
@@ -113,7 +119,8 @@ impl Rendered {
             let arguments = ExtraArguments {
                 commands: strings(&block, "commands")?,
                 arguments: strings(&block, "arguments"),
-                env_vars: names.map(|all| all.map(|it| (it.to_string(), String::new())).collect()),
+                env_vars: names
+                    .map(|all| all.map(|name| (name.to_string(), String::new())).collect()),
                 required_var_files: strings(&block, "required_var_files"),
                 optional_var_files: strings(&block, "optional_var_files"),
             };
@@ -169,7 +176,7 @@ impl Rendered {
     }
 
     fn extra_arguments(&self) -> impl Iterator<Item = &ExtraArguments> {
-        let blocks = self.terraform.iter().flat_map(|it| &it.extra_arguments);
+        let blocks = self.terraform.iter().flat_map(|terraform| &terraform.extra_arguments);
         blocks.flat_map(BTreeMap::values)
     }
 
@@ -255,7 +262,7 @@ impl ExtraArguments {
     fn has_effect(&self) -> Result<bool, String> {
         let arguments = PlanArguments::parse(self.arguments.as_deref().unwrap_or_default())?;
         let mut files = self.required_var_files.iter().chain(&self.optional_var_files).flatten();
-        let has_environment = self.env_vars.as_ref().is_some_and(|it| !it.is_empty());
+        let has_environment = self.env_vars.as_ref().is_some_and(|variables| !variables.is_empty());
         Ok(has_environment || files.next().is_some() || !arguments.variables.is_empty())
     }
 }
@@ -297,6 +304,6 @@ fn adds_keys(mock: &Json, real: Option<&Value>) -> bool {
     let Some(real) = real.map(Value::unmark_deep) else { return true };
     let maps = mock.as_object().zip(real.as_map());
     maps.is_some_and(|(mock, real)| {
-        mock.iter().any(|(key, it)| adds_keys(it, real.get(key.as_str())))
+        mock.iter().any(|(key, member)| adds_keys(member, real.get(key.as_str())))
     })
 }

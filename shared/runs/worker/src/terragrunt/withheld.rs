@@ -19,12 +19,13 @@ pub(super) fn check(
         let unit = labels.get(label).filter(|unit| read.contains_key(*unit));
         let units = read.iter().filter(|(path, _)| unit.is_none_or(|unit| unit == *path));
         let outputs = units.flat_map(|(_, read)| &read.outputs);
-        let mut used = outputs.filter(|(name, _)| output.is_none_or(|it| *it == ***name));
+        let mut used = outputs.filter(|(name, _)| output.is_none_or(|output| *output == ***name));
         used.find_map(|(_, value)| subject(value).map(str::to_owned))
     };
     for (name, lines) in files.code() {
         let code = lines.join("\n").replace("[\"", ".").replace("\"]", "");
-        let references = code.split(|it: char| !it.is_alphanumeric() && !"._-".contains(it));
+        let references = code
+            .split(|character: char| !character.is_alphanumeric() && !"._-".contains(character));
         if let Some(output) = references.filter_map(Use::from_reference).find_map(withheld) {
             return Err(format!("{} uses {output}, which is withheld. {ADVICE}", name.display()));
         }

@@ -84,7 +84,8 @@ impl Session<'_> {
     async fn try_role(&self, sts: &Client, role: &str, plan_role: Option<&str>) -> Assumption {
         let result = match (self.assume(sts, role, None).await, plan_role) {
             (Ok(None), Some(plan_role)) => self.try_through(sts, plan_role, role).await,
-            (direct, _) => direct.map(|it| it.map_or(Assumption::Denied, |_| Assumption::Assumed)),
+            (direct, _) => direct
+                .map(|credentials| credentials.map_or(Assumption::Denied, |_| Assumption::Assumed)),
         };
         result.unwrap_or_else(|undecided| undecided)
     }

@@ -117,7 +117,10 @@ impl Settling<'_> {
         }
         let found = Object { value, ..found.clone() };
         let Ok(update) = self.plan_update(&found, &create.config).await else { return false };
-        !update.requires_replace.iter().any(|path| differing.iter().any(|it| path.starts_with(it)))
+        !update
+            .requires_replace
+            .iter()
+            .any(|path| differing.iter().any(|prefix| path.starts_with(prefix)))
     }
 
     /// The first of these objects that no instance records, as candidates.

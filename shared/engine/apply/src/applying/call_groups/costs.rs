@@ -35,8 +35,9 @@ impl<'a> Costs<'a> {
     ) {
         let mut cost = Cost { duration, work: duration, is_limited: false };
         let applies = |limit: &&CallLimit| {
-            change
-                .is_some_and(|it| limit.applies_to(&it.provider.provider, &it.address.resource.ty))
+            change.is_some_and(|change| {
+                limit.applies_to(&change.provider.provider, &change.address.resource.ty)
+            })
         };
         let parallelism = saturated(self.parallelism);
         for limit in self.limits.iter().filter(applies) {

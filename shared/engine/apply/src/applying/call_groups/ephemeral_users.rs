@@ -72,7 +72,8 @@ fn is_consumer(vertex: &Vertex) -> bool {
 fn sources(configuration: &Configuration) -> impl Iterator<Item = Vertex> {
     let root = &configuration.root;
     let variables = root.module.variables.values().filter(|variable| variable.ephemeral);
-    let variables = variables.map(|it| Vertex::Variable(root.path.clone(), it.name.clone()));
+    let variables =
+        variables.map(|variable| Vertex::Variable(root.path.clone(), variable.name.clone()));
     let resources = configuration.modules().flat_map(|node| {
         let ephemeral = node.module.resources.keys().filter(|r| r.mode == ResourceMode::Ephemeral);
         ephemeral.map(|resource| Vertex::Resource(resource.in_module(&node.path)))
@@ -111,14 +112,17 @@ fn add_values(edges: &mut ConfigurationEdges<'_>, node: &ModuleNode) {
     for (name, call) in &module.module_calls {
         let Some(child) = node.children.get(name) else { continue };
         for argument in call.config.attributes.iter() {
-            if child.module.variables.get(&argument.name).is_some_and(|it| it.ephemeral) {
+            if child.module.variables.get(&argument.name).is_some_and(|variable| variable.ephemeral)
+            {
                 let variable = Vertex::Variable(child.path.clone(), argument.name.clone());
                 let id = edges.graph.add(variable);
                 edges.refer(id, node, &argument.expression);
             }
         }
     }
-    for block in module.resources.values().filter(|it| it.address.mode == ResourceMode::Ephemeral) {
+    for block in
+        module.resources.values().filter(|block| block.address.mode == ResourceMode::Ephemeral)
+    {
         let id = edges.graph.add(Vertex::Resource(block.address.in_module(path)));
         edges.refer_body(id, node, &block.config);
         block.meta_expressions().for_each(|expression| edges.refer(id, node, expression));

@@ -136,7 +136,8 @@ impl CallGroups {
                 work: before.work.saturating_add(cost.work),
                 ..cost
             };
-            chains[own] = std::cmp::max_by_key(chains[own], chain_to[id.index()], |it| it.duration);
+            chains[own] =
+                std::cmp::max_by_key(chains[own], chain_to[id.index()], |chain| chain.duration);
             ends[own] = ends[own].max(timeline.ends[id.index()]);
             calls[own] += usize::from(has_effects(graph.vertex(id)));
             let group = &mut self.groups[own];

@@ -67,9 +67,12 @@ impl Ties {
         apply: &Graph<Vertex>,
     ) {
         let dependents = apply.dependents();
-        let writers = plan.changes.resources.iter().filter(|it| writes_files(configuration, it));
+        let writers =
+            plan.changes.resources.iter().filter(|change| writes_files(configuration, change));
         let writers: Vec<_> = writers
-            .filter_map(|it| Some((apply.id(&Vertex::Change(it.address.clone()))?, &it.address)))
+            .filter_map(|writer| {
+                Some((apply.id(&Vertex::Change(writer.address.clone()))?, &writer.address))
+            })
             .filter(|(id, _)| !dependents[id.index()].is_empty())
             .collect();
         let Some((_, first)) = writers.first() else { return };
@@ -124,7 +127,9 @@ pub(in crate::applying) fn is_file(change: &ResourceInstanceChange) -> bool {
 fn writes_files(configuration: &Configuration, change: &ResourceInstanceChange) -> bool {
     let runs_command = || {
         let block = configuration.resource(&change.address.config());
-        block.is_some_and(|it| it.provisioners.iter().any(|p| p.when == ProvisionerWhen::Create))
+        block.is_some_and(|block| {
+            block.provisioners.iter().any(|p| p.when == ProvisionerWhen::Create)
+        })
     };
     match change.action {
         Action::Read => {

@@ -22,13 +22,16 @@ pub(super) struct Dependencies<'a> {
 impl<'a> Dependencies<'a> {
     /// The dependencies in the records, after the plan's moves.
     pub(super) fn recorded(plan: &'a Plan) -> Self {
-        let planned: HashMap<_, _> = of_current(plan).map(|it| (&it.address, it)).collect();
+        let planned: HashMap<_, _> =
+            of_current(plan).map(|change| (&change.address, change)).collect();
         let mut found = Dependencies::default();
         for (address, instance) in &plan.prior.instances {
             for (key, object) in &instance.deposed {
                 found.add(address, Some(key), &object.dependencies);
             }
-            let Some(list) = instance.current.as_ref().map(|it| &it.dependencies) else { continue };
+            let Some(list) = instance.current.as_ref().map(|object| &object.dependencies) else {
+                continue;
+            };
             match planned.get(address) {
                 // A destroy plan drops the dependencies that are obsolete.
                 Some(change) if change.action == Action::Delete && change.dependencies != *list => {
@@ -53,7 +56,8 @@ impl<'a> Dependencies<'a> {
         if plan.mode == PlanMode::Destroy {
             // Chains lead through data sources too, and a destroy plan has only their records.
             found = Dependencies::recorded(plan);
-            of_current(plan).for_each(|it| found.add(&it.address, None, &it.dependencies));
+            of_current(plan)
+                .for_each(|change| found.add(&change.address, None, &change.dependencies));
         } else {
             of_blocks(plan).for_each(|(address, list)| found.add(address, None, list));
         }
@@ -64,9 +68,9 @@ impl<'a> Dependencies<'a> {
     /// changes or deletes that object.
     pub(super) fn certain(plan: &'a Plan) -> Self {
         let mut found = Dependencies::default();
-        for change in of_current(plan).filter(|it| touches_object(it)) {
+        for change in of_current(plan).filter(|change| touches_object(change)) {
             let address = &change.address;
-            if let Some(object) = plan.recorded(address).and_then(|it| it.current.as_ref())
+            if let Some(object) = plan.recorded(address).and_then(|instance| instance.current.as_ref())
                 // An object may have moved into the resource that it depended on.
                 && !object.dependencies.contains(&address.config())
             {
@@ -115,7 +119,8 @@ fn of_current(plan: &Plan) -> impl Iterator<Item = &ResourceInstanceChange> {
 fn of_blocks(plan: &Plan) -> impl Iterator<Item = (&ResourceInstance, &List)> {
     let staying = of_current(plan).filter(|change| !change.after.is_null());
     let read = plan.refreshed.iter().filter(|(at, _)| at.resource.mode == ResourceMode::Data);
-    let read = read.filter_map(|(at, it)| Some((at, &it.current.as_ref()?.dependencies)));
+    let read =
+        read.filter_map(|(at, instance)| Some((at, &instance.current.as_ref()?.dependencies)));
     read.chain(staying.map(|change| (&change.address, &change.dependencies)))
 }
 

@@ -9,5 +9,6 @@ pub(crate) const CALLER_IDENTITY: &str = "aws_caller_identity";
 /// Whether every region of an account has the same objects of this type.
 pub(crate) fn is_global(ty: &str) -> bool {
     let services = ["aws_cloudfront_", "aws_iam_", "aws_organizations_", "aws_route53_"];
-    services.iter().any(|it| ty.starts_with(it)) && !ty.starts_with("aws_route53_resolver_")
+    services.iter().any(|service| ty.starts_with(service))
+        && !ty.starts_with("aws_route53_resolver_")
 }

@@ -22,7 +22,7 @@ impl Settling<'_> {
     pub(crate) fn starts_empty(&self, name: &str) -> bool {
         let ty = &*self.address.resource.ty;
         let listed = ProviderFacts::of_type(ty).empty_at_first.get(ty);
-        listed.is_some_and(|names| names.iter().any(|it| it == name))
+        listed.is_some_and(|names| names.iter().any(|listed| listed == name))
     }
 
     /// An attribute without the element that the remote system adds and the create then removes.

@@ -108,7 +108,11 @@ impl Settling<'_> {
     pub(super) async fn search_for(&self, new: &NewObject<'_>) -> Result<Search, CallFailure> {
         let rule = self.rule();
         let locator = match rule {
-            Some(rule) if rule.unless.iter().any(|it| text(new.config, it).is_some()) => None,
+            Some(rule)
+                if rule.unless.iter().any(|argument| text(new.config, argument).is_some()) =>
+            {
+                None
+            }
             Some(rule) => self.locator_by(&rule.method, new).await,
             None => Locator::identity(self.schema, new.config),
         };

@@ -73,7 +73,8 @@ pub(super) struct Index {
 
 impl Index {
     pub(super) fn new(plan: &Plan, records: &State) -> Index {
-        let dependencies = plan.effective_changes().flat_map(|it| it.dependencies.iter().cloned());
+        let dependencies =
+            plan.effective_changes().flat_map(|change| change.dependencies.iter().cloned());
         let mut index = Index { dependencies: dependencies.collect(), ..Index::default() };
         for (address, instance) in &records.instances {
             if let Some(object) = &instance.current {
@@ -89,7 +90,7 @@ impl Index {
         }
         let attributes: BTreeMap<String, StoredJson> =
             serde_json::from_str(&object.attributes).unwrap_or_default();
-        let string = |name: &str| attributes.get(name)?.0.as_str().filter(|it| !it.is_empty());
+        let string = |name: &str| attributes.get(name)?.0.as_str().filter(|text| !text.is_empty());
         for identifier in IDENTIFIERS.into_iter().filter_map(string) {
             let holders = self.by_identifier.entry(identifier.into()).or_default();
             let ty = address.resource.ty.to_string();
@@ -118,8 +119,10 @@ impl Index {
     /// another object by its ID or ARN.
     pub(super) fn parents_of(&self, child: &Child) -> BTreeSet<ResourceInstance> {
         let modules = [None, Some(child.address.module.clone())];
-        let scopes =
-            child.dependencies.iter().flat_map(|on| modules.clone().map(|it| (on.clone(), it)));
+        let scopes = child
+            .dependencies
+            .iter()
+            .flat_map(|on| modules.clone().map(|module| (on.clone(), module)));
         let dependencies: Vec<_> = scopes.filter_map(|scope| self.by_value.get(&scope)).collect();
         let implicit = IMPLICIT.iter().find(|(ty, ..)| *ty == &*child.address.resource.ty);
         let own = child.address.config();

@@ -192,7 +192,7 @@ impl Parents {
     async fn read_ended(&self, walk: &ApplyWalk) {
         let ended = std::mem::take(&mut self.state().ended);
         let mut parents = std::mem::take(&mut self.state().outdated);
-        parents.extend(ended.iter().flat_map(|it| self.parents_of(walk, it)));
+        parents.extend(ended.iter().flat_map(|child| self.parents_of(walk, child)));
         let reads = parents.into_iter().map(|address| self.read_after(walk, address));
         let reads: Vec<_> = reads.collect();
         let parallelism = walk.context.environment.parallelism.max(1);
@@ -263,7 +263,9 @@ impl Parents {
         let changes = changes.filter(|change| blocks.contains(&change.provider.without_key()));
         for change in changes.filter(|change| walk.members.is_begun(&change.address)) {
             let now = self.recorded_or_planned(walk, &change.address);
-            let now = now.map(|it| configurable_attributes(&it.schema.block, &it.object.value));
+            let now = now.map(|recorded| {
+                configurable_attributes(&recorded.schema.block, &recorded.object.value)
+            });
             if let Some(child) = child(walk, change, now.as_ref()) {
                 let parents = self.parents_of(walk, &child);
                 let mut state = self.state();
@@ -343,7 +345,7 @@ impl Parents {
         let mut parents = self.state().index.get_or_insert_with(new).parents_of(child);
         parents.retain(|parent| {
             walk.change(parent)
-                .is_none_or(|it| !matches!(it.action, Action::Delete | Action::Forget))
+                .is_none_or(|change| !matches!(change.action, Action::Delete | Action::Forget))
         });
         parents
     }

@@ -34,7 +34,7 @@ impl Deployment {
     async fn new(ty: &'static str, body: &str) -> Deployment {
         let mut scene = scene("");
         let server = Server::default();
-        scene.context.environment.providers = Arc::new(server.clone());
+        scene.context.environment.providers = Arc::new(server.providers());
         let deployment = Deployment { scene, server, ty, body: body.into() };
         deployment.apply(PlanOptions::default()).await;
         deployment
@@ -69,7 +69,10 @@ impl Deployment {
         let saved = self.plan(PlanOptions::default()).await;
         let suspects = suspects(&self.scene.context, &saved).await.unwrap();
         let mut findings = classify(&saved);
-        add_unconfigured(&mut findings, unconfigured(&saved, suspects.iter().map(|it| &it.change)));
+        add_unconfigured(
+            &mut findings,
+            unconfigured(&saved, suspects.iter().map(|suspect| &suspect.change)),
+        );
         findings.retain(Finding::needs_attention);
         findings
     }
@@ -113,7 +116,7 @@ async fn a_nested_finding_stays_the_same_through_rollouts_until_it_is_accepted()
 
     deployment.edit(REPLICAS, "5");
     deployment.body = "spec { image = 2 }".into();
-    let kinds: Vec<_> = deployment.findings().await.iter().map(|it| it.kind).collect();
+    let kinds: Vec<_> = deployment.findings().await.iter().map(|finding| finding.kind).collect();
     assert_eq!(kinds, [FindingKind::Changed, FindingKind::Pending]);
     deployment.apply(PlanOptions::default()).await;
     let later = deployment.findings().await.remove(0);
@@ -179,7 +182,7 @@ async fn a_plan_of_a_release_still_says_which_attributes_are_configured() {
     let released = format!(r#"{{"{KNOWN}.a":["disk"]}}"#).into_bytes();
     saved.bundle.files.insert(".terraform/plumbline-configured.json".into(), released.into());
     let found = suspects(&deployment.scene.context, &saved).await.unwrap();
-    assert_eq!(Vec::from_iter(found.iter().map(|it| &it.change.attribute)), ["spec"]);
+    assert_eq!(Vec::from_iter(found.iter().map(|suspect| &suspect.change.attribute)), ["spec"]);
 }
 
 #[test]

@@ -58,7 +58,7 @@ impl Scene {
                 home_directory: None,
                 clock,
                 random,
-                providers: Arc::new(cloud.clone()),
+                providers: Arc::new(cloud.providers()),
                 hooks: Vec::new(),
                 parallelism,
                 workspace: "default".into(),
@@ -109,15 +109,19 @@ impl Scene {
 }
 
 fn errors(outcome: &ApplyOutcome) -> String {
-    let errors = outcome.diagnostics.iter().filter(|it| it.is_error());
-    let rejects = outcome.verdicts.iter().filter(|it| it.is_reject()).map(|it| it.message.clone());
-    errors.map(|it| format!("{}: {}", it.summary, it.detail)).chain(rejects).collect()
+    let errors = outcome.diagnostics.iter().filter(|diagnostic| diagnostic.is_error());
+    let rejects = outcome
+        .verdicts
+        .iter()
+        .filter(|verdict| verdict.is_reject())
+        .map(|verdict| verdict.message.clone());
+    errors.map(|error| format!("{}: {}", error.summary, error.detail)).chain(rejects).collect()
 }
 
 /// A configuration of `count` resources, each of which depends on the previous one.
 fn chain(count: usize, arguments: &str) -> String {
     let thing = |n: usize| {
-        let after = n.checked_sub(1).map(|it| format!("parent = cloud_thing.t{it}.id"));
+        let after = n.checked_sub(1).map(|previous| format!("parent = cloud_thing.t{previous}.id"));
         let after = after.unwrap_or_default();
         format!("resource \"cloud_thing\" \"t{n}\" {{\nname = \"t{n}\"\n{after}\n{arguments}\n}}\n")
     };

@@ -60,8 +60,9 @@ fn versions(dice: &mut Dice) -> [String; 2] {
             if fate == absent_if {
                 continue;
             }
-            let parent = Some(parent).filter(|it| has_parent && present[version].contains(it));
-            let parent = parent.map(|it| format!("parent = cloud_thing.t{it}.id"));
+            let parent =
+                Some(parent).filter(|parent| has_parent && present[version].contains(parent));
+            let parent = parent.map(|parent| format!("parent = cloud_thing.t{parent}.id"));
             let text = &mut versions[version];
             let parent = parent.unwrap_or_default();
             let body =
@@ -95,7 +96,7 @@ async fn result(scene: &Scene) -> String {
         let (name, value) = generated.split_once('=').unwrap();
         let values = seen.entry(name).or_default();
         values.extend((!values.contains(&value)).then_some(value));
-        format!("{name}#{}{rest}", values.iter().position(|it| *it == value).unwrap())
+        format!("{name}#{}{rest}", values.iter().position(|known| *known == value).unwrap())
     });
     parts.collect()
 }
@@ -104,7 +105,7 @@ async fn result(scene: &Scene) -> String {
 /// names the things that are in both versions.
 fn is_whole(scene: &Scene, lasting: &[String]) -> bool {
     let things = &scene.world().things;
-    let count = |name: &String| things.values().filter(|it| it["name"] == *name).count();
+    let count = |name: &String| things.values().filter(|thing| thing["name"] == *name).count();
     let is_replaced = |id: &String| lasting.iter().any(|name| id.starts_with(&format!("{name}/")));
     let mut parents = things.values().filter_map(|thing| thing.get("parent"));
     lasting.iter().all(|name| count(name) == 1)
@@ -119,7 +120,7 @@ async fn an_apply_that_pauses_wherever_it_may_equals_one_that_runs_through() {
         let mut dice = Dice(seed);
         let [old, new] = versions(&mut dice);
         let in_both =
-            |name: &String| [&old, &new].iter().all(|it| it.contains(&format!("\"{name}\"")));
+            |name: &String| [&old, &new].iter().all(|text| text.contains(&format!("\"{name}\"")));
         let lasting: Vec<_> = (0..THINGS).map(|n| format!("t{n}")).filter(in_both).collect();
         let parallelism = [1, 2, 10][dice.below(3)];
         let mut straight = Scene::new(parallelism);

@@ -213,7 +213,8 @@ async fn a_split_replacement_delays_no_other_if_the_plan_writes_files() {
         assert!(scene.world().things.keys().eq(["zz/old"]));
         scene.context.stop = Stop::new();
         assert_eq!(errors(&scene.invoke(&plan, 1).await), "");
-        let position = |id: &str| scene.world().changed.iter().position(|it| it == id).unwrap();
+        let position =
+            |id: &str| scene.world().changed.iter().position(|changed| changed == id).unwrap();
         assert_eq!(position("z/new") < position("zz/new"), is_delayed);
     }
 }
