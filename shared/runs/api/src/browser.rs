@@ -55,7 +55,7 @@ impl ApiRequest {
 
     /// Requires that the request came from one of this deployment's pages.
     pub(super) fn check_own_site(&self) -> Result<(), ApiError> {
-        (self.site() == Site::Own).then_some(()).ok_or(ApiError::ForeignPage)
+        if self.site() == Site::Own { Ok(()) } else { Err(ApiError::ForeignPage) }
     }
 
     /// Whether the request is a form submission.
@@ -120,13 +120,15 @@ impl ApiRequest {
     /// Whether the request was sent to this origin. An `http://` origin can be spoofed, so it
     /// counts only if the API itself is served without TLS.
     fn is_at(&self, origin: &str) -> bool {
-        let clear = self.address.as_ref().is_some_and(|address| address.starts_with("http://"));
+        let allows_http =
+            self.address.as_ref().is_some_and(|address| address.starts_with("http://"));
         let host = match origin.strip_prefix("https://") {
             Some(host) => Some(host),
-            None => origin.strip_prefix("http://").filter(|_| clear),
+            None if allows_http => origin.strip_prefix("http://"),
+            None => None,
         };
-        let asked = self.header("host").filter(|host| !host.is_empty());
-        host.zip(asked).is_some_and(|(host, asked)| host.eq_ignore_ascii_case(asked))
+        let requested = self.header("host").filter(|host| !host.is_empty());
+        host.zip(requested).is_some_and(|(host, requested)| host.eq_ignore_ascii_case(requested))
     }
 
     pub(super) fn header(&self, name: &str) -> Option<&str> {

@@ -107,8 +107,10 @@ impl Api<'_> {
         request: &ApiRequest,
         state: &Run,
     ) -> Option<String> {
-        let principal = self.permitted(request, Action::Approve, &state.estate).ok();
-        let principal = principal.filter(|_| state.status() == Status::WaitingForApproval)?;
+        let principal = self.permitted(request, Action::Approve, &state.estate).ok()?;
+        if state.status() != Status::WaitingForApproval {
+            return None;
+        }
         match joint_approval::check(&self.states, &self.deployment, state, principal).await {
             Err(
                 error @ (ApprovalError::OwnChange { .. } | ApprovalError::UnmappedApprover { .. }),
@@ -199,10 +201,13 @@ impl Api<'_> {
             // The first decision counts. The run is still waiting, so the first request was
             // interrupted before it resumed the execution. This request completes it.
             Err(ApprovalError::Decided(before))
-                if before.decision == decision && before.plan_digest == *digest => {}
-            recorded => drop(recorded?),
+                if before.decision == decision && before.plan_digest == *digest =>
+            {
+                Ok(())
+            }
+            Err(error) => Err(error.into()),
+            Ok(_) => Ok(()),
         }
-        Ok(())
     }
 
     /// Refuses to approve a plan whose commit an earlier stage has not applied, unless the approver

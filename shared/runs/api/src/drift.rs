@@ -55,7 +55,9 @@ impl Api<'_> {
         }
         limit_checks(&mut report, LISTED_CHECKS / estates.len().max(1));
         // A session is valid only at the address of the pages, so its links are relative.
-        if let Some(api) = request.address().filter(|_| !self.has_session(request)) {
+        if !self.has_session(request)
+            && let Some(api) = request.address()
+        {
             add_links(&mut report, &api);
         }
         if request.is_from_browser() {

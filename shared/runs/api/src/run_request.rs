@@ -82,7 +82,9 @@ impl RunRequest {
                 "id" => unresolved.id = Some(value),
                 "run" => unresolved.run = Some(RunId::from_stored(value)),
                 _ => match name.strip_prefix("var.") {
-                    Some(variable) => drop(body.variables.insert(variable.to_owned(), value)),
+                    Some(variable) => {
+                        body.variables.insert(variable.to_owned(), value);
+                    }
                     None => return wrong(format!("unknown form field {name:?}")),
                 },
             }

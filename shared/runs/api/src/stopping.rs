@@ -55,10 +55,12 @@ impl Api<'_> {
             };
             self.states.change_origin(&estate, &run, mark).await?;
         }
-        match self.cancel_unless_applying(request, &state, principal).await? {
-            true => Ok(decided(request, &state, Decision::Cancelled)),
-            false if state.origin().is_some() => Ok(decided(request, &state, Decision::Stopping)),
-            false => Err(ApiError::NotStoppable { run: run.to_string() }),
+        if self.cancel_unless_applying(request, &state, principal).await? {
+            Ok(decided(request, &state, Decision::Cancelled))
+        } else if state.origin().is_some() {
+            Ok(decided(request, &state, Decision::Stopping))
+        } else {
+            Err(ApiError::NotStoppable { run: run.to_string() })
         }
     }
 

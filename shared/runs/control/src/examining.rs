@@ -99,7 +99,10 @@ impl Examiner<'_> {
         let now = self.now();
         let add = |stored: &mut StoredLog| {
             stored.set_lease(None, 0);
-            match moves.filter(|_| stored.log.head() == base) {
+            if stored.log.head() != base {
+                return;
+            }
+            match moves {
                 Some(Some(moves)) => stored.log.append(moves.clone()),
                 // Each estate then asks about its own position, which the host may still know.
                 Some(None) => stored.log.restart(head),

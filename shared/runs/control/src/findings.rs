@@ -19,10 +19,10 @@ pub(crate) async fn settle(
     run: &RunReference,
 ) -> Result<(), StepError> {
     let state = states.stored_run(&run.estate, &run.run).await?;
-    let Some(reference) = state.progress.findings.as_ref().filter(|_| !state.status().is_final())
-    else {
+    if state.status().is_final() {
         return Ok(());
-    };
+    }
+    let Some(reference) = &state.progress.findings else { return Ok(()) };
     let stores = environment.stores_for_notes(&run.estate.0).await?;
     let check = artifact::get(&*stores.artifacts, reference).await?;
     let check: Check = serde_json::from_slice(&check).map_err(|_| RunStateError::Unreadable {

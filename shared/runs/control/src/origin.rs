@@ -55,7 +55,8 @@ pub(crate) async fn record_rollback(
 /// The hold that a run's plan is under: the estate's, unless the run's request decides about it, or
 /// else the one that the run has inherited.
 pub(crate) fn hold_of(origin: &Origin, ledger: &Ledger) -> Option<HoldReason> {
-    let hold = ledger.hold_on(&origin.facts()).filter(|_| origin.kind().plans_and_applies());
+    let hold =
+        if origin.kind().plans_and_applies() { ledger.hold_on(&origin.facts()) } else { None };
     hold.or_else(|| origin.hold.clone())
 }
 
@@ -78,7 +79,8 @@ pub(crate) async fn record_hold(step: &mut Step<'_>, ledger: &Ledger) -> Result<
         return Ok(());
     }
     step.change_origin(|origin| {
-        (origin.hold, origin.overruled_hold) = (hold.clone(), overruled.clone())
+        origin.hold = hold.clone();
+        origin.overruled_hold = overruled.clone();
     })
     .await
 }
@@ -118,8 +120,10 @@ pub(crate) async fn follow_pull_request(
     repository: &dyn Repository,
     known: Commit,
 ) -> Result<Commit, StepError> {
-    let wants_latest = step.origin()?.wants_latest_commit;
-    let Some(number) = known.pull_request.filter(|_| wants_latest) else { return Ok(known) };
+    if !step.origin()?.wants_latest_commit {
+        return Ok(known);
+    }
+    let Some(number) = known.pull_request else { return Ok(known) };
     let sha = match repository.pull_request_head(number).await {
         Err(error) if error.is_retryable() => return Err(RepositoryError::from(error).into()),
         // The token may lack access to pull requests. The last commit from a webhook is planned in

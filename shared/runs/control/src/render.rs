@@ -117,8 +117,11 @@ async fn render_signed(
         ledger = step.states.record_in_ledger(&step.state, event).await?;
     }
     // Another run may have applied a newer commit since this one was fetched.
-    let rollback = ledger.rollback_of(&step.state.facts());
-    let rollback = rollback.filter(|_| step.state.kind().plans_and_applies());
+    let rollback = if step.state.kind().plans_and_applies() {
+        ledger.rollback_of(&step.state.facts())
+    } else {
+        None
+    };
     origin::record_rollback(step, rollback).await?;
     origin::record_hold(step, &ledger).await?;
     if step.state.kind().plans_and_applies() {
@@ -208,7 +211,9 @@ async fn render_preview(step: &mut Step<'_>, response: &Value) -> Result<Answer,
             let mut rendering = rendering(step, plan, &output.masks).await?;
             rendering.preview = Some(reference);
             rendering.has_changes |= !planned_after.is_empty();
-            rendering.change_digest.take_if(|_| ending != Ending::Planned || !plan.plan.complete);
+            if ending != Ending::Planned || !plan.plan.complete {
+                rendering.change_digest = None;
+            }
             summary = Some(record(step, rendering).await?);
             if ending == Ending::Planned {
                 review::remember(step, plan, &output.masks).await?;
@@ -218,7 +223,7 @@ async fn render_preview(step: &mut Step<'_>, response: &Value) -> Result<Answer,
         None if failed || is_undeclared || !planned_after.is_empty() => {}
         None => return Err(unusable("it has no plan")),
     }
-    if let Some(outputs) = outputs.filter(|_| !failed) {
+    if !failed && let Some(outputs) = outputs {
         previews::keep_outputs(step, outputs).await?;
     }
     let run = step.run.clone();
@@ -232,10 +237,13 @@ async fn render_preview(step: &mut Step<'_>, response: &Value) -> Result<Answer,
     step.location = output.location.filter(|location| {
         location.step == StepName::Plan && location.compute.to_string().len() <= LONGEST_LOCATION
     });
-    let planned = summary.filter(|_| !failed).map(|rendering| Event::Planned {
-        changes: rendering.counts(),
-        result: PlanResult::Shown { has_changes: rendering.has_changes },
-    });
+    let planned = match summary {
+        Some(rendering) if !failed => Some(Event::Planned {
+            changes: rendering.counts(),
+            result: PlanResult::Shown { has_changes: rendering.has_changes },
+        }),
+        _ => None,
+    };
     step.progress =
         Some(FinishedProgress { step: StepName::Plan, position: 0, text: output.progress });
     step.store_note(&output.text, StepOutput::of_preview(output.part), |state| {

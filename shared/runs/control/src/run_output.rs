@@ -85,7 +85,9 @@ pub(crate) async fn parts(progress: &RunProgress, stores: &Stores) -> Vec<StepRe
         let Ok(mut part) = serde_json::from_slice::<StepReport>(&part) else { continue };
         // If the trusted render step has stored a plan, drop any plan in the other steps' reports,
         // because a provider could have forged it. Do so even if the rendered plan cannot be read.
-        part.plan.take_if(|_| has_rendering && !is_rendered(reference));
+        if has_rendering && !is_rendered(reference) {
+            part.plan = None;
+        }
         parts.push(part);
     }
     parts

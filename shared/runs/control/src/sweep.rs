@@ -74,12 +74,14 @@ pub async fn report_sweep(
     };
     let has_news = new_findings + resolved_findings + report.not_checked > 0;
     let mut failures = Vec::new();
-    for notifier in notifiers.into_iter().filter(|_| has_news) {
-        let told = match notifier {
-            Ok(notifier) => notifier.notify_of_sweep(&report).await,
-            Err(error) => Err(error),
-        };
-        failures.extend(told.err());
+    if has_news {
+        for notifier in notifiers {
+            let sent = match notifier {
+                Ok(notifier) => notifier.notify_of_sweep(&report).await,
+                Err(error) => Err(error),
+            };
+            failures.extend(sent.err());
+        }
     }
     let SweepReport { estates, drifted, not_checked, .. } = report;
     let answer = if has_failed { SweepEnd::Failed } else { SweepEnd::Success };

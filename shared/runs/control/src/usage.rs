@@ -24,7 +24,10 @@ pub(crate) async fn after_fetch(
     links: &Links,
 ) -> Result<(), StepError> {
     let Step { states, state: run, .. } = step;
-    let Some(commit) = run.commit().filter(|_| !run.kind().is_check()) else { return Ok(()) };
+    if run.kind().is_check() {
+        return Ok(());
+    }
+    let Some(commit) = run.commit() else { return Ok(()) };
     states.record_links(commit, links).await?;
     if !run.kind().plans_and_applies() {
         return Ok(());
@@ -44,7 +47,10 @@ pub(crate) async fn after_fetch(
 
 pub(crate) async fn after_preview(step: &Step<'_>, reported: PlanUsage) -> Result<(), StepError> {
     let Step { states, state: run, .. } = step;
-    let Some(commit) = run.commit().filter(|_| reported.is_complete) else { return Ok(()) };
+    if !reported.is_complete {
+        return Ok(());
+    }
+    let Some(commit) = run.commit() else { return Ok(()) };
     let paths = reported.paths.following(&states.links(commit).await?);
     Ok(states.change_previews(&run.estate, |used| used.add(&commit.sha, paths.clone())).await?)
 }
@@ -93,9 +99,10 @@ async fn add_plan(
     states: &RunStates,
     run: &Run,
 ) -> Result<(), StepError> {
-    let Some(commit) = run.commit().filter(|_| run.kind().plans_and_applies()) else {
+    if !run.kind().plans_and_applies() {
         return Ok(());
-    };
+    }
+    let Some(commit) = run.commit() else { return Ok(()) };
     let artifacts = environment.stores_for_notes(&run.estate.0).await?.artifacts;
     let stored = async { artifacts.get(&keys::plan_usage(&run.estate, &run.id)?).await };
     let stored = stored.await.map_err(ArtifactError::from)?;

@@ -141,7 +141,9 @@ impl<'a> Windows<'a> {
         let has_branch = settings.is_ok_and(|settings| settings.repository.is_some());
         let open = |marks: &mut Marks| {
             change(marks);
-            marks.pending.take_if(|_| !has_branch);
+            if !has_branch {
+                marks.pending = None;
+            }
             let window = &mut marks.pacing.window;
             window.take_if(|window| marks.pending.is_none() || now - window.next_poll > OVERDUE);
             if marks.pending.is_some() {

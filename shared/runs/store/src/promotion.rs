@@ -41,7 +41,9 @@ pub async fn add_titles(
     for gap in gaps.iter_mut().take(MAX_GAPS) {
         for commit in &mut gap.commits {
             let run = ledgers.get(&gap.estate).and_then(|ledger| ledger.run_of(&commit.sha));
-            if let Some(run) = run.filter(|_| !titles.contains_key(&commit.sha)) {
+            if let Some(run) = run
+                && !titles.contains_key(&commit.sha)
+            {
                 let title = states.origin(&gap.estate, run).await?.and_then(|origin| origin.title);
                 titles.insert(commit.sha.clone(), title.map(|title| title.to_string()));
             }

@@ -209,7 +209,8 @@ impl RemoteApi {
     ) -> Result<Bytes, RemoteApiError> {
         let wrong = || RemoteApiError::Address(self.address.clone());
         let uri: Uri = format!("{}{path}", self.address).parse().map_err(|_| wrong())?;
-        let key = self.retrying.as_ref().filter(|_| !method.is_safe()).map(Retrying::new_key);
+        let key =
+            if method.is_safe() { None } else { self.retrying.as_ref().map(Retrying::new_key) };
         let mut count = RetryCount::default();
         loop {
             let mut request = Request::builder().method(&method).uri(&uri);
@@ -297,9 +298,12 @@ pub fn in_query(text: &str) -> String {
 
 /// The region in an API Gateway host name.
 fn region_of(host: &str) -> Option<&str> {
+    if !host.contains(".amazonaws.") {
+        return None;
+    }
     let mut parts = host.split('.');
     parts.find(|part| *part == SERVICE)?;
-    parts.next().filter(|_| host.contains(".amazonaws."))
+    parts.next()
 }
 
 #[cfg(test)]

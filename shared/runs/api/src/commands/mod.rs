@@ -74,7 +74,8 @@ impl Api<'_> {
         let estates = &self.deployment.estates;
         let (name, settings) = estates.get_key_value(word).or_else(|| {
             let mut alike = estates.iter().filter(|(name, _)| name.eq_ignore_ascii_case(word));
-            alike.next().filter(|_| alike.next().is_none())
+            let first = alike.next()?;
+            alike.next().is_none().then_some(first)
         })?;
         (settings.repository.as_ref() == Some(&comment.repository)).then_some(name)
     }

@@ -90,6 +90,9 @@ impl Api<'_> {
         estates: &BTreeSet<EstateReference>,
     ) -> Result<Option<Commit>, ApiError> {
         let mut known = self.states.pull_request(repository, *pull_request).await?;
+        if estates.is_empty() {
+            return Ok(None);
+        }
         // Earlier releases kept no such record, but gave every estate of the branch a run.
         for estate in estates.iter().take(MAX_UNCOMPARED) {
             if known.is_none() {
@@ -97,7 +100,7 @@ impl Api<'_> {
                     self.states.pull_request_from_runs(estate, repository, *pull_request).await?;
             }
         }
-        Ok(known.filter(|_| !estates.is_empty()))
+        Ok(known)
     }
 }
 

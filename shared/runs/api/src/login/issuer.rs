@@ -155,11 +155,13 @@ impl<'a> Issuer<'a> {
         if status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS {
             return Err(LoginError::Issuer(format!("returned {status} for {url}")));
         }
-        match serde_json::from_slice::<Claims>(response.body()).ok().filter(|_| status.is_success())
-        {
-            Some(claims) if claims.get("sub") == id_token.get("sub") => Ok(claims),
-            Some(_) => Err(LoginError::InvalidToken("UserInfo names another subject".to_owned())),
-            None => Ok(Claims::new()),
+        if !status.is_success() {
+            return Ok(Claims::new());
+        }
+        match serde_json::from_slice::<Claims>(response.body()) {
+            Ok(claims) if claims.get("sub") == id_token.get("sub") => Ok(claims),
+            Ok(_) => Err(LoginError::InvalidToken("UserInfo names another subject".to_owned())),
+            Err(_) => Ok(Claims::new()),
         }
     }
 

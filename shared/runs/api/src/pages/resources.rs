@@ -87,14 +87,21 @@ impl Api<'_> {
         let ResourceChange { event, on_deployment, repository, pull_request, .. } = change;
         let repository = repository.unwrap_or_default();
         let is_found = event.kind.is_found();
-        let own = event.commit.map(|sha| (sha, pull_request));
-        let earlier = change.earlier_commits.into_iter().map(|sha| (sha, None));
+        let mut name = "Run";
+        let mut commits = Vec::new();
         // A run that has only found a change is not its cause.
-        let name =
-            change.headline.as_ref().filter(|_| !is_found).map_or("Run", |headline| &headline.what);
-        let run = event.run.filter(|_| on_deployment).map(|run| Link::run(name, estate, &run));
-        let mut links = Vec::from_iter(run);
-        for (sha, pull_request) in own.into_iter().chain(earlier).filter(|_| !is_found) {
+        if !is_found {
+            if let Some(headline) = &change.headline {
+                name = &headline.what;
+            }
+            commits.extend(event.commit.map(|sha| (sha, pull_request)));
+            commits.extend(change.earlier_commits.into_iter().map(|sha| (sha, None)));
+        }
+        let mut links = Vec::new();
+        if on_deployment && let Some(run) = event.run {
+            links.push(Link::run(name, estate, &run));
+        }
+        for (sha, pull_request) in commits {
             // An apply from the CLI may have used files that were not committed.
             let noun = if on_deployment { "Commit" } else { "Checkout of" };
             let label = format!("{noun} {sha:.SHORT_HASH$}");

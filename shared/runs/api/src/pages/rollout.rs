@@ -118,7 +118,7 @@ impl Api<'_> {
         if reads_plan {
             let report = details(run, None, &stores, request.address().as_deref()).await;
             // The table already says what a run waits for.
-            let waiting = obstacle(run).filter(|_| !run.status().is_final());
+            let waiting = if run.status().is_final() { None } else { obstacle(run) };
             part.messages = messages(&report)
                 .filter(|message| Some(&message.text) != waiting.as_ref())
                 .collect();

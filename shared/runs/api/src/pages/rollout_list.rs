@@ -19,8 +19,8 @@ pub(super) struct ListedRun<'a> {
 impl ListedRun<'_> {
     /// The commit, if the run is listed with its other runs.
     fn commit(&self) -> Option<String> {
-        let commit = self.summary.commit.as_ref().filter(|_| self.summary.is_in_rollout);
-        commit.map(|commit| commit.sha.clone())
+        let commit = self.summary.commit.as_ref()?;
+        self.summary.is_in_rollout.then(|| commit.sha.clone())
     }
 }
 

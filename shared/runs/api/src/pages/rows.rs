@@ -18,11 +18,12 @@ pub(super) fn run_row(
     status: &PlainStatus,
 ) -> RunRow {
     let headline = run.headline();
-    let mut counts = run.counts().filter(|_| run.mode != Mode::Drift).unwrap_or_default();
+    let counts = if run.mode == Mode::Drift { None } else { run.counts() };
+    let mut counts = counts.unwrap_or_default();
     // The row highlights these separately.
     let destroys = std::mem::take(&mut counts.destroy);
     let links = run.commit.iter().flat_map(|commit| commit_links(deployment, commit, Label::Short));
-    let rollout = run.commit.as_ref().filter(|_| run.is_in_rollout);
+    let rollout = if run.is_in_rollout { run.commit.as_ref() } else { None };
     RunRow {
         estate: estate.0.to_string(),
         run: run.run.to_string(),
@@ -61,7 +62,7 @@ impl RepositoryPages {
         let host = table.host_kind(repository);
         let (server, path) = repository.split_once('/')?;
         // Gitea may be served below a path, which only the address of its API shows.
-        let site = table.api.as_deref().filter(|_| host == HostKind::Gitea);
+        let site = if host == HostKind::Gitea { table.api.as_deref() } else { None };
         let site = site.and_then(|api| api.trim_end_matches('/').strip_suffix("/api/v1"));
         let home = match site.filter(|site| site.split('/').nth(2) == Some(server)) {
             Some(site) => format!("{site}/{path}"),

@@ -53,7 +53,8 @@ impl Api<'_> {
                 next.sentence = "Infrastructure has drifted since this plan was made. Reject it and plan again.".to_owned();
             }
         }
-        let refusal = self.approval_refusal(request, state).await.filter(|_| approval.is_none());
+        let refusal = self.approval_refusal(request, state).await;
+        let refusal = if approval.is_none() { refusal } else { None };
         let choices = match (&refusal, &state.request.promotion) {
             (Some(_), _) => Choices::RejectOnly,
             (None, Some(promotion)) if promotion.needs_override() => Choices::OverrideOrReject,
@@ -74,13 +75,15 @@ impl Api<'_> {
             }));
         }
         let may_decide = self.permitted(request, Action::Approve, &state.estate).is_ok();
-        let decision = decision(state, approval.as_ref(), &report).filter(|_| may_decide);
+        let decision = if may_decide { decision(state, approval.as_ref(), &report) } else { None };
         let is_planning =
             matches!(state.status(), Status::Requested | Status::Fetched | Status::Planned);
         let may_get_form = decision.is_some() || (may_decide && is_planning);
         let mut activity = self.run_activity(request, state, &stores, PROGRESS_ROOM).await;
         // Hide the Cancel button if the page offers Reject, which has the same effect.
-        activity.control.take_if(|_| decision.is_some());
+        if decision.is_some() {
+            activity.control = None;
+        }
         let sends = if may_get_form || self.may_control(request, state) {
             Sends::Form
         } else {

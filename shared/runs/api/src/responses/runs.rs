@@ -140,7 +140,8 @@ impl<R: AnyRequest> From<&Run<R>> for RunView {
         let cause = request.cause.as_ref();
         let plan = progress.plan.as_ref();
         let (changes, record_changes) = PlanCounts::split(progress.changes);
-        let waiting_for = progress.waiting_for.as_ref().filter(|_| !state.status().is_final());
+        let waiting_for =
+            if state.status().is_final() { None } else { progress.waiting_for.as_ref() };
         RunView {
             run: state.id.to_string(),
             estate: state.estate.0.to_string(),

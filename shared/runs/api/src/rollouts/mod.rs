@@ -222,8 +222,9 @@ impl Api<'_> {
         let is_waiting = run.status() == Status::WaitingForApproval && !run.is_stopped();
         let early_digest = early.plan.as_ref().and_then(|plan| plan.digest.as_ref());
         let digest = match &run.progress.plan {
-            Some(plan) => Some(&plan.plan_digest).filter(|_| is_waiting),
-            None => early_digest.filter(|_| early.approval.is_none()),
+            Some(plan) if is_waiting => Some(&plan.plan_digest),
+            None if early.approval.is_none() => early_digest,
+            _ => None,
         };
         let Some(digest) = digest.cloned() else { return Ok(Offer::Nothing) };
         let checked = async {

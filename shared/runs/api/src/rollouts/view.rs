@@ -21,8 +21,8 @@ impl Api<'_> {
         let mut estates = Vec::new();
         for member in &members {
             let mut text = None;
-            if let Some(plan) =
-                member.early.plan.as_ref().filter(|_| request.query.contains_key("estate"))
+            if request.query.contains_key("estate")
+                && let Some(plan) = &member.early.plan
             {
                 let stores = self.environment.stores_for_notes(&member.estate.0).await?;
                 text = early_text(plan, &stores).await;

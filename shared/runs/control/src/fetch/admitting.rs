@@ -124,8 +124,9 @@ async fn decide(
         followed.handle(&follow);
         let mut place = place(repository, &log, &followed, &commit.sha).await?;
         let mut earlier = Vec::new();
-        let oldest = followed.history().next().filter(|_| !run.facts().trigger.follows_branch());
-        if let (Ok(place), Some(oldest)) = (&mut place, oldest)
+        if !run.facts().trigger.follows_branch()
+            && let Ok(place) = &mut place
+            && let Some(oldest) = followed.history().next()
             && place.later.contains(oldest)
         {
             let moves =
@@ -174,7 +175,9 @@ async fn place(
     if let Some(applied) = ledger.applied_commit() {
         match contains(repository, commit, applied).await? {
             Some(true) => {}
-            Some(false) => drop(place.later.insert(applied.to_owned())),
+            Some(false) => {
+                place.later.insert(applied.to_owned());
+            }
             None => return Ok(Err(Unplaced::UnknownOrder)),
         }
     }

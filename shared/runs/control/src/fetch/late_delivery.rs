@@ -21,7 +21,10 @@ pub(super) async fn supersede(
 ) -> Result<Option<Answer>, StepError> {
     // A run that a comment has requested looks up the head itself.
     let is_delivered = step.state.kind() == RunKind::Preview && !step.origin()?.wants_latest_commit;
-    let Some(number) = commit.pull_request.filter(|_| is_delivered) else { return Ok(None) };
+    if !is_delivered {
+        return Ok(None);
+    }
+    let Some(number) = commit.pull_request else { return Ok(None) };
     let pushes = step.states.pushes(&commit.repository, number).await?;
     if pushes.are_in_order() {
         return Ok(None);

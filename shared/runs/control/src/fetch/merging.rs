@@ -41,7 +41,8 @@ pub(super) async fn files_to_plan(
     repository: &dyn Repository,
     commit: &Commit,
 ) -> Result<((BundleFiles, Links), String), StepError> {
-    if let Some(number) = commit.pull_request.filter(|_| step.state.kind() == RunKind::Preview)
+    if step.state.kind() == RunKind::Preview
+        && let Some(number) = commit.pull_request
         && step.origin()?.preview_basis.is_none()
         && let Some(basis) = choose(&History::new(step, repository, commit).await?, number).await?
     {
@@ -86,8 +87,10 @@ async fn updated(
         download::commit_files(step, repository, &commit.repository, outdated).await?;
     let (after, new_links) =
         download::commit_files(step, repository, &commit.repository, base).await?;
-    let is_complete = is_whole(&before) && is_whole(&after);
-    let files = is_complete.then(|| three_way::merge(&before, [&merged, &after])).flatten();
+    if !is_whole(&before) || !is_whole(&after) {
+        return Ok(None);
+    }
+    let files = three_way::merge(&before, [&merged, &after]);
     links.0.extend(new_links.0.into_iter().filter(|(link, to)| old_links.0.get(link) != Some(to)));
     Ok(files.map(|files| (files, links)))
 }

@@ -34,7 +34,10 @@ pub(super) async fn note_earlier_stages(
 ) -> Result<(), StepError> {
     let Step { states, state: run, .. } = step;
     let goes_forward = run.kind().plans_and_applies() && run.request.rollback.is_none();
-    let Some(commit) = run.commit().filter(|_| goes_forward) else { return Ok(()) };
+    if !goes_forward {
+        return Ok(());
+    }
+    let Some(commit) = run.commit() else { return Ok(()) };
     let mut earlier = step.environment.deployment().await?.earlier_estates(&run.estate);
     earlier.retain(|estate| !bundle.estates.contains_key(estate.0.as_str()));
     for estate in earlier {

@@ -48,7 +48,7 @@ fn in_string(text: &str, line: &str, base: &Path) -> Option<NamedPath> {
     let prefixes = ["${path.module}/", "${path.root}/", "${path.cwd}/"];
     let prefixed = prefixes.iter().find_map(|prefix| text.strip_prefix(prefix));
     let text = prefixed.unwrap_or(text);
-    let computed = text.find(['$', '*', '?', '[', '{']).filter(|_| !text.contains(' '));
+    let computed = if text.contains(' ') { None } else { text.find(['$', '*', '?', '[', '{']) };
     let (fixed, pattern) = match computed {
         Some(at) => text.split_at(text[..at].rfind('/').map_or(0, |slash| slash + 1)),
         None => (text, ""),

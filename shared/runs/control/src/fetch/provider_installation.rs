@@ -128,7 +128,9 @@ impl Mirroring<'_> {
             Err(MirrorError::Absent { .. }) => return Ok(()),
             found => found?,
         };
-        if let Some(lists) = self.part_lists.filter(|_| !lock.hashes.is_empty()) {
+        if !lock.hashes.is_empty()
+            && let Some(lists) = self.part_lists
+        {
             let installer = installer(self.environment.scratch.clone());
             package_parts::add(&installer, archive, lists, provider, lock).await;
         }

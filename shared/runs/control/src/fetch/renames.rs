@@ -18,9 +18,10 @@ use std::path::Path;
 /// Only a plan shows whether the estate has records, so `render` places the hold.
 pub(super) async fn note(step: &Step<'_>, bundle: &OpenBundle) -> Result<(), StepError> {
     let Step { states, state: run, .. } = step;
-    let Some(commit) = run.commit().filter(|_| run.kind().plans_and_applies()) else {
+    if !run.kind().plans_and_applies() {
         return Ok(());
-    };
+    }
+    let Some(commit) = run.commit() else { return Ok(()) };
     let ledger = states.ledger(run).await?;
     if ledger.predecessor().is_some() || ledger.has_ever_applied() {
         return Ok(());

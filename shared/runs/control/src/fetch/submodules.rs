@@ -57,8 +57,8 @@ pub(super) async fn download(
         let sources = submodules::sources(&gitmodules.unwrap_or_default(), &origins[parent].name);
         let mut children = BTreeMap::<(&str, String), usize>::new();
         for mount in commits[parent].mounts() {
-            let source = sources.get(&mount.submodule);
-            let source = source.filter(|_| RevisionName::of_hash(&mount.commit).is_some());
+            let is_pinned = RevisionName::of_hash(&mount.commit).is_some();
+            let source = if is_pinned { sources.get(&mount.submodule) } else { None };
             let Some(name) = source.and_then(|source| source.among(allowed, deployment)) else {
                 if let Some(SubmoduleSource::Hosted(name)) = source {
                     refused.insert(name.clone());

@@ -44,7 +44,9 @@ async fn look_up(
 ) -> Option<(Title, Option<Title>)> {
     let download = async {
         let mut found = repository.describe(&commit.sha).await;
-        if let Some(local) = step.environment.local.as_ref().filter(|_| found.is_err()) {
+        if found.is_err()
+            && let Some(local) = &step.environment.local
+        {
             let environment = step.environment.inherited.clone();
             found = clones::describe(&local.folder, environment, &commit.sha).await;
         }

@@ -25,7 +25,7 @@ pub(crate) fn preface(state: &Run) -> String {
 pub(crate) fn postscript(state: &Run, api: Option<&str>) -> String {
     let obstacle = remedy::with(audience(state, api), || obstacle(state));
     let lines = warnings(state, api).chain(obstacle).chain(overtaking(state));
-    let basis = preview_basis(state).filter(|_| state.status().is_final());
+    let basis = if state.status().is_final() { preview_basis(state) } else { None };
     paragraph(lines.chain(basis).chain(replanning(state).map(str::to_owned)))
 }
 
@@ -95,15 +95,16 @@ pub(crate) fn rollback_warning(state: &Run) -> Option<String> {
 fn hold_warning(state: &Run) -> Option<String> {
     let origin = state.origin()?;
     let warning = match &origin.hold {
-        Some(hold) => hold.warning(origin.source.branch().filter(|_| origin.rollback.is_none())),
+        Some(hold) if origin.rollback.is_some() => hold.warning(None),
+        Some(hold) => hold.warning(origin.source.branch()),
         None => origin.overruled_hold.as_ref()?.reminder(),
     };
     state.progress.plan.is_some().then_some(warning)
 }
 
 fn stage_warning(state: &Run) -> Option<String> {
-    let warning = state.request.promotion.as_ref()?.warning();
-    warning.filter(|_| state.progress.plan.is_some())
+    let promotion = state.request.promotion.as_ref()?;
+    if state.progress.plan.is_some() { promotion.warning() } else { None }
 }
 
 /// Names the estates that a plan to destroy may break.

@@ -14,9 +14,12 @@ pub(super) const LONGEST_STATUS: usize = 140;
 /// Summarizes a run in one line for a commit status: its status, its error code and the numbers of
 /// changes.
 pub fn status_line(report: &Report) -> String {
-    let changes =
-        report.changes.map(|changes| format!(": {}{}", counts(changes), record_changes(report)));
-    let changes = changes.filter(|_| report.has_changes).unwrap_or_default();
+    let changes = match report.changes {
+        Some(changes) if report.has_changes => {
+            format!(": {}{}", counts(changes), record_changes(report))
+        }
+        _ => String::new(),
+    };
     shortened(&(capitalized(&report.plain_status().to_string()) + &changes), LONGEST_STATUS)
 }
 

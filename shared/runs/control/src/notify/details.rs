@@ -90,7 +90,9 @@ fn facts(state: &Run, approval: Option<&Approval>) -> Vec<Fact> {
     if let Some(by) = state.cancelled_by() {
         facts.push(Fact::code("Cancelled by", by.as_str()));
     }
-    if let Some(by) = state.request.stopped_by.as_ref().filter(|_| state.cancelled_by().is_none()) {
+    if state.cancelled_by().is_none()
+        && let Some(by) = &state.request.stopped_by
+    {
         facts.push(Fact::code("Stop requested by", by.as_str()));
     }
     if let Some(by) = state.superseded_by() {

@@ -92,7 +92,7 @@ impl HostUpdate {
             marker: marker(&report.estate),
             text: comment(report),
             only_replaces: is_untouched(report),
-            waiting_plan: report.plan_digest.clone().filter(|_| waits),
+            waiting_plan: if waits { report.plan_digest.clone() } else { None },
         });
         Some(HostUpdate { commit, status, comment })
     }

@@ -25,9 +25,9 @@ pub async fn recipients(
     // Do not notify the git host of a run with plan options, such as a destroy. A `HostNotifier`
     // cannot see the options, so it would overwrite the estate's main commit status, which belongs
     // to the run that applies the commit.
-    let commit = reported_commit(hosts, state)
-        .filter(|_| StatusKind::for_run(state) != StatusKind::Operation);
-    if let Some(Commit { repository, .. }) = commit {
+    if StatusKind::for_run(state) != StatusKind::Operation
+        && let Some(Commit { repository, .. }) = reported_commit(hosts, state)
+    {
         recipients.push(match hosts.for_repository(repository).await {
             Ok(host) => Ok(Box::new(HostNotifier(host))),
             Err(error) => Err(NotifyError { to: repository.clone(), problem: error.to_string() }),
@@ -42,9 +42,10 @@ pub async fn recipients(
 pub(super) fn reported_commit<'s>(hosts: &RepositoryHosts, state: &'s Run) -> Option<&'s Commit> {
     // Drift checks and automatic reverts of drift do not show whether their commit is applied, so
     // they are not reported on it.
-    let commit = state
-        .commit()
-        .filter(|_| !state.kind().is_check() && state.kind() != RunKind::AutomaticRevert)?;
+    if state.kind().is_check() || state.kind() == RunKind::AutomaticRevert {
+        return None;
+    }
+    let commit = state.commit()?;
     can_write(&hosts.deployment, &commit.repository).then_some(commit)
 }
 

@@ -90,7 +90,7 @@ impl Section {
         if (is_preview && !is_current) || (!is_preview && is_untouched) {
             return None;
         }
-        let basis = preview_basis(state).filter(|_| !is_untouched);
+        let basis = if is_untouched { None } else { preview_basis(state) };
         let mut details = report.details.as_deref().cloned().unwrap_or_default();
         details.messages.retain(|message| Some(&message.text) != basis.as_ref());
         let weight = if is_untouched { Weight::Untouched } else { weight(report, &details) };
@@ -109,7 +109,7 @@ impl Section {
             text,
             is_shortened,
             is_early: false,
-            waiting_plan: report.plan_digest.clone().filter(|_| waits),
+            waiting_plan: if waits { report.plan_digest.clone() } else { None },
             needs_api: is_shortened
                 || matches!(state.request.author, Author::Principal(_))
                 || state.request.promotion.as_ref().is_some_and(Promotion::needs_override),

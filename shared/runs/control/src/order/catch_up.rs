@@ -128,8 +128,7 @@ impl<'a> Coordinator<'a> {
         let settings = self.deployment.estate(&estate.0).ok()?;
         let branch =
             Branch { repository: settings.repository.clone()?, name: settings.branch.clone() };
-        Some(branch)
-            .filter(|branch| branch.is_followed(&self.deployment) && self.repositories.is_some())
+        (branch.is_followed(&self.deployment) && self.repositories.is_some()).then_some(branch)
     }
 
     /// If an estate is due, the run that is about to plan it. `ledger` must have followed the log.
@@ -138,9 +137,10 @@ impl<'a> Coordinator<'a> {
         estate: &EstateReference,
         ledger: &Ledger,
     ) -> Result<Option<UpstreamRun>, StepError> {
-        let Some(branch) = self.followed_branch(estate).filter(|_| ledger.is_due()) else {
+        if !ledger.is_due() {
             return Ok(None);
-        };
+        }
+        let Some(branch) = self.followed_branch(estate) else { return Ok(None) };
         let mut run = self.unfetched_run(&branch, estate, ledger).await?;
         if run.is_none() && !ledger.is_interrupted() {
             // The runs of all estates start together, so that each waits for those upstream.

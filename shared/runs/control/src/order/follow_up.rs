@@ -430,21 +430,24 @@ impl Coordinator<'_> {
         let completes = origin.kind() == RunKind::SavedPlan && ended.is_complete();
         let sibling = self.sibling(ended, ledger).await?;
         let settle = |entry: &mut Option<Entry>| {
-            let is_own = |entry: &&mut Entry| match entry.ending() {
-                None => entry.run == state.id,
-                Some(_) => completes,
-            };
-            let Some(entry) = entry.as_mut().filter(is_own) else { return };
-            let owed = entry.owed.as_ref().filter(|_| pays);
-            match (owed.map(|cause| follow_up_id(&state.estate, cause)), &sibling) {
-                (Some(run), _) if run != state.id => entry.pass_to(&run, now),
+            let Some(entry) = entry else { return };
+            let is_own = if entry.ending().is_some() { completes } else { entry.run == state.id };
+            if !is_own {
+                return;
+            }
+            let follow_up = entry.owed.as_ref().map(|cause| follow_up_id(&state.estate, cause));
+            match (follow_up, &sibling) {
+                (Some(run), _) if pays && run != state.id => entry.pass_to(&run, now),
                 (_, Some(sibling)) => {
                     entry.pass_to(&sibling.id, sibling.unverified_request().requested);
                     if sibling.progress.awaited.is_some() {
                         entry.phase = Phase::Admitted;
                     }
                 }
-                _ => (entry.run, entry.phase) = (state.id.clone(), Phase::Ended(ending.clone())),
+                _ => {
+                    entry.run = state.id.clone();
+                    entry.phase = Phase::Ended(ending.clone());
+                }
             }
         };
         let entry = Entry::change(&self.states, rollout, &state.estate, settle).await?;

@@ -46,7 +46,9 @@ impl Coordinator<'_> {
         ledgers: Ledgers,
     ) -> Result<Ledgers, StepError> {
         let mut extended = None;
-        if let Some(repositories) = self.repositories.filter(|_| log.since(&position).is_none()) {
+        if let Some(repositories) = self.repositories
+            && log.since(&position).is_none()
+        {
             let repository = &*repositories.open(&branch.repository).await?;
             let matters = |step: &Move| {
                 ledgers.iter().any(|(estate, ledger)| {

@@ -95,7 +95,10 @@ impl Coordinator<'_> {
                     self.announce_plan(&state).await?;
                 }
                 let gap = promotion.and_then(|promotion| promotion.gaps.into_iter().next());
-                let behind = gap.map(|gap| gap.estate).filter(|_| is_of_head(&state, &ledger));
+                let behind = match gap {
+                    Some(gap) if is_of_head(&state, &ledger) => Some(gap.estate),
+                    _ => None,
+                };
                 self.admit(&candidate, &graph, behind).await
             }
             Verdict::Wait(upstream) if self.may_wait(&state) => {
@@ -129,7 +132,8 @@ impl Coordinator<'_> {
     ) -> Result<(), StepError> {
         let keep = |state: &mut StoredRun| state.progress.task_token = Some(token.clone());
         let state = self.states.change_run(estate, run, keep).await?;
-        if let Some(upstream) = state.progress.waiting_for.as_ref().filter(|_| !state.is_stopped())
+        if !state.is_stopped()
+            && let Some(upstream) = &state.progress.waiting_for
         {
             let waiter = Waiter { estate: estate.clone(), run: run.clone() };
             waiter.register(&self.states, &upstream.run).await?;

@@ -218,7 +218,9 @@ impl Coordinator<'_> {
         let mut unread: Vec<Rollout> = own_rollouts(run).into_iter().collect();
         let mut read = BTreeSet::new();
         let mut prospect = Prospect::default();
-        while let Some(rollout) = unread.pop().filter(|_| read.len() < MAX_ROLLOUTS) {
+        while read.len() < MAX_ROLLOUTS
+            && let Some(rollout) = unread.pop()
+        {
             if !read.insert(rollout.clone()) {
                 continue;
             }
@@ -235,7 +237,8 @@ impl Coordinator<'_> {
                 Some(_) => {}
             }
         }
-        if let Some(ledger) = ledger.filter(|_| !is_requested(run)) {
+        let Some(ledger) = ledger else { return Ok(prospect) };
+        if !is_requested(run) {
             let full = ledger.runs().iter().filter(|open| open.scope.is_full());
             let others = self.states.runs_in_flight(estate, full).await?.into_iter().rev();
             let others: Vec<_> = others
@@ -250,7 +253,7 @@ impl Coordinator<'_> {
             prospect.open = self.first_open(&others).await?;
         }
         // The webhook of its push may be lost or late.
-        if let Some(ledger) = ledger.filter(|_| prospect.open.is_none()) {
+        if prospect.open.is_none() {
             let due = Box::pin(self.due_run(estate, ledger)).await?;
             prospect.open = due.filter(|due| !is_requested(run) || read.contains(&due.rollout));
         }

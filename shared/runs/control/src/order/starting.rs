@@ -172,14 +172,14 @@ impl Starter<'_> {
         let missed = self.note_push(request).await?;
         let mut estates = self.touched(request, None, MAX_READ).await;
         estates.retain(|estate| request.may_start(estate));
-        let most = if request.files.is_some() { MAX_STARTED } else { MAX_UNCOMPARED };
-        let Some(first) = estates.first().filter(|_| estates.len() > most) else {
+        let max_started = if request.files.is_some() { MAX_STARTED } else { MAX_UNCOMPARED };
+        if estates.len() <= max_started {
             self.expect::<E>(request, &estates).await?;
             let begun = self.start::<E>(request, &estates, missed).await?;
             let runs = begun.into_iter().map(|state| (state.id, state.estate)).collect();
             return Ok(Received { runs, is_deferred: false });
-        };
-        let mut origin = self.states.new_origin(&request.new_run(first));
+        }
+        let mut origin = self.states.new_origin(&request.new_run(&estates[0]));
         origin.title.clone_from(&request.title);
         let runs: Vec<_> =
             estates.into_iter().map(|estate| (request.run_of(&estate), estate)).collect();
@@ -224,7 +224,9 @@ impl Starter<'_> {
         let mut reached = BTreeSet::new();
         if request.mode == Mode::Plan {
             reached = ProposedOrder::read(self.states, &request.commit).await?.reached;
-            touched.extend(reached.iter().filter(|_| request.comment.is_some()).cloned());
+            if request.comment.is_some() {
+                touched.extend(reached.iter().cloned());
+            }
         }
         let mut estates: Vec<_> =
             touched.iter().filter(|estate| request.may_start(estate)).cloned().collect();
@@ -382,7 +384,9 @@ async fn compare(
     request: &mut RunsRequest,
 ) -> Result<(), RepositoryError> {
     let repository = repositories.open(&request.commit.repository).await?;
-    if let Some(number) = request.commit.pull_request.filter(|_| request.comment.is_some()) {
+    if request.comment.is_some()
+        && let Some(number) = request.commit.pull_request
+    {
         match repository.pull_request_head(number).await {
             Err(error) if error.is_retryable() => return Err(error.into()),
             Ok(Some(head)) => request.commit.sha = head,

@@ -160,7 +160,7 @@ impl<'p> Ownership<'p> {
         // The plans of one commit are compared to detect objects that move between estates. Leave
         // out a run with plan options, such as a destroy, because its changes are not the ones that
         // the commit describes.
-        let commit = origin.commit.as_ref().filter(|_| origin.options.is_empty());
+        let commit = if origin.options.is_empty() { origin.commit.as_ref() } else { None };
         let of_commit = commit.map(|commit| Transfers::for_commit(&step.states, commit));
         let (imports, removals) = split(own);
         let planned = planned_imports(step, &deployment, commit, &imports, &removals).await?;
@@ -280,7 +280,9 @@ impl<'p> Ownership<'p> {
             messages.push(format!("{message}\n{}\n", overlap.advice()));
         }
         let search = format!("`{COMMAND} search` with the object's ARN or ID");
-        if let Some(last) = messages.last_mut().filter(|_| self.has_unnamed_estate) {
+        if self.has_unnamed_estate
+            && let Some(last) = messages.last_mut()
+        {
             last.push_str(&format!(
                 "\nAn estate is named only if every reader of this plan may read it. To find it, run {search}.\n"
             ));

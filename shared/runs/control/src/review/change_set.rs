@@ -31,8 +31,10 @@ pub(super) struct DigestKey {
 
 impl DigestKey {
     fn bytes(&self, plan: &SavedPlan) -> [u8; 64] {
-        let lineage = plan.lineage.as_ref().filter(|_| self.has_lineage);
-        let lineage = lineage.map_or("", |lineage| &lineage.0);
+        let lineage: &str = match &plan.lineage {
+            Some(lineage) if self.has_lineage => &lineage.0,
+            _ => "",
+        };
         Sha512::digest(Hasher::new().add(&self.salt).add(lineage).finish()).into()
     }
 }

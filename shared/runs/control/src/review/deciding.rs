@@ -47,9 +47,10 @@ pub(crate) async fn decide(
 ) -> Result<ReviewOutcome, ApprovalError> {
     let applies =
         origin.kind().plans_and_applies() && origin.on_branch && origin.rollback.is_none();
-    let Some(commit) = origin.commit.as_ref().filter(|_| applies) else {
+    if !applies {
         return Ok(ReviewOutcome::NotApplicable);
-    };
+    }
+    let Some(commit) = &origin.commit else { return Ok(ReviewOutcome::NotApplicable) };
     // If the run already has a decision, keep it. An earlier attempt of this step may have recorded
     // the approval and then been interrupted.
     if let Some(approval) = approval::find(states, &origin.estate, &origin.run).await? {

@@ -49,10 +49,10 @@ pub(crate) async fn remember(
     random: &dyn Random,
 ) -> Result<(), RunStateError> {
     let is_proposed = origin.commit.as_ref().is_some_and(|commit| commit.pull_request.is_some());
-    match is_proposed.then(|| shown_changes(origin, plan, random)).flatten() {
-        Some(shown) => Ok(ShownStore { states, estate: &origin.estate }.add(&shown).await?),
-        None => Ok(()),
+    if is_proposed && let Some(shown) = shown_changes(origin, plan, random) {
+        ShownStore { states, estate: &origin.estate }.add(&shown).await?;
     }
+    Ok(())
 }
 
 /// Hashes the changes of a plan with a new random key, for comparison with a later plan.

@@ -44,8 +44,10 @@ impl Calls {
     /// The call that most likely caused a finding, with the number of other candidates.
     /// `finding.since` must be final.
     pub fn attribution(&self, finding: &Finding) -> Option<Attribution> {
-        let mark = self.0.instances.get(&finding.address);
-        let mark = mark.filter(|_| finding.kind != FindingKind::Pending)?;
+        if finding.kind == FindingKind::Pending {
+            return None;
+        }
+        let mark = self.0.instances.get(&finding.address)?;
         let instance: ResourceInstance = finding.address.parse().ok()?;
         let attribute = finding.attribute.as_deref().and_then(|path| path.split('.').next());
         let (tagging, others): (Vec<_>, Vec<_>) =

@@ -212,7 +212,9 @@ fn collect_strings<'v>(
     found: &mut Vec<(&'v str, Reference)>,
 ) {
     let mut open = VecDeque::from([(value, position)]);
-    while let Some((value, position)) = open.pop_front().filter(|_| found.len() < MAX_STRINGS) {
+    while found.len() < MAX_STRINGS
+        && let Some((value, position)) = open.pop_front()
+    {
         match value {
             Value::String(text) => found.push((text, position)),
             Value::Array(items) => open.extend(items.iter().map(|item| (item, position))),

@@ -150,7 +150,10 @@ impl<'a> ResourceIdentifiers<'a> {
     pub(super) fn part_name(&self, account: &str) -> Option<Digest> {
         let is_part =
             self.arn().is_none() && PARENTS.iter().any(|parent| self.identifier(parent).is_some());
-        let name = self.identifier("name").filter(|_| is_part)?;
+        if !is_part {
+            return None;
+        }
+        let name = self.identifier("name")?;
         Some(name.digest(self.scope_without_arn(account)))
     }
 
@@ -159,7 +162,10 @@ impl<'a> ResourceIdentifiers<'a> {
     }
 
     fn arn(&self) -> Option<Arn<'_>> {
-        Arn::parse(self.attributes.get("arn").filter(|_| !CHILDREN_WITH_ARN.contains(&self.ty))?)
+        if CHILDREN_WITH_ARN.contains(&self.ty) {
+            return None;
+        }
+        Arn::parse(self.attributes.get("arn")?)
     }
 
     fn scope_without_arn<'s>(&'s self, account: &'s str) -> Scope<'s> {

@@ -27,7 +27,10 @@ impl RunStates {
     ) -> Vec<EstateReference> {
         let mut estates = branch.estates(deployment);
         let has_paths = estates.iter().any(|estate| !follower(deployment, estate).paths.is_empty());
-        let Some(moves) = moves.filter(|_| has_paths) else { return estates };
+        if !has_paths {
+            return estates;
+        }
+        let Some(moves) = moves else { return estates };
         let ledgers = self.some_ledgers(&estates, most_reads).await.unwrap_or_default();
         let mut unplanned = Vec::new();
         estates.retain(|estate| {

@@ -82,7 +82,9 @@ impl RunStates {
             Some(ledger) if ledger.has_had_run() => return Ok(()),
             // The ledger of an earlier release keeps its paths under this key until it is
             // rewritten.
-            Some(_) => drop(self.change_ledger_of(estate, None, |_| ()).await?),
+            Some(_) => {
+                self.change_ledger_of(estate, None, |_| ()).await?;
+            }
             None => {}
         }
         let change = |stored: &mut Option<Previews>| change(stored.get_or_insert_default());
@@ -99,7 +101,10 @@ impl RunStates {
         let cache = keys::used_paths_cache()?;
         let prefix = keys::all_used_paths();
         let read = |estate, exists: bool| {
-            most_reads = most_reads.checked_sub(1).filter(|_| exists)?;
+            if !exists {
+                return None;
+            }
+            most_reads = most_reads.checked_sub(1)?;
             Some(async move { self.previews(estate).await.map(Some) })
         };
         cache::read_some(self, Source { cache, prefix, key: keys::used_paths }, estates, read).await

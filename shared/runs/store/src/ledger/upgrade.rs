@@ -109,17 +109,26 @@ impl RunStates {
         repository: &str,
         number: u64,
     ) -> Result<Option<Commit>, RunStateError> {
-        let commit_of = |request: &Origin| {
-            let commit = request.commit.as_ref().filter(|_| request.kind() == RunKind::Preview)?;
-            (commit.repository == repository && commit.pull_request == Some(number))
-                .then(|| commit.clone())
+        let is_last = |state: &StoredRun| {
+            previewed_commit(state.unverified_request(), repository, number).is_some()
         };
-        let is_last = |state: &StoredRun| commit_of(state.unverified_request()).is_some();
         match self.newest_runs_until(estate, SEARCHED / 3, is_last).await?.pop() {
             // Verify the state against the run's `Origin`: functions that run providers can forge a
             // state, but cannot write an `Origin`.
-            Some(last) => Ok(commit_of(&self.verify(last).await?.request)),
+            Some(last) => {
+                let run = self.verify(last).await?;
+                Ok(previewed_commit(&run.request, repository, number).cloned())
+            }
             None => Ok(None),
         }
     }
+}
+
+/// The commit of a request, if it is for a preview of this pull request.
+fn previewed_commit<'r>(request: &'r Origin, repository: &str, number: u64) -> Option<&'r Commit> {
+    let commit = request.commit.as_ref()?;
+    let is_match = request.kind() == RunKind::Preview
+        && commit.repository == repository
+        && commit.pull_request == Some(number);
+    is_match.then_some(commit)
 }

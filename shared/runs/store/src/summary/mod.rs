@@ -131,7 +131,8 @@ impl RunSummary {
     /// Its commit, if it has applied that in full.
     pub(crate) fn applied_commit(&self) -> Option<&str> {
         let is_applied = self.status == Status::Applied && !self.is_partial;
-        self.commit.as_ref().filter(|_| is_applied).map(|commit| commit.sha.as_str())
+        let commit = self.commit.as_ref()?;
+        is_applied.then_some(commit.sha.as_str())
     }
 
     pub fn counts(&self) -> Option<PlanCounts> {

@@ -101,7 +101,10 @@ impl Event {
 
     /// The pull request and the kind of the event that was passed to [`Event::commented`].
     pub(super) fn comment(&self) -> Option<(u64, EventKind)> {
-        let mut parts = self.detail.split('-').filter(|_| self.kind == EventKind::Commented);
+        if self.kind != EventKind::Commented {
+            return None;
+        }
+        let mut parts = self.detail.split('-');
         Some((parts.next()?.parse().ok()?, EventKind::parse(parts.next()?)?))
     }
 

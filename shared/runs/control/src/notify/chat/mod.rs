@@ -108,7 +108,7 @@ impl ChatMessage {
         let more = runs.len().saturating_sub(LISTED);
         let more = (more > 0).then(|| format!("and {more} more"));
         Some(ChatMessage {
-            headline: first.headline.clone().filter(|_| is_shared),
+            headline: if is_shared { first.headline.clone() } else { None },
             title: format!("Rollout: {}", counts.join(", ")),
             lines: first.source.iter().cloned().chain(listed).chain(more).collect(),
             source: Vec::new(),

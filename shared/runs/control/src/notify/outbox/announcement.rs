@@ -113,8 +113,10 @@ impl Shared for Announcement<'_> {
         let runs = news.iter().zip(texts).filter_map(|(event, text)| {
             Some((event.kind == EventKind::Failed, serde_json::from_slice(&text).ok()?))
         });
-        let members = self.tally.members.as_ref().filter(|_| self.tally.estates.len() > 1);
-        let link = members.and_then(|members| outbox.rollout_link(&members.commit));
+        let link = match &self.tally.members {
+            Some(members) if self.tally.estates.len() > 1 => outbox.rollout_link(&members.commit),
+            _ => None,
+        };
         let message = ChatMessage::of_rollout(runs.collect(), link);
         let service = self.entries().last().map(|chat| chat.service);
         if let Some((message, service)) = message.zip(service) {

@@ -37,10 +37,11 @@ impl Outbox {
             && !state.status().is_final()
             && unreached_stage(&self.hosts.deployment, &state).is_none()
             && !state.request.promotion.as_ref().is_some_and(Promotion::needs_override);
-        let progress = tally_notifier::progress(&state, EventKind::PlannedEarly);
-        let Some(tally) = progress.tallies.last().filter(|_| is_approvable) else {
+        if !is_approvable {
             return Ok(None);
-        };
+        }
+        let progress = tally_notifier::progress(&state, EventKind::PlannedEarly);
+        let Some(tally) = progress.tallies.last() else { return Ok(None) };
         if self.states.has_event(tally, &Event::from_run(&state, EventKind::PlannedEarly)).await? {
             return Ok(None);
         }

@@ -181,14 +181,16 @@ impl Progress {
         let states = sender.states();
         let count = tally.commented();
         let published = tally.published();
-        let own = self.repository.as_ref().filter(|_| self.tallies.last() == Some(&tally.id));
-        let repository = tally.members.as_ref().map(|members| &members.commit.repository).or(own);
-        let deployment = &sender.outbox.hosts.deployment;
-        let Some(repository) =
-            repository.filter(|name| count.all > 0 && can_write(deployment, name))
-        else {
-            return Ok(());
+        let repository = match &tally.members {
+            Some(members) => Some(&members.commit.repository),
+            None if self.tallies.last() == Some(&tally.id) => self.repository.as_ref(),
+            None => None,
         };
+        let deployment = &sender.outbox.hosts.deployment;
+        let Some(repository) = repository else { return Ok(()) };
+        if count.all == 0 || !can_write(deployment, repository) {
+            return Ok(());
+        }
         let news = match (count.urgent > published.urgent, count.all > published.all) {
             (true, _) => News::Urgent,
             (false, true) => News::Minor,

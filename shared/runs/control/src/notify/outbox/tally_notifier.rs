@@ -57,7 +57,7 @@ pub(super) async fn publish(
     let chats = outbox.hosts.deployment.notifications.chat.iter();
     let has_rollout = progress.tallies.iter().any(|id| !id.is_preview);
     let secrets: BTreeSet<&String> =
-        chats.filter(|_| has_rollout).map(|chat| &chat.url_secret).collect();
+        if has_rollout { chats.map(|chat| &chat.url_secret).collect() } else { BTreeSet::new() };
     let announcement = |secret: &String| Message {
         destination: secret.clone(),
         created,
@@ -91,7 +91,8 @@ pub(super) async fn expect_other_previews(
     state: &Run,
 ) -> Result<(), RunStateError> {
     let Outbox { states, hosts, .. } = outbox;
-    if let Some(commit) = state.commit().filter(|_| state.kind() == RunKind::Preview)
+    if state.kind() == RunKind::Preview
+        && let Some(commit) = state.commit()
         && states.tally_members(&TallyId::previews(commit)).await?.is_none()
     {
         record_expected(states, &hosts.deployment, (commit, Mode::Plan), Vec::new()).await?;
@@ -117,11 +118,14 @@ impl Notifier for TallyNotifier {
         let mut status = StatusUpdate::from_report(report, StatusKind::Estate);
         if let Some(exemption) = exemption {
             // As for any unaffected estate, a pull request gets a passing status, and a push none.
-            status = status.filter(|_| report.mode == Mode::Plan).map(|status| StatusUpdate {
-                state: CommitState::Success,
-                description: exemption.description().to_owned(),
-                ..status
-            });
+            status = match status {
+                Some(status) if report.mode == Mode::Plan => Some(StatusUpdate {
+                    state: CommitState::Success,
+                    description: exemption.description().to_owned(),
+                    ..status
+                }),
+                _ => None,
+            };
         }
         let estate = report.commit.clone().zip(status).map(|(commit, status)| {
             let position = Position::from_run(state);
