@@ -56,9 +56,6 @@ impl RunRequest {
     /// An empty field counts as absent, because a browser sends every field of a form.
     fn of_form(fields: impl Iterator<Item = (String, String)>) -> Result<RunRequest, ApiError> {
         let wrong = |problem: String| Err(ApiError::Body(problem));
-        let lines = |text: &str| -> BTreeSet<String> {
-            text.lines().map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned).collect()
-        };
         let mut body = RunRequest::default();
         let mut unresolved = Unresolved::default();
         let mut operation = "plan".to_owned();
@@ -75,8 +72,8 @@ impl RunRequest {
                 "apply" => body.apply = true,
                 "at_applied_commit" => body.at_applied_commit = true,
                 "new_estate" => body.new_estate = true,
-                "targets" => body.targets = lines(&value),
-                "replace" => body.replace = lines(&value),
+                "targets" => body.targets = trimmed_lines(&value),
+                "replace" => body.replace = trimmed_lines(&value),
                 "operation" => operation = value,
                 "address" => unresolved.address = value,
                 "id" => unresolved.id = Some(value),
@@ -137,4 +134,9 @@ pub(super) fn estate_of_body(request: &ApiRequest) -> Result<EstateReference, Ap
         [(name, estate)] if name == "estate" => named(estate),
         _ => Err(ApiError::Body("the form must have exactly the field \"estate\"".to_owned())),
     }
+}
+
+/// The lines of a form's field that are not blank.
+fn trimmed_lines(text: &str) -> BTreeSet<String> {
+    text.lines().map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned).collect()
 }

@@ -203,12 +203,8 @@ impl Api<'_> {
         };
         let conflict = || ApiError::OtherRequest { run: origin.run.to_string() };
         if !actions.is_empty() {
-            if self
-                .states
-                .stored_run(&origin.estate, &origin.run)
-                .await
-                .is_ok_and(|stored| is_other(&stored))
-            {
+            let stored = self.states.stored_run(&origin.estate, &origin.run).await;
+            if stored.is_ok_and(|state| is_other(&state)) {
                 return Err(conflict());
             }
             let entry = JournalEntry::new(origin.requested, principal, actions);

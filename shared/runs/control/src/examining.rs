@@ -11,6 +11,7 @@ use run_store::ledger::branch::Branch;
 use run_store::ledger::log::StoredLog;
 use run_store::states::RunStates;
 use std::collections::{BTreeMap, BTreeSet};
+use std::iter::successors;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use vcs::commits::RangeCommit;
@@ -264,25 +265,38 @@ fn stops(added: &[RangeCommit], head: &str, log: &BranchLog) -> Vec<String> {
     let boundaries = log.push_boundaries();
     let positions: BTreeMap<&str, usize> =
         added.iter().map(|commit| &*commit.sha).zip(0..).collect();
-    let parent = |index: &usize| match &added[*index].parent {
-        Some(parent) => positions.get(&**parent).copied(),
-        None => index.checked_sub(1),
-    };
-    // After `git pull`, the branch's last head is the second parent of the merge.
-    let previous = |index: &usize| {
-        let before =
-            log.pushed_onto(&added[*index].sha).and_then(|sha| positions.get(sha).copied());
-        let mut parents = std::iter::successors(Some(*index), parent).take(added.len());
-        before
-            .filter(|before| !parents.any(|ancestor| ancestor == *before))
-            .or_else(|| parent(index))
-    };
-    let line = std::iter::successors(positions.get(head).copied(), previous).take(added.len());
-    let line = line.map(|index| &added[index].sha).enumerate();
-    let stops = line.filter(|(age, sha)| *age <= MAX_SPLIT || boundaries.contains(sha.as_str()));
-    let mut stops: Vec<String> = stops.map(|(_, sha)| sha.clone()).collect();
+    let mut stops = Vec::new();
+    let mut next = positions.get(head).copied();
+    for age in 0..added.len() {
+        let Some(index) = next else { break };
+        let sha = &added[index].sha;
+        if age <= MAX_SPLIT || boundaries.contains(sha.as_str()) {
+            stops.push(sha.clone());
+        }
+        // After `git pull`, the branch's last head is the second parent of the merge.
+        let last_head = log.pushed_onto(sha).and_then(|before| positions.get(before).copied());
+        let mut line = successors(Some(index), |child| first_parent(added, &positions, *child))
+            .take(added.len());
+        next = match last_head {
+            Some(last_head) if !line.any(|ancestor| ancestor == last_head) => Some(last_head),
+            _ => first_parent(added, &positions, index),
+        };
+    }
     stops.reverse();
     stops
+}
+
+/// The position of a commit's first parent in `added`. If the host has not named the parent, the
+/// commit before it is taken.
+fn first_parent(
+    added: &[RangeCommit],
+    positions: &BTreeMap<&str, usize>,
+    index: usize,
+) -> Option<usize> {
+    match &added[index].parent {
+        Some(parent) => positions.get(&**parent).copied(),
+        None => index.checked_sub(1),
+    }
 }
 
 /// An outage or a denied token stays an error, so that no such response is stored.

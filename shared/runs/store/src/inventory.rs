@@ -174,15 +174,16 @@ pub fn statuses(reading: &EstateReading) -> BTreeMap<&ResourceInstance, Resource
 }
 
 fn resources(reading: &EstateReading, redactor: &Redactor) -> Vec<ResourceSummary> {
-    let object =
-        |address: &ResourceInstance| reading.state.instances.get(address)?.current.as_ref();
-    let summary = |(address, status): (&ResourceInstance, ResourceStatus)| ResourceSummary {
-        address: redactor.conceal(&address.to_string()),
-        ty: address.resource.ty.to_string(),
-        provider: object(address)
-            .map(|object| object.provider.provider.to_string())
-            .unwrap_or_default(),
-        status,
-    };
-    statuses(reading).into_iter().map(summary).collect()
+    let mut resources = Vec::new();
+    for (address, status) in statuses(reading) {
+        let object =
+            reading.state.instances.get(address).and_then(|instance| instance.current.as_ref());
+        resources.push(ResourceSummary {
+            address: redactor.conceal(&address.to_string()),
+            ty: address.resource.ty.to_string(),
+            provider: object.map(|object| object.provider.provider.to_string()).unwrap_or_default(),
+            status,
+        });
+    }
+    resources
 }

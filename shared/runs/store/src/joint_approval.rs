@@ -89,12 +89,14 @@ pub async fn join(
     };
     let votes = states.change_document(&keys::joint_approval(&run.estate, &run.id)?, vote).await?;
     let caller = deployment.person(logins);
-    let partner = |(name, vote): (String, Vote)| {
+    for (name, vote) in votes.unwrap_or_default().0 {
         let other = Principal::from_stored(name);
         let is_partner = vote.plan_digest == plan_digest
             && deployment.permits(&other, Action::Approve, &run.estate.0)
             && !vote.logins.iter().any(|login| caller.has_login(login));
-        is_partner.then_some(other)
-    };
-    Ok(votes.unwrap_or_default().0.into_iter().find_map(partner))
+        if is_partner {
+            return Ok(Some(other));
+        }
+    }
+    Ok(None)
 }

@@ -75,19 +75,20 @@ impl JournalEntry {
         JournalEntry { run: Some(run.clone()), options: options.without_values(), ..self }
     }
 
+    /// Whether `other` is the same request on the same day.
+    fn repeats(&self, other: &JournalEntry) -> bool {
+        other.at / DAY == self.at / DAY && JournalEntry { at: self.at, ..other.clone() } == *self
+    }
+
     /// Appends the entry. A request that is repeated on the same day is entered once.
     pub async fn append(
         &self,
         states: &RunStates,
         estate: &EstateReference,
     ) -> Result<(), RunStateError> {
-        let is_same = |other: &JournalEntry| {
-            other.at / DAY == self.at / DAY
-                && JournalEntry { at: self.at, ..other.clone() } == *self
-        };
         let append = |entries: &mut Option<Vec<JournalEntry>>| {
             let entries = entries.get_or_insert_default();
-            if !entries.iter().any(is_same) {
+            if !entries.iter().any(|entry| self.repeats(entry)) {
                 entries.push(self.clone());
             }
         };

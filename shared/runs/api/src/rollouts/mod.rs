@@ -88,7 +88,6 @@ impl Api<'_> {
         let readable = BTreeSet::from_iter(readable);
         let is_filtered = request.query.contains_key("estate");
         let (commit, tally) = self.find_tally(&sha, &readable).await?.ok_or_else(unknown)?;
-        let standing = |estate: &EstateReference| tally.estates.get(estate.0.as_str());
         let mut estates = Vec::new();
         let mut unaffected = Vec::new();
         let graph = Graph::read(&self.states, &self.deployment).await?;
@@ -101,7 +100,7 @@ impl Api<'_> {
                 .map(|upstream| turns.get(&upstream).copied().flatten());
             let turn = upstream.fold(self.deployment.stages.position(&estate), Option::max);
             turns.insert(estate.clone(), turn);
-            match standing(&estate) {
+            match tally.estates.get(estate.0.as_str()) {
                 Some((_, Phase::Untouched)) => unaffected.push(estate.into()),
                 Some((run, phase)) => estates.push((estate, run.clone(), *phase)),
                 None => {}

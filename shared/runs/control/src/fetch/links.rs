@@ -11,16 +11,18 @@ const UNIT_FILES: [&str; 2] = ["/terragrunt.hcl", "/terragrunt.hcl.json"];
 /// A linked directory with Terragrunt units stays a copy. A unit is known by the directory in which
 /// Terragrunt calls Terraform, so two links to one unit would get each other's outputs.
 pub(super) fn restore(files: &mut BundleFiles) -> Vec<Gap> {
-    let has_unit = |link: &&String| {
-        let is_unit = |path: &str| UNIT_FILES.iter().any(|name| path.ends_with(name));
-        files.below(link).any(|(path, _)| path != link.as_str() && is_unit(path))
-    };
     let mut copied: BTreeSet<String> =
-        files.link_texts().keys().filter(has_unit).cloned().collect();
+        files.link_texts().keys().filter(|link| has_unit(files, link)).cloned().collect();
     if !copied.is_empty() && !uses_terragrunt(files) {
         copied.clear();
     }
     files.finish_checkout(&copied)
+}
+
+fn has_unit(files: &BundleFiles, link: &str) -> bool {
+    files
+        .below(link)
+        .any(|(path, _)| path != link && UNIT_FILES.iter().any(|name| path.ends_with(name)))
 }
 
 fn uses_terragrunt(files: &BundleFiles) -> bool {

@@ -135,100 +135,112 @@ fn next(
     path: &[PathStep],
     api: Option<&str>,
 ) -> Option<NextStep> {
-    let run = shell_word(state.id.as_str());
-    let estate = shell_word(state.estate.0.as_str());
     let remote = api.map_or_else(|| "URL".to_owned(), |api| shell_word(api.trim_end_matches('/')));
-    let step = |sentence: &str, commands: Vec<(&str, String)>| {
-        let commands = commands.into_iter().map(|(what, command)| (what.to_owned(), command));
-        Some(NextStep { sentence: sentence.to_owned(), commands: commands.collect() })
-    };
-    let again = |sentence: &str| {
-        let commit = shell_word(&state.commit()?.sha);
-        let options = advice::submit_options(state);
-        let submit =
-            format!("{COMMAND} -estate={estate} submit -remote={remote} -apply {options}{commit}");
-        step(sentence, vec![("Plan this commit again", submit)])
-    };
     // In these modes the last step in `path` is the apply, so a run that stopped at its last step
     // may have applied some changes.
     let applies = state.kind().applies();
     let stopped = path.last().is_some_and(|last| last.progress == Progress::Stopped);
     match state.status() {
-        Status::WaitingForApproval => {
-            let digest = shell_word(&state.progress.plan.as_ref()?.plan_digest);
-            let command = |verb: &str| {
-                format!("{COMMAND} -estate={estate} {verb} -remote={remote} -digest={digest} {run}")
-            };
-            // A run can still be waiting although its plan was approved or declined, if the request
-            // that recorded the decision was interrupted before it woke the run. Repeating the
-            // command wakes it.
-            let repeated = |done: &str, verb: &str| {
-                let sentence = format!(
-                    "The plan was {done}, and the run should continue shortly. If it keeps \
-                     waiting, repeat the command."
-                );
-                step(&sentence, vec![("Repeat the decision", command(verb))])
-            };
-            match approval.map(|approval| approval.decision) {
-                Some(Decision::Approved) => repeated("approved", "approve"),
-                Some(Decision::Declined) => repeated("declined", "reject"),
-                None if state.request.promotion.as_ref().is_some_and(Promotion::needs_override) => {
-                    step(
-                        "This plan goes ahead of an earlier stage. Fix that stage first. To approve the \
-                     plan anyway, add -override to the command.",
-                        vec![(APPROVE, command("approve")), ("Reject", command("reject"))],
-                    )
-                }
-                None => step(
-                    "This plan needs approval. Only the plan that you reviewed can be applied.",
-                    vec![(APPROVE, command("approve")), ("Reject", command("reject"))],
-                ),
-            }
-        }
+        Status::WaitingForApproval => next_decision(state, approval, &remote),
         Status::Rejected if state.progress.code.as_deref() == Some(RejectCode::Policy.as_str()) => {
-            step(
-                "A policy rejected this plan. Nothing was changed. Fix the configuration or the \
-             policy, and push again.",
-                Vec::new(),
-            )
+            let sentence = "A policy rejected this plan. Nothing was changed. Fix the \
+                            configuration or the policy, and push again.";
+            Some(next_step(sentence, Vec::new()))
         }
-        Status::Rejected => again("The plan is no longer valid. Nothing was changed. Plan again:"),
+        Status::Rejected => {
+            let sentence = "The plan is no longer valid. Nothing was changed. Plan again:";
+            plan_again(state, &remote, sentence)
+        }
         Status::TimedOut => {
-            again("The plan was not approved in time. Nothing was changed. Plan again:")
+            let sentence = "The plan was not approved in time. Nothing was changed. Plan again:";
+            plan_again(state, &remote, sentence)
         }
-        Status::Applying if state.request.stopped_by.is_some() => step(
-            "The apply is stopping. Calls in flight finish and are recorded, and no new one starts.",
-            Vec::new(),
-        ),
+        Status::Applying if state.request.stopped_by.is_some() => {
+            let sentence = "The apply is stopping. Calls in flight finish and are recorded, and \
+                            no new one starts.";
+            Some(next_step(sentence, Vec::new()))
+        }
         // Its error has the advice. The same options would replace a resource again.
         Status::Failed if state.was_overtaken() => None,
-        Status::Failed if state.request.stopped_by.is_some() => step(
-            "The apply was stopped, and its finished changes are recorded. A retry plans what remains.",
-            vec![("Retry", format!("{COMMAND} -estate={estate} retry -remote={remote} {run}"))],
-        ),
-        Status::Failed if applies && stopped => again(
-            "Some changes may have been applied, and those are recorded. Fix the error, then plan what \
-             remains:",
-        ),
-        Status::Failed if applies && state.progress.blocked_by.is_none() => again(
-            "Fix the error and push again. If its cause is outside the repository, plan again:",
-        ),
+        Status::Failed if state.request.stopped_by.is_some() => {
+            let sentence = "The apply was stopped, and its finished changes are recorded. A retry \
+                            plans what remains.";
+            let run = shell_word(state.id.as_str());
+            let estate = shell_word(state.estate.0.as_str());
+            let retry = format!("{COMMAND} -estate={estate} retry -remote={remote} {run}");
+            Some(next_step(sentence, vec![("Retry", retry)]))
+        }
+        Status::Failed if applies && stopped => {
+            let sentence = "Some changes may have been applied, and those are recorded. Fix the \
+                            error, then plan what remains:";
+            plan_again(state, &remote, sentence)
+        }
+        Status::Failed if applies && state.progress.blocked_by.is_none() => {
+            let sentence = "Fix the error and push again. If its cause is outside the repository, \
+                            plan again:";
+            plan_again(state, &remote, sentence)
+        }
         _ => None,
     }
+}
+
+/// The next step for a run that waits for approval.
+fn next_decision(state: &Run, approval: Option<&Approval>, remote: &str) -> Option<NextStep> {
+    let run = shell_word(state.id.as_str());
+    let estate = shell_word(state.estate.0.as_str());
+    let digest = shell_word(&state.progress.plan.as_ref()?.plan_digest);
+    let command = |verb: &str| {
+        format!("{COMMAND} -estate={estate} {verb} -remote={remote} -digest={digest} {run}")
+    };
+    // A run can still be waiting although its plan was approved or declined, if the request that
+    // recorded the decision was interrupted before it woke the run. Repeating the command wakes it.
+    if let Some(approval) = approval {
+        let (done, verb) = match approval.decision {
+            Decision::Approved => ("approved", "approve"),
+            Decision::Declined => ("declined", "reject"),
+        };
+        let sentence = format!(
+            "The plan was {done}, and the run should continue shortly. If it keeps waiting, \
+             repeat the command."
+        );
+        return Some(next_step(&sentence, vec![("Repeat the decision", command(verb))]));
+    }
+    let sentence = if state.request.promotion.as_ref().is_some_and(Promotion::needs_override) {
+        "This plan goes ahead of an earlier stage. Fix that stage first. To approve the plan \
+         anyway, add -override to the command."
+    } else {
+        "This plan needs approval. Only the plan that you reviewed can be applied."
+    };
+    Some(next_step(sentence, vec![(APPROVE, command("approve")), ("Reject", command("reject"))]))
+}
+
+/// Offers to submit the run's commit again. `None` if it has no commit.
+fn plan_again(state: &Run, remote: &str, sentence: &str) -> Option<NextStep> {
+    let commit = shell_word(&state.commit()?.sha);
+    let estate = shell_word(state.estate.0.as_str());
+    let options = advice::submit_options(state);
+    let submit =
+        format!("{COMMAND} -estate={estate} submit -remote={remote} -apply {options}{commit}");
+    Some(next_step(sentence, vec![("Plan this commit again", submit)]))
+}
+
+fn next_step(sentence: &str, commands: Vec<(&str, String)>) -> NextStep {
+    let commands = commands.into_iter().map(|(label, command)| (label.to_owned(), command));
+    NextStep { sentence: sentence.to_owned(), commands: commands.collect() }
 }
 
 /// The run's steps, each marked as done, current, ahead, stopped or skipped.
 fn path(state: &Run, approval: Option<&Approval>, report: &RunReport) -> Vec<PathStep> {
     use Status::{Applied, Applying, Approved, Validated};
     let status = state.status();
-    let passed = |statuses: &[Status]| statuses.contains(&status);
     let agreed = approval.is_some_and(|approval| approval.decision == Decision::Approved);
     let applied = status == Applied;
     // Detect whether the validate step has run by its authenticity verdict (the check of the plan's
     // signature). The checks during planning also produce verdicts, but never this one.
     let checked = report.verdicts.iter().any(|verdict| verdict.stage == Stage::Authenticity);
     let passes = checked && !report.verdicts.iter().any(Verdict::is_reject);
-    let validated = passed(&[Validated, Applying, Applied]) || report.applied.is_some() || passes;
+    let validated =
+        matches!(status, Validated | Applying | Applied) || report.applied.is_some() || passes;
     let approved = agreed || validated || status == Approved;
     let planned = state.progress.changes.is_some() || state.progress.plan.is_some();
     let by = match approval {
@@ -237,46 +249,44 @@ fn path(state: &Run, approval: Option<&Approval>, report: &RunReport) -> Vec<Pat
     };
     let found = report.plan.as_ref().map(summary_line).unwrap_or_default();
     let by_author = state.request.author.principal().to_string();
-    let asked = ("Requested", true, by_author);
+    let requested = ("Requested", true, by_author);
     let steps = match state.request.mode {
-        Mode::Plan => vec![asked, ("Planned", planned, found)],
+        Mode::Plan => vec![requested, ("Planned", planned, found)],
         Mode::Drift => {
-            vec![asked, ("Compared", planned, found)]
+            vec![requested, ("Compared", planned, found)]
         }
         Mode::Deploy => vec![
-            asked,
+            requested,
             ("Planned", planned, found),
             ("Approved", approved, by),
             ("Validated", validated, String::new()),
             ("Applied", applied, String::new()),
         ],
         Mode::Apply => vec![
-            asked,
+            requested,
             ("Approved", approved, by),
             ("Validated", validated, String::new()),
             ("Applied", applied, String::new()),
         ],
     };
-    let mut open = true;
-    let mut place = |(name, done, note): (&str, bool, String)| {
-        let progress = match (done, open) {
-            (true, _) => Progress::Done,
-            (false, false) if status.is_final() => Progress::Skipped,
-            (false, false) => Progress::Ahead,
-            (false, true) => {
-                open = false;
-                match (status.is_final(), status.is_success()) {
-                    (true, true) => Progress::Skipped,
-                    (true, false) => Progress::Stopped,
-                    (false, _) => Progress::Now,
-                }
-            }
+    let current = steps.iter().position(|(_, is_done, _)| !is_done);
+    let mut path = Vec::new();
+    for (index, (name, is_done, note)) in steps.into_iter().enumerate() {
+        let is_current = current == Some(index);
+        let progress = if is_done {
+            Progress::Done
+        } else if !status.is_final() {
+            if is_current { Progress::Now } else { Progress::Ahead }
+        } else if is_current && !status.is_success() {
+            Progress::Stopped
+        } else {
+            Progress::Skipped
         };
         let note = match progress {
             Progress::Stopped | Progress::Now => report.status.clone(),
             _ => note,
         };
-        PathStep { name: name.to_owned(), progress, note }
-    };
-    steps.into_iter().map(&mut place).collect()
+        path.push(PathStep { name: name.to_owned(), progress, note });
+    }
+    path
 }

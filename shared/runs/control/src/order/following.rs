@@ -60,29 +60,47 @@ impl Coordinator<'_> {
         }
         let log = extended.as_ref().unwrap_or(log);
         let is_kept = kept.since(&position).is_some();
-        let follow = |(name, mut read): (EstateReference, Ledger)| async move {
-            let estate = follower(&self.deployment, &name);
-            let is_unblocked = |ledger: &Ledger| {
-                ledger.blocked_by().is_some_and(|by| self.deployment.estate(&by.0).is_err())
-            };
-            let has_same_paths = read.position().is_none() || read.paths() == estate.paths;
-            if is_kept && has_same_paths && log.has_follower(estate.name) && !is_unblocked(&read) {
-                read.handle(&Event::BranchMoved { estate, log });
-                return Ok((name, read));
-            }
-            let follow = |ledger: &mut Ledger| {
-                if ledger.position() == read.position() {
-                    ledger.handle(&Event::BranchMoved { estate, log });
-                }
-                if is_unblocked(ledger) {
-                    ledger.handle(&Event::BlockerRemoved);
-                }
-            };
-            let (ledger, ()) =
-                self.states.change_ledger_of(&name, Some(&branch.name), follow).await?;
-            Ok((name, ledger))
-        };
-        let work: Vec<_> = ledgers.into_iter().map(follow).collect();
+        let work: Vec<_> = ledgers
+            .into_iter()
+            .map(|(name, read)| self.follow_estate(branch, log, is_kept, name, read))
+            .collect();
         iter(work).buffer_unordered(PARALLELISM).try_collect().await
+    }
+
+    /// Brings the ledger that was `read` up to the log's head. It is stored only if the next reader
+    /// could not do the same. `is_kept` says whether the shortened log still has its position.
+    async fn follow_estate(
+        &self,
+        branch: &Branch,
+        log: &BranchLog,
+        is_kept: bool,
+        name: EstateReference,
+        mut read: Ledger,
+    ) -> Result<(EstateReference, Ledger), StepError> {
+        let estate = follower(&self.deployment, &name);
+        let has_same_paths = read.position().is_none() || read.paths() == estate.paths;
+        if is_kept
+            && has_same_paths
+            && log.has_follower(estate.name)
+            && !self.is_blocker_removed(&read)
+        {
+            read.handle(&Event::BranchMoved { estate, log });
+            return Ok((name, read));
+        }
+        let follow = |ledger: &mut Ledger| {
+            if ledger.position() == read.position() {
+                ledger.handle(&Event::BranchMoved { estate, log });
+            }
+            if self.is_blocker_removed(ledger) {
+                ledger.handle(&Event::BlockerRemoved);
+            }
+        };
+        let (ledger, ()) = self.states.change_ledger_of(&name, Some(&branch.name), follow).await?;
+        Ok((name, ledger))
+    }
+
+    /// Whether the estate is blocked by one that the deployment no longer has.
+    fn is_blocker_removed(&self, ledger: &Ledger) -> bool {
+        ledger.blocked_by().is_some_and(|by| self.deployment.estate(&by.0).is_err())
     }
 }

@@ -11,7 +11,7 @@ use crate::effects::unless_woken;
 use engine_model::environment::identifiers::RunId;
 use run_model::codes::{BLOCKED, STOPPED};
 use run_model::kind::RunKind;
-use run_model::ledger::{self, Ledger, OpenRun};
+use run_model::ledger::{self, Ledger};
 use run_model::order::{Blocker, Reason, Rollout, UpstreamRun};
 use run_model::progress::RunProgress;
 use run_model::reference::EstateReference;
@@ -168,23 +168,22 @@ impl Coordinator<'_> {
             .as_ref()
             .is_some_and(|cause| cause.reason == Reason::OutputsChanged);
         let commit = state.facts().commit;
-        let goes_first = |open: &OpenRun| {
-            yields
-                && open.trigger.is_request()
-                && open.scope == Scope::Full
-                && open.commit == commit
-        };
-        let is_applying = |other: &StoredRun| {
-            (matches!(other.status(), Status::Approved | Status::Validated | Status::Applying)
-                || ledger.open_run(&other.id).is_some_and(goes_first))
-                && !other.is_stopped()
-                && self.now() - other.progress.updated < SILENT_APPLY
-        };
         let others = ledger.runs().iter().filter(|other| other.run != state.id);
-        let others = self.states.runs_in_flight(&state.estate, others).await?;
-        for other in others.into_iter().filter(is_applying) {
-            let may_overtake =
-                is_requested && self.now() - other.progress.updated >= SILENT_FOR_A_PERSON;
+        for other in self.states.runs_in_flight(&state.estate, others).await? {
+            let is_applying =
+                matches!(other.status(), Status::Approved | Status::Validated | Status::Applying);
+            let goes_first = yields
+                && ledger.open_run(&other.id).is_some_and(|open| {
+                    open.trigger.is_request() && open.scope == Scope::Full && open.commit == commit
+                });
+            if !(is_applying || goes_first) || other.is_stopped() {
+                continue;
+            }
+            let silence = self.now() - other.progress.updated;
+            if silence >= SILENT_APPLY {
+                continue;
+            }
+            let may_overtake = is_requested && silence >= SILENT_FOR_A_PERSON;
             if !may_overtake || !self.pass(&other, &state.id).await? {
                 let rollout = other.unverified_request().rollout();
                 return Ok(Some(UpstreamRun::new(other.estate, other.id, rollout)));

@@ -163,16 +163,14 @@ async fn enlist_one(states: &RunStates, state: &StoredRun) -> Result<(), RunStat
     }
     // The commit has had a run before. Downstream runs must not take that one's end for this one's.
     let replace = |entry: &mut Option<Entry>| {
-        let is_earlier = |earlier: &&mut Entry| {
-            // A preview also replaces one that is still running, or whose execution was lost.
-            let since = if proposed.is_some() {
-                Some(earlier.requested)
-            } else {
-                earlier.ending().map(|end| end.at)
-            };
-            earlier.run != state.id && since.is_some_and(|since| since <= requested)
+        let Some(entry) = entry else { return };
+        // A preview also replaces one that is still running, or whose execution was lost.
+        let since = if proposed.is_some() {
+            Some(entry.requested)
+        } else {
+            entry.ending().map(|end| end.at)
         };
-        if let Some(entry) = entry.as_mut().filter(is_earlier) {
+        if entry.run != state.id && since.is_some_and(|since| since <= requested) {
             entry.pass_to(&state.id, requested);
         }
     };

@@ -9,7 +9,7 @@ use run_model::kind::RunKind;
 use run_model::ledger::{Ledger, OpenRun};
 use run_model::order::{Blocker, Rollout, UpstreamRun};
 use run_model::reference::EstateReference;
-use run_model::run::{Run, StoredRun};
+use run_model::run::Run;
 use run_step::error::StepError;
 use run_store::ledger::branch::Branch;
 use run_store::states::RunStateError;
@@ -160,11 +160,11 @@ impl Coordinator<'_> {
         if upstream.code.as_deref() != Some(UNAVAILABLE) || !has_same_branch {
             return Ok(false);
         }
-        let state = self.find(&upstream.estate, &upstream.run).await?;
-        let has_work = |state: &StoredRun| {
-            state.progress.plan.is_some() || state.unverified_request().cause.is_some()
+        let Some(state) = self.find(&upstream.estate, &upstream.run).await? else {
+            return Ok(false);
         };
-        if state.is_none_or(|state| has_work(&state) || state.is_stopped()) {
+        let has_work = state.progress.plan.is_some() || state.unverified_request().cause.is_some();
+        if has_work || state.is_stopped() {
             return Ok(false);
         }
         let (ledgers, gaps) = self.read_stages(run, std::slice::from_ref(&upstream.estate)).await?;

@@ -92,16 +92,19 @@ async fn exceptions(
         Some(applied) => commit.is_some_and(|commit| commit.sha == applied),
         None => ledger.behind() == 0,
     };
-    let unapplied = (!is_applied || step.origin()?.rollback.is_some()).then(|| {
-        "Its commit is not the one that was last applied, so it may have changes that were not approved.".to_owned()
-    });
+    let mut reasons = Vec::new();
+    if !is_applied || step.origin()?.rollback.is_some() {
+        let reason = "Its commit is not the one that was last applied, so it may have changes that \
+                      were not approved.";
+        reasons.push(reason.to_owned());
+    }
     let record = step.states.findings_record(estate).await?;
-    let is_acknowledged = |finding: &&Finding| {
-        finding.acknowledgement.as_ref().is_some_and(|acknowledgement| acknowledgement.until > now)
-    };
-    let acknowledged: BTreeSet<&str> =
-        record.findings().filter(is_acknowledged).map(|finding| &*finding.id).collect();
-    let exception = |finding: &Finding| {
+    let acknowledged: BTreeSet<&str> = record
+        .findings()
+        .filter(|finding| finding.acknowledgement.as_ref().is_some_and(|given| given.until > now))
+        .map(|finding| &*finding.id)
+        .collect();
+    for finding in findings {
         let why = if deployment.drift.mutes(&estate.0, finding) {
             "is muted".to_owned()
         } else if acknowledged.contains(&*finding.id) {
@@ -111,11 +114,11 @@ async fn exceptions(
         } else if record.reverts.is_exhausted(finding, revert, now) {
             format!("was already reverted {REVERT_LIMIT} times in 24 hours")
         } else {
-            return None;
+            continue;
         };
-        Some(format!("It reverts {}, which {why}.", finding.title()))
-    };
-    Ok(unapplied.into_iter().chain(findings.iter().filter_map(exception)).collect())
+        reasons.push(format!("It reverts {}, which {why}.", finding.title()));
+    }
+    Ok(reasons)
 }
 
 fn refusal(reasons: &[String]) -> String {

@@ -106,6 +106,16 @@ struct Entry {
     reverted: Option<i64>,
 }
 
+impl Entry {
+    fn is_open(&self) -> bool {
+        self.finding.kind.needs_attention() && self.reverted.is_none()
+    }
+
+    fn was_reverted_by(&self, time: i64) -> bool {
+        self.reverted.is_some_and(|at| at <= time)
+    }
+}
+
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct RecentCheck {
     run: RunId,
@@ -164,9 +174,7 @@ impl FindingsRecord {
             .collect();
         for found in &check.findings {
             let is_left_to_run = check.overlaps_run && found.kind == FindingKind::Pending;
-            let is_open =
-                |entry: &Entry| entry.finding.kind.needs_attention() && entry.reverted.is_none();
-            if is_left_to_run && !earlier.get(&found.id).is_some_and(is_open) {
+            if is_left_to_run && !earlier.get(&found.id).is_some_and(Entry::is_open) {
                 continue;
             }
             // Reset these fields: the plan function cannot know them, and must not be able to forge
@@ -179,11 +187,11 @@ impl FindingsRecord {
             };
             let mut entry =
                 Entry { finding, seen: began, announced: is_left_to_run, reverted: None };
-            let is_repeated = |same: &Entry| same.reverted.is_some_and(|at| at <= began);
             match earlier.remove(&found.id) {
                 Some(newer) if newer.seen > began => entry = newer,
                 Some(same)
-                    if same.finding.fingerprint == found.fingerprint && is_repeated(&same) =>
+                    if same.finding.fingerprint == found.fingerprint
+                        && same.was_reverted_by(began) =>
                 {
                     entry.finding.acknowledgement = same.finding.acknowledgement;
                 }

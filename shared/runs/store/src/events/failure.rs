@@ -54,9 +54,11 @@ pub async fn note_failure(states: &RunStates, state: &Run) -> Result<(), RunStat
         return Ok(());
     }
     let note = |marks: &mut Option<Marks>| {
-        let new =
-            || Failure { first: state.id.clone(), last: state.progress.updated, retried: None };
-        let failure = marks.get_or_insert_default().failure.get_or_insert_with(new);
+        let failure = marks.get_or_insert_default().failure.get_or_insert_with(|| Failure {
+            first: state.id.clone(),
+            last: state.progress.updated,
+            retried: None,
+        });
         failure.last = failure.last.max(state.progress.updated);
     };
     states.change_document(&keys::event_marks(&state.estate)?, note).await.map(drop)

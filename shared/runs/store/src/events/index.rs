@@ -90,11 +90,11 @@ impl ResourceIndex {
         estate: &EstateReference,
     ) -> Result<(), RunStateError> {
         let now = states.clock().seconds();
-        let is_later = |index: &ResourceIndex| {
-            index.updated <= now && (index.updated, index.serial) > (self.updated, self.serial)
-        };
         let replace = |stored: &mut Option<ResourceIndex>| {
-            if !stored.as_ref().is_some_and(is_later) {
+            let has_later = stored.as_ref().is_some_and(|index| {
+                index.updated <= now && (index.updated, index.serial) > (self.updated, self.serial)
+            });
+            if !has_later {
                 *stored = Some(self.clone());
             }
         };

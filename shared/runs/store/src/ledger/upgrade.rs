@@ -41,22 +41,18 @@ impl RunStates {
         estate: &EstateReference,
         branch: Option<&str>,
     ) -> Result<Ledger, RunStateError> {
-        // Skip runs that are not fetched yet: `fetch` adds them to the ledger.
-        let counts = |run: &StoredRun| {
-            let request = run.unverified_request();
-            let branches = request.source.branch().zip(branch);
-            request.kind().applies()
-                && run.status() != Status::Requested
-                && run.progress.code.as_deref() != Some(UNTOUCHED)
-                && branches.is_none_or(|(its, own)| its == own)
-                && (request.commit.is_some() || request.source.branch().is_none())
-        };
         let is_last = |run: &StoredRun| {
             let has_settled = matches!(run.status(), Status::Applied | Status::NothingToDo);
-            counts(run) && has_settled && run.unverified_request().kind() == RunKind::Push
+            belongs_in_ledger(run, branch)
+                && has_settled
+                && run.unverified_request().kind() == RunKind::Push
         };
         let runs = self.newest_runs_until(estate, SEARCHED, is_last).await?;
-        let runs = runs.into_iter().rev().filter(counts).map(|run| self.verify(run));
+        let runs = runs
+            .into_iter()
+            .rev()
+            .filter(|run| belongs_in_ledger(run, branch))
+            .map(|run| self.verify(run));
         let mut ledger = Ledger::default();
         for run in try_join_all(runs.collect::<Vec<_>>()).await? {
             ledger.handle(&Event::Entered(&run.facts()));
@@ -89,17 +85,19 @@ impl RunStates {
         let planners =
             runs.iter().filter(|run| run.unverified_request().kind().plans_and_applies());
         let plans = Vec::from_iter(planners.filter_map(|run| run.progress.plan.as_ref()));
-        let is_current = |request: &&Origin| match &request.plan {
-            Some(saved) => plans.contains(&saved),
-            None => request.kind().plans_and_applies(),
-        };
-        let usable =
-            runs.iter().rev().filter(|run| run.progress.plan.is_some() || ledger.is_open(&run.id));
-        Ok(usable
-            .map(StoredRun::unverified_request)
-            .filter(is_current)
-            .map(Origin::facts)
-            .collect())
+        let mut current = Vec::new();
+        for run in runs.iter().rev() {
+            let request = run.unverified_request();
+            let is_usable = run.progress.plan.is_some() || ledger.is_open(&run.id);
+            let is_current = match &request.plan {
+                Some(saved) => plans.contains(&saved),
+                None => request.kind().plans_and_applies(),
+            };
+            if is_usable && is_current {
+                current.push(request.facts());
+            }
+        }
+        Ok(current)
     }
 
     /// The commit at which an estate was last planned for a pull request.
@@ -122,6 +120,18 @@ impl RunStates {
             None => Ok(None),
         }
     }
+}
+
+/// Whether a run of an earlier release is replayed into the ledger of `branch`. One that is not
+/// fetched yet is not, because `fetch` adds it.
+fn belongs_in_ledger(run: &StoredRun, branch: Option<&str>) -> bool {
+    let request = run.unverified_request();
+    let branches = request.source.branch().zip(branch);
+    request.kind().applies()
+        && run.status() != Status::Requested
+        && run.progress.code.as_deref() != Some(UNTOUCHED)
+        && branches.is_none_or(|(requested, own)| requested == own)
+        && (request.commit.is_some() || request.source.branch().is_none())
 }
 
 /// The commit of a request, if it is for a preview of this pull request.

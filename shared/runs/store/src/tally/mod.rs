@@ -204,8 +204,9 @@ impl RunStates {
             let estates = &mut members.get_or_insert_with(|| Members::new(commit)).estates;
             for (estate, run) in runs {
                 let known = estates.entry(estate.0.to_string()).or_default();
-                let is_new = |run: &&RunId| known.as_ref().is_none_or(|known| known.run != **run);
-                if let Some(run) = run.as_ref().filter(is_new) {
+                if let Some(run) = run
+                    && known.as_ref().is_none_or(|known| known.run != *run)
+                {
                     *known = Some(Expected { run: run.clone(), since });
                 }
             }

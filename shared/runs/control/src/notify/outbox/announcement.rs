@@ -51,19 +51,22 @@ impl Announcement<'_> {
 
     /// The events for this channel that have not been `sent` yet, failures first.
     fn news(&self, tally: &Tally, sent: &BTreeSet<String>) -> Vec<Event> {
-        let is_wanted = |event: &&Event| {
-            let still_waits = || {
-                tally.estates.get(&event.estate) == Some(&(Some(event.run.clone()), Phase::Waiting))
-            };
+        let mut news = Vec::new();
+        for event in &tally.events {
+            let still_waits = matches!(
+                tally.estates.get(&event.estate),
+                Some((Some(run), Phase::Waiting)) if *run == event.run
+            );
             let kind = match event.kind {
                 EventKind::Failed => ChatEvent::Failed,
-                EventKind::Waiting if still_waits() => ChatEvent::Waiting,
-                _ => return false,
+                EventKind::Waiting if still_waits => ChatEvent::Waiting,
+                _ => continue,
             };
-            self.entries().any(|chat| chat.receives(&event.estate, kind))
-                && !sent.contains(&event.name())
-        };
-        let mut news: Vec<Event> = tally.events.iter().filter(is_wanted).cloned().collect();
+            let is_wanted = self.entries().any(|chat| chat.receives(&event.estate, kind));
+            if is_wanted && !sent.contains(&event.name()) {
+                news.push(event.clone());
+            }
+        }
         news.sort_by_key(|event| event.kind != EventKind::Failed);
         news
     }

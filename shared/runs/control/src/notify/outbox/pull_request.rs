@@ -139,18 +139,17 @@ impl PullRequest<'_> {
         let key = keys::comment_section(&self.subject(), kind, &section.estate)?;
         let pushes = self.pushes(section.is_preview).await?;
         let new = StoredSection { position: position.clone(), section: section.clone() };
-        let is_newer = |old: &StoredSection| {
-            // A retry may deliver a run's early plan after its final one.
-            let is_replaced = section.is_early && old.section.run == section.run;
-            is_replaced
-                || (old.section.commit.sha == section.commit.sha
-                    && position.is_before(&old.position))
-                || new.rank(&pushes) < old.rank(&pushes)
-        };
         let replace = |stored: &mut Option<StoredSection>| {
-            if !stored.as_ref().is_some_and(is_newer) {
-                *stored = Some(new.clone());
+            if let Some(old) = stored {
+                // A retry may deliver a run's early plan after its final one.
+                let is_replaced = section.is_early && old.section.run == section.run;
+                let is_older = old.section.commit.sha == section.commit.sha
+                    && position.is_before(&old.position);
+                if is_replaced || is_older || new.rank(&pushes) < old.rank(&pushes) {
+                    return;
+                }
             }
+            *stored = Some(new.clone());
         };
         self.states.change_document(&key, replace).await.map(drop)
     }
@@ -342,17 +341,20 @@ fn waiting_plans(
     shown_before: Option<&Posted>,
     now: i64,
 ) -> BTreeMap<String, WaitingPlan> {
-    let waiting = |section: &Section| {
+    let mut waiting = BTreeMap::new();
+    for section in sections {
+        let Some(plan_digest) = section.waiting_plan.clone() else { continue };
         let run = section.run.clone();
-        let plan_digest = section.waiting_plan.clone()?;
-        let is_same = |plan: &&WaitingPlan| plan.run == run && plan.plan_digest == plan_digest;
-        let before =
-            shown_before.and_then(|shown| shown.waiting.get(&section.estate)).filter(is_same);
-        let since = before.and_then(|plan| plan.shown).unwrap_or(now);
+        let since = match shown_before.and_then(|posted| posted.waiting.get(&section.estate)) {
+            Some(before) if before.run == run && before.plan_digest == plan_digest => {
+                before.shown.unwrap_or(now)
+            }
+            _ => now,
+        };
         let is_whole = comment.included.contains(&*section.estate) && !section.is_shortened;
-        let is_early = section.is_early;
         let shown = is_whole.then_some(since);
-        Some((section.estate.clone(), WaitingPlan { run, plan_digest, is_early, shown }))
-    };
-    sections.iter().filter_map(waiting).collect()
+        let plan = WaitingPlan { run, plan_digest, is_early: section.is_early, shown };
+        waiting.insert(section.estate.clone(), plan);
+    }
+    waiting
 }

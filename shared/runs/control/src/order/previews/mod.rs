@@ -250,8 +250,10 @@ impl Coordinator<'_> {
         let ending = Ending { status, code, at: *now, successor: None, is_behind: false };
         let may_repeat = status.is_success() && !self.is_replaced(ended).await?;
         let settle = |entry: &mut Option<Entry>| {
-            let is_own = |entry: &&mut Entry| entry.run == run.id && entry.ending().is_none();
-            let Some(entry) = entry.as_mut().filter(is_own) else { return };
+            let Some(entry) = entry else { return };
+            if entry.run != run.id || entry.ending().is_some() {
+                return;
+            }
             match entry.owed.as_ref().map(|cause| follow_up_id(&run.estate, cause)) {
                 Some(next) if may_repeat && next != run.id => entry.pass_to(&next, *now),
                 _ => entry.phase = Phase::Ended(ending.clone()),
