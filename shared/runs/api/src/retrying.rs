@@ -115,8 +115,8 @@ impl Api<'_> {
             (RunSource::Bundle(_), _) => {
                 self.permitted(request, Action::Upload, estate)?;
                 // An upload is on no branch, so only its uploader knows whether it is still wanted.
-                if !matches!(&state.request.author, Author::Principal(author) if author == principal)
-                {
+                let author = &state.request.author;
+                if !matches!(author, Author::Principal(uploader) if uploader == principal) {
                     return Err(refusal(
                         state,
                         "another person uploaded its source; use `plumb submit -bundle`",

@@ -81,12 +81,13 @@ impl Api<'_> {
     ) -> Result<ApiResponse, ApiError> {
         let estate = named(estate)?;
         let principal = self.permitted(request, Action::Drift, &estate)?;
-        let body = match (request.is_form(), request.body.is_empty()) {
-            (true, _) => CheckDrift {
-                request: request.fields().find(|field| field.0 == "request").map(|field| field.1),
-            },
-            (false, true) => CheckDrift::default(),
-            (false, false) => request.parsed()?,
+        let body = if request.is_form() {
+            let field = request.fields().find(|(name, _)| name == "request");
+            CheckDrift { request: field.map(|(_, value)| value) }
+        } else if request.body.is_empty() {
+            CheckDrift::default()
+        } else {
+            request.parsed()?
         };
         let run = self.run_of_request(request, &estate, body.request.as_deref())?;
         let source = self.branch(&estate)?;

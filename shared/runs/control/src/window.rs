@@ -203,8 +203,11 @@ impl<'a> Windows<'a> {
             _ => None,
         };
         let release = |marks: &mut Marks| {
-            let ended = marks.pacing.check.as_mut().filter(|stored| stored.run == check.run);
-            if let (Some(_), Some(again)) = (ended.and_then(|check| check.targets.take()), &again) {
+            if let Some(stored) = &mut marks.pacing.check
+                && stored.run == check.run
+                && stored.targets.take().is_some()
+                && let Some(again) = &again
+            {
                 marks.enqueue(again.clone());
             }
         };

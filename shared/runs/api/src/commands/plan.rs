@@ -74,10 +74,12 @@ impl Api<'_> {
             // No reply is needed, because the pull request's plan comment gets updated.
             (true, false, false) => String::new(),
         };
-        let response = match (estates.is_empty(), is_refused) {
-            (true, _) => nothing("the comment's author may not plan these estates"),
-            (false, true) => nothing("the pull request has no earlier plan to repeat"),
-            (false, false) => delivered(&received),
+        let response = if estates.is_empty() {
+            nothing("the comment's author may not plan these estates")
+        } else if is_refused {
+            nothing("the pull request has no earlier plan to repeat")
+        } else {
+            delivered(&received)
         };
         Ok((response, reply))
     }

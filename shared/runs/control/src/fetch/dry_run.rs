@@ -196,12 +196,11 @@ impl<'a> Unpacked<'a> {
                 return (source, Loaded::RootModule, diagnostics);
             }
         }
-        let loaded = match (bundle.settings.is_prepared(), found.has_errors()) {
+        if bundle.settings.is_prepared() {
             // The program may yet correct the errors.
-            (true, _) => return (source, Loaded::RootModule, diagnostics),
-            (false, true) => Loaded::Nothing,
-            (false, false) => Loaded::Everything,
-        };
+            return (source, Loaded::RootModule, diagnostics);
+        }
+        let loaded = if found.has_errors() { Loaded::Nothing } else { Loaded::Everything };
         diagnostics.extend(found);
         (source, loaded, diagnostics)
     }

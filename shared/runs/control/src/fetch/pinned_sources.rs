@@ -129,29 +129,32 @@ impl<'a> PinnedSources<'a> {
                 let Pinned { commit, module, .. } = &pinned;
                 let refusals = gaps::check_in(&commit.gaps, &commit.files, module);
                 let is_there = commit.files.below(&module.to_string_lossy()).next().is_some();
-                match (refusals.is_empty(), is_there) {
-                    (true, true) => return Ok(Pin::Fetched(pinned)),
-                    (true, false) => error(format!(
+                if !refusals.is_empty() {
+                    refusals
+                } else if is_there {
+                    return Ok(Pin::Fetched(pinned));
+                } else {
+                    error(format!(
                         "{revision} has no directory {}. Correct the `ref`, or the path after `//`",
                         module.display()
-                    )),
-                    (false, _) => refusals,
+                    ))
                 }
             }
         };
-        Ok(Pin::Refused(if needs_clone {
-            refusals
-        } else {
-            refusals.into_iter().map(Diagnostic::as_warning).collect()
-        }))
+        if needs_clone {
+            return Ok(Pin::Refused(refusals));
+        }
+        Ok(Pin::Refused(refusals.into_iter().map(Diagnostic::as_warning).collect()))
     }
 
     /// Whether a source has a known `ref`, and the address of the estate's repository.
     async fn is_named_by(&self, step: &Step<'_>, source: &GitSource) -> Result<bool, StepError> {
         let is_pinned =
             source.reference.as_ref().is_some_and(|reference| !reference.contains(UNKNOWN));
-        let (Some(own), GitRepository::Url(url), true) = (&self.own, &source.repository, is_pinned)
-        else {
+        if !is_pinned {
+            return Ok(false);
+        }
+        let (Some(own), GitRepository::Url(url)) = (&self.own, &source.repository) else {
             return Ok(false);
         };
         let deployment = step.environment.deployment().await?;

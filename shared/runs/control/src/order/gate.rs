@@ -142,8 +142,8 @@ impl Coordinator<'_> {
                     .await?
                     .is_some_and(|state| !state.status().is_final())
             } else {
-                (Entry::read(&self.states, &upstream.rollout, &upstream.estate).await?)
-                    .is_some_and(|entry| entry.run == upstream.run && entry.ending().is_none())
+                let entry = Entry::read(&self.states, &upstream.rollout, &upstream.estate).await?;
+                entry.is_some_and(|entry| entry.run == upstream.run && entry.ending().is_none())
             };
             if is_running {
                 return Ok(());

@@ -54,13 +54,10 @@ pub(crate) async fn decide(
     // If the run already has a decision, keep it. An earlier attempt of this step may have recorded
     // the approval and then been interrupted.
     if let Some(approval) = approval::find(states, &origin.estate, &origin.run).await? {
-        return Ok(
-            if approval.plan_digest == reference.plan_digest && !approval.reviews.is_empty() {
-                ReviewOutcome::Approved(approval.approver())
-            } else {
-                ReviewOutcome::NotApplicable
-            },
-        );
+        if approval.plan_digest == reference.plan_digest && !approval.reviews.is_empty() {
+            return Ok(ReviewOutcome::Approved(approval.approver()));
+        }
+        return Ok(ReviewOutcome::NotApplicable);
     }
     let reviews = async {
         if let Some(error) = &contributions.unread_authors {

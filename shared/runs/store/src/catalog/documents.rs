@@ -84,7 +84,8 @@ impl Manifest {
 
     /// Whether the estate has a catalog of the records with this serial.
     pub async fn is_current(states: &RunStates, estate: &EstateReference, serial: u64) -> bool {
-        matches!(Manifest::read(states, estate).await, Ok(Some(manifest)) if manifest.serial == serial)
+        let stored = Manifest::read(states, estate).await;
+        matches!(stored, Ok(Some(manifest)) if manifest.serial == serial)
     }
 
     /// Reads one resource of this catalog, with one request.

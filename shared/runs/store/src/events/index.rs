@@ -103,7 +103,8 @@ impl ResourceIndex {
 
     /// Whether the estate has an index of the records with this serial.
     pub async fn is_current(states: &RunStates, estate: &EstateReference, serial: u64) -> bool {
-        matches!(ResourceIndex::read(states, estate).await, Ok(Some(index)) if index.serial == serial)
+        let stored = ResourceIndex::read(states, estate).await;
+        matches!(stored, Ok(Some(index)) if index.serial == serial)
     }
 
     pub async fn read(

@@ -259,11 +259,12 @@ impl RunStates {
             let by = ledger.open_run(&state.id).and_then(|open| open.superseded_by.clone());
             let Some(event) = by.map(Event::SupersededBy) else { continue };
             // Most of these runs were stopped by an earlier call, and need no write.
-            effects.extend(if lifecycle::may_be_superseded(&state) {
+            let effect = if lifecycle::may_be_superseded(&state) {
                 self.stop_unless_ended(&state, &event).await?
             } else {
                 lifecycle::handle(state, &event).effect
-            });
+            };
+            effects.extend(effect);
         }
         Ok(effects)
     }

@@ -191,10 +191,12 @@ impl Progress {
         if count.all == 0 || !can_write(deployment, repository) {
             return Ok(());
         }
-        let news = match (count.urgent > published.urgent, count.all > published.all) {
-            (true, _) => News::Urgent,
-            (false, true) => News::Minor,
-            (false, false) => News::None,
+        let news = if count.urgent > published.urgent {
+            News::Urgent
+        } else if count.all > published.all {
+            News::Minor
+        } else {
+            News::None
         };
         let mut comments = Vec::new();
         for number in tally.pull_requests() {
