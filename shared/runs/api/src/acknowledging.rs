@@ -9,7 +9,7 @@ use serde::Deserialize;
 use std::collections::BTreeMap;
 use views::findings::Acknowledgement;
 
-const LONGEST_REASON: usize = 500;
+const MAX_REASON_LENGTH: usize = 500;
 const MAX_DAYS: i64 = 365;
 const DAY: i64 = 24 * 60 * 60;
 
@@ -44,10 +44,11 @@ impl Api<'_> {
         let body =
             if request.is_form() { Acknowledge::of_form(request) } else { request.parsed()? };
         let reason = body.reason.trim();
-        if !(1..=LONGEST_REASON).contains(&reason.chars().count())
+        if !(1..=MAX_REASON_LENGTH).contains(&reason.chars().count())
             || reason.contains(char::is_control)
         {
-            let problem = format!("`reason` must be one line of 1 to {LONGEST_REASON} characters");
+            let problem =
+                format!("`reason` must be one line of 1 to {MAX_REASON_LENGTH} characters");
             return Err(ApiError::Body(problem));
         }
         if !(1..=MAX_DAYS).contains(&body.days) {

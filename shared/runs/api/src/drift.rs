@@ -93,11 +93,11 @@ impl Api<'_> {
 
 /// Keeps each estate's newest checks, and its last successful one, which says whether it has
 /// drifted.
-fn limit_checks(report: &mut DriftReport, most: usize) {
+fn limit_checks(report: &mut DriftReport, max_checks: usize) {
     for estate in &mut report.estates {
         let last_successful = estate.looks.iter().position(|check| check.is_checked());
         let checks = std::mem::take(&mut estate.looks).into_iter().enumerate();
-        let kept = checks.filter(|(at, _)| *at < most.max(1) || Some(*at) == last_successful);
+        let kept = checks.filter(|(at, _)| *at < max_checks.max(1) || Some(*at) == last_successful);
         estate.looks = kept.map(|(_, check)| check).collect();
     }
 }

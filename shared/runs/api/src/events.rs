@@ -9,7 +9,7 @@ use run_model::deployment::Action;
 use run_model::reference::EstateReference;
 use serde_json::Value;
 
-const LARGEST_BODY: usize = 1 << 20;
+const MAX_BODY_BYTES: usize = 1 << 20;
 
 impl Api<'_> {
     /// Events count only for the estates on which the sender has the action `events`.
@@ -40,9 +40,9 @@ impl Api<'_> {
 
 /// Accepts one event, an array of events, or the content of a CloudTrail log file.
 fn parse(body: &[u8]) -> Result<Vec<Value>, ApiError> {
-    if body.len() > LARGEST_BODY {
+    if body.len() > MAX_BODY_BYTES {
         return Err(ApiError::Body(format!(
-            "the events take {} bytes, but the limit is {LARGEST_BODY}; send smaller batches",
+            "the events take {} bytes, but the limit is {MAX_BODY_BYTES}; send smaller batches",
             body.len()
         )));
     }

@@ -2,7 +2,7 @@
 //! JSON string.
 
 /// The most bytes of an escaped body. The rest is for the headers.
-const LARGEST_BODY: usize = 5_900_000;
+const MAX_BODY_BYTES: usize = 5_900_000;
 /// The most bytes of a run's text in one response, after escaping.
 const TEXT_ROOM: usize = 4 << 20;
 
@@ -13,7 +13,7 @@ pub(super) fn fits(body: &str) -> bool {
         0..0x20 => 6,
         _ => 1,
     };
-    body.bytes().map(escaped).sum::<usize>() <= LARGEST_BODY
+    body.bytes().map(escaped).sum::<usize>() <= MAX_BODY_BYTES
 }
 
 /// The bytes of a character in a JSON string within a body.

@@ -23,7 +23,7 @@ use serde::Deserialize;
 use std::collections::BTreeSet;
 
 /// The longest request name or author, in bytes.
-const LONGEST_NAME: usize = 128;
+const MAX_NAME_BYTES: usize = 128;
 /// The most authors of one request, since the run's state stores them.
 const MAX_AUTHORS: usize = 100;
 
@@ -56,10 +56,10 @@ impl Api<'_> {
         let mode =
             if body.apply || options.unresolved().is_some() { Mode::Deploy } else { Mode::Plan };
         let actions = self.permitted_options(request, &estate, mode, &options)?;
-        let too_long = |author: &String| author.len() > LONGEST_NAME;
+        let too_long = |author: &String| author.len() > MAX_NAME_BYTES;
         if body.authors.len() > MAX_AUTHORS || body.authors.iter().any(too_long) {
             let problem = format!(
-                "`authors` is limited to {MAX_AUTHORS} entries of {LONGEST_NAME} characters each"
+                "`authors` is limited to {MAX_AUTHORS} entries of {MAX_NAME_BYTES} characters each"
             );
             return Err(ApiError::Body(problem));
         }
@@ -240,9 +240,9 @@ impl Api<'_> {
         let Some(key) = key else { return Ok(self.new_run_id(request)) };
         let principal = request.principal.as_ref().ok_or(ApiError::Nobody)?;
         let plain = |byte: u8| byte.is_ascii_alphanumeric() || b".-_".contains(&byte);
-        if key.is_empty() || key.len() > LONGEST_NAME || !key.bytes().all(plain) {
+        if key.is_empty() || key.len() > MAX_NAME_BYTES || !key.bytes().all(plain) {
             let problem =
-                format!("`request` must be 1 to {LONGEST_NAME} letters, digits, '.', '-' or '_'");
+                format!("`request` must be 1 to {MAX_NAME_BYTES} letters, digits, '.', '-' or '_'");
             return Err(ApiError::Body(problem));
         }
         Ok(derived_id(&["request", principal.as_str(), estate.0.as_str(), key]))

@@ -114,13 +114,13 @@ impl Api<'_> {
         time: &str,
         estates: Option<&[&str]>,
     ) -> Result<Vec<RunId>, ApiError> {
-        let asked = self.deployment.estates.iter();
+        let selected = self.deployment.estates.iter();
         let named: Option<BTreeSet<&str>> = estates.map(|names| names.iter().copied().collect());
-        let asked = asked.filter(|(name, settings)| match &named {
+        let selected = selected.filter(|(name, settings)| match &named {
             Some(named) => named.contains(name.as_str()),
             None => settings.schedule.is_none(),
         });
-        let looks: Vec<NewRun> = asked
+        let looks: Vec<NewRun> = selected
             .filter_map(|(name, settings)| {
                 Some(new_drift_check(name, settings.repository.as_ref()?, &settings.branch, time))
             })

@@ -14,7 +14,7 @@ use serde::Deserialize;
 
 /// How long a run waits for other builds to end, in seconds. CodeBuild's own queue has the same
 /// limit.
-const LONGEST_WAIT: i64 = 8 * 60 * 60;
+const MAX_WAIT: i64 = 8 * 60 * 60;
 const COMPUTE_TYPE_VARIABLE: &str = "PLUMB_LONG_RUNNER_COMPUTE_TYPE";
 
 #[derive(Clone, Debug, Deserialize)]
@@ -68,8 +68,8 @@ async fn decide(step: &mut Step<'_>, name: StepName, refusal: &str) -> Result<An
     // update is the length of the wait.
     if !step.state.progress.notes.iter().any(|note| note.digest == digest) {
         step.note(waiting, |_| {}).await?;
-    } else if step.environment.clock.seconds() - step.state.progress.updated >= LONGEST_WAIT {
-        let hours = LONGEST_WAIT / (60 * 60);
+    } else if step.environment.clock.seconds() - step.state.progress.updated >= MAX_WAIT {
+        let hours = MAX_WAIT / (60 * 60);
         let cause = format!("the {name} step has waited {hours} hours for other builds to end");
         return fail(step, &cause, &quota).await;
     }

@@ -24,7 +24,7 @@ use views::run_report::{ChangeReport, DiffRow, StepReport};
 const ROOM: usize = 2 << 20;
 /// Each estate's minimum share of the cache of drifted objects, in bytes, however many other
 /// estates have drifted.
-const LEAST_ROOM: usize = 1 << 10;
+const MIN_ROOM: usize = 1 << 10;
 const ATTRIBUTES_OMITTED: &str = "Attributes are omitted to limit the report size. See the run.";
 
 /// The drifted objects that earlier drift checks reported could not be read from storage.
@@ -185,7 +185,7 @@ impl DriftReader<'_> {
                 cache.entries.remove(estate);
             }
         }
-        let room = (ROOM / cache.entries.len().max(1)).max(LEAST_ROOM);
+        let room = (ROOM / cache.entries.len().max(1)).max(MIN_ROOM);
         let mut reads = Vec::new();
         for (estate, known) in &cache.entries {
             if let Some(summary) = overview.estates.get(estate)

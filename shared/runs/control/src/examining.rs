@@ -19,7 +19,7 @@ use vcs::range::{CommitOrder, CommitRange};
 use vcs::repository::{RefKind, Repository, read_file};
 
 /// The most commits of one stretch that are compared singly. Older ones share a move for each push.
-const MAX_SPLIT: usize = 50;
+const MAX_SPLIT_COMMITS: usize = 50;
 const AT_ONCE: usize = 8;
 const PAUSE_STEP: Duration = Duration::from_millis(50);
 const POLLS: u32 = 20;
@@ -270,7 +270,7 @@ fn stops(added: &[RangeCommit], head: &str, log: &BranchLog) -> Vec<String> {
     for age in 0..added.len() {
         let Some(index) = next else { break };
         let sha = &added[index].sha;
-        if age <= MAX_SPLIT || boundaries.contains(sha.as_str()) {
+        if age <= MAX_SPLIT_COMMITS || boundaries.contains(sha.as_str()) {
             stops.push(sha.clone());
         }
         // After `git pull`, the branch's last head is the second parent of the merge.

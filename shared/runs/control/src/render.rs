@@ -44,7 +44,7 @@ use views::run_report::{Fingerprints, Message, StepReport};
 
 /// The length limit, in bytes, of the text in which a pull request's plan says where it ran (Lambda
 /// or CodeBuild). The text is untrusted, so a longer one is dropped.
-const LONGEST_LOCATION: usize = 512;
+const MAX_LOCATION_BYTES: usize = 512;
 
 /// The input of [`render`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -235,7 +235,7 @@ async fn render_preview(step: &mut Step<'_>, response: &Value) -> Result<Answer,
         Ending::Failed { code } => (Some(code.clone()), Answer::Failed { run, code }),
     };
     step.location = output.location.filter(|location| {
-        location.step == StepName::Plan && location.compute.to_string().len() <= LONGEST_LOCATION
+        location.step == StepName::Plan && location.compute.to_string().len() <= MAX_LOCATION_BYTES
     });
     let planned = match summary {
         Some(rendering) if !failed => Some(Event::Planned {

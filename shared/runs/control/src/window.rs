@@ -17,7 +17,7 @@ use run_step::error::StepError;
 use run_store::events::directory::Directory;
 use run_store::events::marks::Marks;
 use run_store::events::pacing::{StartedCheck, Targets, Window};
-use run_store::events::{LONGEST_WAIT, ResourceIndex};
+use run_store::events::{MAX_WAIT, ResourceIndex};
 use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
 use serde::{Deserialize, Serialize};
@@ -187,8 +187,7 @@ impl<'a> Windows<'a> {
         let marks = Marks::read(self.states, estate).await?;
         let Some((check, targets)) = marks.pacing.running() else { return Ok(marks) };
         let status = self.start(estate, &check.run, targets).await?;
-        if status.is_some_and(|status| !status.is_final())
-            && self.now() - check.started < LONGEST_WAIT
+        if status.is_some_and(|status| !status.is_final()) && self.now() - check.started < MAX_WAIT
         {
             return Ok(marks);
         }
@@ -244,9 +243,9 @@ impl<'a> Windows<'a> {
         let ledger = self.states.stored_ledger(estate).await?.unwrap_or_default();
         let runs = self.states.runs_in_flight(estate, ledger.runs().iter()).await?;
         let now = self.now();
-        Ok(runs.iter().any(|run| {
-            run.status() == Status::Applying && now - run.progress.updated < LONGEST_WAIT
-        }))
+        Ok(runs
+            .iter()
+            .any(|run| run.status() == Status::Applying && now - run.progress.updated < MAX_WAIT))
     }
 
     async fn change(

@@ -19,7 +19,7 @@ const QUICK_ATTEMPTS: u32 = 4;
 /// The limit of the first pause. It doubles with each further attempt.
 const FIRST_PAUSE: Duration = Duration::from_millis(100);
 /// With this limit, all attempts take about a minute of the two that `report` has.
-const LONGEST_PAUSE: Duration = Duration::from_secs(5);
+const MAX_PAUSE: Duration = Duration::from_secs(5);
 
 /// What to do about a stored document that cannot be decoded.
 pub enum IfDamaged {
@@ -87,7 +87,7 @@ impl RunStates {
     /// Spreads out the writers of one document. Without pauses, each round has only one winner.
     async fn back_off(&self, conflicts: u32) {
         let Some(doublings) = conflicts.checked_sub(QUICK_ATTEMPTS) else { return };
-        let limit = FIRST_PAUSE.saturating_mul(1 << doublings).min(LONGEST_PAUSE);
+        let limit = FIRST_PAUSE.saturating_mul(1 << doublings).min(MAX_PAUSE);
         let limit = limit.min(self.pauses_end.saturating_sub(self.clock().elapsed()));
         let mut share = [0];
         self.random().fill(&mut share);

@@ -19,9 +19,9 @@ impl RunStates {
     pub async fn newest_runs(
         &self,
         estate: &EstateReference,
-        most: usize,
+        limit: usize,
     ) -> Result<Vec<StoredRun>, RunStateError> {
-        let runs = self.listed(estate, most).await?;
+        let runs = self.listed(estate, limit).await?;
         self.read_all(estate, &runs).await
     }
 
@@ -33,11 +33,11 @@ impl RunStates {
     pub async fn newest_runs_until(
         &self,
         estate: &EstateReference,
-        most: usize,
+        limit: usize,
         is_last: impl Fn(&StoredRun) -> bool + Send + Sync,
     ) -> Result<Vec<StoredRun>, RunStateError> {
         let mut found = Vec::new();
-        for runs in self.listed(estate, most).await?.chunks(AT_ONCE) {
+        for runs in self.listed(estate, limit).await?.chunks(AT_ONCE) {
             for state in self.read_all(estate, runs).await? {
                 let last = is_last(&state);
                 found.push(state);
@@ -50,31 +50,31 @@ impl RunStates {
     }
 
     /// Adds the newest event-triggered drift checks to the result of [`RunStates::newest_runs`],
-    /// which leaves them out. They fill at most a fifth of the `most` entries.
+    /// which leaves them out. They fill at most a fifth of the `limit` entries.
     pub async fn with_event_checks(
         &self,
         estate: &EstateReference,
         mut runs: Vec<StoredRun>,
-        most: usize,
+        limit: usize,
     ) -> Result<Vec<StoredRun>, RunStateError> {
-        let checks = self.listed_in(keys::recent_event_checks(estate), most / 5).await?;
+        let checks = self.listed_in(keys::recent_event_checks(estate), limit / 5).await?;
         runs.extend(self.read_all(estate, &checks).await?);
         runs.sort_by_key(|run| std::cmp::Reverse(run.unverified_request().requested));
-        runs.truncate(most);
+        runs.truncate(limit);
         Ok(runs)
     }
 
     pub(crate) async fn listed(
         &self,
         estate: &EstateReference,
-        most: usize,
+        limit: usize,
     ) -> Result<Vec<RunId>, RunStateError> {
-        self.listed_in(keys::recent_runs(estate), most).await
+        self.listed_in(keys::recent_runs(estate), limit).await
     }
 
-    async fn listed_in(&self, prefix: String, most: usize) -> Result<Vec<RunId>, RunStateError> {
+    async fn listed_in(&self, prefix: String, limit: usize) -> Result<Vec<RunId>, RunStateError> {
         // The extra entries make up for the duplicates that are skipped below.
-        let entries = self.store().list_first(&prefix, most.saturating_mul(2)).await?;
+        let entries = self.store().list_first(&prefix, limit.saturating_mul(2)).await?;
         let runs = entries.iter().filter_map(|entry| {
             let name =
                 entry.key.as_str().strip_prefix(&prefix).filter(|name| !name.contains('/'))?;
@@ -83,7 +83,7 @@ impl RunStates {
         // A request that was interrupted before it wrote the state leaves an entry, and its retry
         // writes another.
         let mut seen = BTreeSet::new();
-        Ok(runs.filter(|run| seen.insert(run.clone())).take(most).collect())
+        Ok(runs.filter(|run| seen.insert(run.clone())).take(limit).collect())
     }
 
     async fn read_all(

@@ -65,9 +65,9 @@ impl RunStates {
     pub async fn newest(
         &self,
         estate: &EstateReference,
-        most: usize,
+        limit: usize,
     ) -> Result<Vec<RunState>, RunStateError> {
-        Ok(self.newest_runs(estate, most).await?.iter().map(RunState::from).collect())
+        Ok(self.newest_runs(estate, limit).await?.iter().map(RunState::from).collect())
     }
 
     /// The newest runs of an estate, newest first, up to and including the first for which
@@ -78,10 +78,10 @@ impl RunStates {
     pub async fn newest_until(
         &self,
         estate: &EstateReference,
-        most: usize,
+        limit: usize,
         is_last: impl Fn(&RunState) -> bool + Send + Sync,
     ) -> Result<Vec<RunState>, RunStateError> {
-        let runs = self.newest_runs_until(estate, most, |run| is_last(&run.into())).await?;
+        let runs = self.newest_runs_until(estate, limit, |run| is_last(&run.into())).await?;
         Ok(runs.iter().map(RunState::from).collect())
     }
 

@@ -9,9 +9,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 /// The wait for a busy deployment. It outlasts the invocations that occupy Lambda's quota.
-const LONGEST_WAIT: Duration = Duration::from_mins(20);
+const MAX_WAIT: Duration = Duration::from_mins(20);
 /// Pauses stay short, because requests compete with steps for each execution that becomes free.
-const LONGEST_PAUSE: Duration = Duration::from_secs(4);
+const MAX_PAUSE: Duration = Duration::from_secs(4);
 /// The retries after other failures. They take about half a minute.
 const RETRIES: u32 = 8;
 /// The retries if the address has never responded, and so is probably wrong.
@@ -95,7 +95,7 @@ impl Retrying {
             (self.notify)(&format!(
                 "The deployment is busy; runs may be using all of its Lambda concurrency. \
                  Retrying for up to {} minutes.\n",
-                LONGEST_WAIT.as_secs() / 60
+                MAX_WAIT.as_secs() / 60
             ));
         }
         count.all += 1;
@@ -104,7 +104,7 @@ impl Retrying {
     }
 
     fn pause_after(&self, reply: Reply, count: &mut RetryCount) -> Option<Duration> {
-        let backoff = LONGEST_PAUSE.min(FIRST_PAUSE * 2_u32.saturating_pow(count.all));
+        let backoff = MAX_PAUSE.min(FIRST_PAUSE * 2_u32.saturating_pow(count.all));
         let pause = backoff.mul_f64(1.0 + jitter() / 4.0);
         let mut contact = self.contact();
         if matches!(reply, Reply::Final | Reply::Unavailable) {
@@ -117,13 +117,13 @@ impl Retrying {
                 let pause = pause.max(retry_after);
                 let since = if let Contact::BusySince(since) = *contact { since } else { now };
                 *contact = Contact::BusySince(since);
-                (now.saturating_add(pause) <= since + LONGEST_WAIT).then_some(pause)
+                (now.saturating_add(pause) <= since + MAX_WAIT).then_some(pause)
             }
             Reply::Unavailable | Reply::Missing => {
-                let most =
+                let max_retries =
                     if *contact == Contact::None { RETRIES_WITHOUT_CONTACT } else { RETRIES };
                 count.after_failures += 1;
-                (count.after_failures <= most).then_some(pause)
+                (count.after_failures <= max_retries).then_some(pause)
             }
         }
     }

@@ -25,7 +25,7 @@ const MAX_LINES: usize = 100;
 /// The most estates that a reply names for one result.
 const MAX_NAMES: usize = 20;
 /// The most characters of a name or an error message in a reply.
-const LONGEST_QUOTE: usize = 400;
+const MAX_QUOTE_LENGTH: usize = 400;
 
 impl Api<'_> {
     /// Carries out a comment's command. People who are not principals get no reply, so they cannot
@@ -106,5 +106,5 @@ fn list(results: &[(String, String)]) -> String {
 /// Formats text as inline code, so that it cannot become a link, a mention or a command.
 fn code(text: &str) -> String {
     let plain = |c: char| if c == '`' || c.is_control() { '\'' } else { c };
-    format!("`{}`", text.chars().take(LONGEST_QUOTE).map(plain).collect::<String>())
+    format!("`{}`", text.chars().take(MAX_QUOTE_LENGTH).map(plain).collect::<String>())
 }

@@ -6,7 +6,7 @@ use crate::names::{named, nothing};
 use crate::triggers::delivered;
 use crate::{Api, ApiResponse};
 use engine_model::environment::identifiers::RunId;
-use run_control::order::{MAX_UNCOMPARED, PlanComment, Received, RunsRequest};
+use run_control::order::{MAX_UNCOMPARED_RUNS, PlanComment, Received, RunsRequest};
 use run_model::deployment::Action;
 use run_model::reference::{EstateReference, Mode};
 use run_model::source::Commit;
@@ -96,7 +96,7 @@ impl Api<'_> {
             return Ok(None);
         }
         // Earlier releases kept no such record, but gave every estate of the branch a run.
-        for estate in estates.iter().take(MAX_UNCOMPARED) {
+        for estate in estates.iter().take(MAX_UNCOMPARED_RUNS) {
             if known.is_none() {
                 known =
                     self.states.pull_request_from_runs(estate, repository, *pull_request).await?;

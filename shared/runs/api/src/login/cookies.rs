@@ -11,9 +11,9 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha512};
 
-const SHORTEST_SECRET: usize = 32;
+const MIN_SECRET_LENGTH: usize = 32;
 /// Browsers drop larger cookies without an error.
-const LARGEST_COOKIE: usize = 4096;
+const MAX_COOKIE_BYTES: usize = 4096;
 /// The bytes that earlier attempts may take. API Gateway refuses a request with 10 KB of headers.
 const ATTEMPT_BYTES: usize = 4096;
 
@@ -49,9 +49,9 @@ impl<'a> SignedCookies<'a> {
         address: &str,
         now: i64,
     ) -> Result<SignedCookies<'a>, LoginError> {
-        if secret.expose().len() < SHORTEST_SECRET {
+        if secret.expose().len() < MIN_SECRET_LENGTH {
             return Err(LoginError::Settings(format!(
-                "the secret in login.session_secret is shorter than {SHORTEST_SECRET} characters; \
+                "the secret in login.session_secret is shorter than {MIN_SECRET_LENGTH} characters; \
                  replace it with the output of `openssl rand -hex 32`"
             )));
         }
@@ -88,7 +88,7 @@ impl<'a> SignedCookies<'a> {
         let mut jar = CookieJar::new();
         jar.signed_mut(&self.key(kind)).add(self.cookie(kind, value, seconds));
         let header = jar.get(&self.name(kind)).map(Cookie::to_string);
-        header.filter(|header| header.len() <= LARGEST_COOKIE).ok_or(LoginError::SessionTooLarge)
+        header.filter(|header| header.len() <= MAX_COOKIE_BYTES).ok_or(LoginError::SessionTooLarge)
     }
 
     /// The `Set-Cookie` header that removes a cookie.

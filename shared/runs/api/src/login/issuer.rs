@@ -26,7 +26,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::pin::Pin;
 
-const LARGEST_RESPONSE: u64 = 1 << 20;
+const MAX_RESPONSE_BYTES: u64 = 1 << 20;
 /// Seconds by which the issuer's clock may differ from ours.
 const CLOCK_SKEW: f64 = 60.0;
 
@@ -273,7 +273,7 @@ struct Transport<'a>(&'a dyn Https);
 impl Transport<'_> {
     async fn send(&self, mut request: Request<Bytes>) -> Result<HttpResponse, HttpsError> {
         request.headers_mut().insert(USER_AGENT, HeaderValue::from_static("plumbline"));
-        Ok(self.0.send(request, LARGEST_RESPONSE).await?.map(Vec::from))
+        Ok(self.0.send(request, MAX_RESPONSE_BYTES).await?.map(Vec::from))
     }
 
     async fn get<T: DeserializeOwned>(&self, url: &str) -> Result<T, LoginError> {

@@ -28,7 +28,7 @@ const CALLBACK: &str = "/login/callback";
 const LOGOUT: &str = "/logout";
 /// How long a person has to log in at the issuer.
 const ATTEMPT_SECONDS: i64 = 15 * 60;
-const LONGEST_RETURN_PATH: usize = 1024;
+const MAX_RETURN_PATH_LENGTH: usize = 1024;
 /// The page that is shown after a logout. A redirect to the overview would log the person in again
 /// through the issuer's own session.
 const LOGGED_OUT: &str = "<!DOCTYPE html><html lang=\"en\"><meta charset=\"utf-8\">\
@@ -229,7 +229,7 @@ fn is_local_path(path: &str) -> bool {
     path.starts_with('/')
         && !path.starts_with("//")
         && !path.starts_with(START)
-        && path.len() <= LONGEST_RETURN_PATH
+        && path.len() <= MAX_RETURN_PATH_LENGTH
         && path.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'\\' && byte != b'"')
 }
 

@@ -14,13 +14,13 @@ use std::collections::BTreeMap;
 use vcs::repository::Repository;
 
 /// The size limit of the host's archive, in bytes. It is held in memory.
-const LARGEST_ARCHIVE: u64 = 512 << 20;
+const MAX_ARCHIVE_BYTES: u64 = 512 << 20;
 /// The most files that are downloaded one by one because the git host's archive omits them
 /// (`export-ignore`). Each takes one request.
-const MAX_RESTORED: usize = 200;
+const MAX_RESTORED_FILES: usize = 200;
 /// The size limit, in bytes, of a file that is downloaded separately because the git host's archive
 /// omits it.
-const LARGEST_RESTORED: u64 = 4 << 20;
+const MAX_RESTORED_FILE_BYTES: u64 = 4 << 20;
 /// After this many bytes, no more of the files that the git host's archive omits are downloaded.
 const RESTORED_BYTES: usize = 32 << 20;
 const AT_ONCE: usize = 8;
@@ -58,7 +58,7 @@ pub(super) async fn host_archive(
     sha: &str,
 ) -> Result<Bytes, StepError> {
     let download = async {
-        Ok(repository.archive(sha, LARGEST_ARCHIVE).await.map_err(RepositoryError::from)?)
+        Ok(repository.archive(sha, MAX_ARCHIVE_BYTES).await.map_err(RepositoryError::from)?)
     };
     cached_host_archive(step, name, sha, download).await
 }
@@ -81,7 +81,8 @@ async fn complete_archive(
     // Request the list of files before the archive. GitLab allows only a few archive downloads, and
     // one would be wasted if the listing failed afterwards and the step had to be retried.
     let tree = repository.tree(sha).await.map_err(RepositoryError::from)?;
-    let archive = repository.archive(sha, LARGEST_ARCHIVE).await.map_err(RepositoryError::from)?;
+    let archive =
+        repository.archive(sha, MAX_ARCHIVE_BYTES).await.map_err(RepositoryError::from)?;
     let whole = async {
         complete(repository, CommitFiles::from_archive(&archive, Bounds::default())?, &tree).await
     };
@@ -124,10 +125,11 @@ async fn restore(
     tree: Vec<TreeEntry>,
 ) -> Result<(), HostError> {
     let mut missing = files.mark_missing(tree);
-    missing.truncate(MAX_RESTORED);
+    missing.truncate(MAX_RESTORED_FILES);
     let mut bytes = 0;
     for entries in missing.chunks(AT_ONCE) {
-        let requests = entries.iter().map(|entry| repository.blob(&entry.id, LARGEST_RESTORED));
+        let requests =
+            entries.iter().map(|entry| repository.blob(&entry.id, MAX_RESTORED_FILE_BYTES));
         for (entry, blob) in entries.iter().zip(join_all(requests).await) {
             match blob {
                 Ok(blob) => {

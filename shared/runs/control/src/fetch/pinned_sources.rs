@@ -27,7 +27,7 @@ use vcs::repository::{Comparison, RefKind, Repositories, Repository};
 use vcs::submodules::SubmoduleSource;
 
 /// The shortest abbreviation of a hash that git accepts.
-const SHORTEST_HASH: usize = 4;
+const MIN_HASH_LENGTH: usize = 4;
 /// The shortest abbreviation that git prints.
 const USUAL_HASH: usize = 7;
 
@@ -238,7 +238,7 @@ impl OwnRepository<'_> {
             }
         }
         // Hosts also serve the commits of forks, which a clone would not have.
-        if is_hex && revision.len() >= SHORTEST_HASH {
+        if is_hex && revision.len() >= MIN_HASH_LENGTH {
             let hash = revision.to_ascii_lowercase();
             if self.contains(&commit.sha, &hash).await? {
                 return Ok(Ok(hash));

@@ -24,7 +24,7 @@ use std::path::Path;
 use vcs::repository::Repository;
 
 /// The most new estates that are named.
-const MAX_NEW: usize = 50;
+const MAX_NEW_ESTATES: usize = 50;
 /// The most changed files that are stored. With more, directories take their place.
 const MAX_FILES: usize = 300;
 
@@ -140,7 +140,7 @@ impl Proposal<'_> {
         new.retain(|(name, _)| !branch.estates.contains_key(*name));
         let named: BTreeMap<String, String> = new
             .into_iter()
-            .take(MAX_NEW)
+            .take(MAX_NEW_ESTATES)
             .map(|(name, declaration)| (name.clone(), declaration.directory.clone()))
             .collect();
         step.change_origin(|origin| origin.new_estates.clone_from(&named)).await

@@ -77,8 +77,8 @@ pub(super) fn of_estate<'f>(
         part.values().map(|file| file.size()).fold(0, u64::saturating_add)
     };
     let bounds = Bounds::default();
-    let most_files = bounds.entries / 4 * QUARTERS_FOR_NAMED;
-    let most_bytes = bounds.bytes / 4 * QUARTERS_FOR_NAMED;
+    let max_files = bounds.entries / 4 * QUARTERS_FOR_NAMED;
+    let max_bytes = bounds.bytes / 4 * QUARTERS_FOR_NAMED;
     let parts = named(definitions, estate);
     let mut parts: Vec<_> =
         parts.iter().map(|part| with_originals(part.files_or_neighbour(files), files)).collect();
@@ -86,7 +86,7 @@ pub(super) fn of_estate<'f>(
     for mut part in parts {
         part.retain(|path, _| !kept.contains(path));
         let total = bytes.saturating_add(size(&part));
-        if (kept.len() + part.len()) as u64 <= most_files && total <= most_bytes {
+        if (kept.len() + part.len()) as u64 <= max_files && total <= max_bytes {
             kept.extend(part.into_keys());
             bytes = total;
         }

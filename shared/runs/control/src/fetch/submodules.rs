@@ -15,7 +15,7 @@ use vcs::submodules::{self, SubmoduleSource};
 /// The most submodules of one commit, at all depths. Each takes at least two requests.
 const MAX_SUBMODULES: usize = 100;
 /// The most bytes of content that are held in memory for a commit and its submodules.
-const MAX_BYTES: u64 = 768 << 20;
+const MAX_CONTENT_BYTES: u64 = 768 << 20;
 
 /// A commit of the estate's repository or of a submodule.
 pub(super) struct Origin {
@@ -74,8 +74,10 @@ pub(super) async fn download(
                 let files = download::commit_files(step, &*repository, name, &mount.commit).await;
                 let (files, _) = files.map_err(|error| of_submodule(error, &mount))?;
                 bytes += content_size(&files);
-                if bytes > MAX_BYTES {
-                    return Err(BundleError::TooLarge { limit: MAX_BYTES, unit: "bytes" }.into());
+                if bytes > MAX_CONTENT_BYTES {
+                    return Err(
+                        BundleError::TooLarge { limit: MAX_CONTENT_BYTES, unit: "bytes" }.into()
+                    );
                 }
                 origins.push(Origin { repository, name: name.into(), sha: mount.commit.clone() });
                 commits.push(files);

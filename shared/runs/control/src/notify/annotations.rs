@@ -11,7 +11,7 @@ use values::remedy;
 use views::run_report::{Fact, Message, NextStep, RunReport};
 
 /// How many downstream estates a report names.
-const MAX_NAMED: usize = 50;
+const MAX_NAMED_ESTATES: usize = 50;
 
 /// The lines that precede the output of a run's steps: its plan options and why it started. They
 /// must not change during the run, because a client that follows the log would then print text
@@ -120,8 +120,8 @@ fn destroy_warning(state: &Run) -> Option<String> {
 
 fn downstream_names(state: &Run, show: impl Fn(&str) -> String) -> String {
     let downstream = state.downstream();
-    let names = downstream.iter().take(MAX_NAMED).map(|estate| show(estate.0.as_str()));
-    let more = downstream.len().checked_sub(MAX_NAMED).filter(|more| *more > 0);
+    let names = downstream.iter().take(MAX_NAMED_ESTATES).map(|estate| show(estate.0.as_str()));
+    let more = downstream.len().checked_sub(MAX_NAMED_ESTATES).filter(|more| *more > 0);
     names.chain(more.map(|n| format!("and {n} more"))).collect::<Vec<_>>().join(", ")
 }
 

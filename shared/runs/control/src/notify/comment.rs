@@ -7,9 +7,9 @@ use views::comment::CommentOptions;
 use views::run_report::{Counts, RunReport};
 
 /// The size limit of a comment. Hosts refuse longer ones: GitHub's limit is 65 536 characters.
-pub(super) const LONGEST: usize = 60_000;
+pub(super) const MAX_COMMENT_LENGTH: usize = 60_000;
 /// GitHub's limit for the description of a status.
-pub(super) const LONGEST_STATUS: usize = 140;
+pub(super) const MAX_STATUS_LENGTH: usize = 140;
 
 /// Summarizes a run in one line for a commit status: its status, its error code and the numbers of
 /// changes.
@@ -20,7 +20,7 @@ pub fn status_line(report: &Report) -> String {
         }
         _ => String::new(),
     };
-    shortened(&(capitalized(&report.plain_status().to_string()) + &changes), LONGEST_STATUS)
+    shortened(&(capitalized(&report.plain_status().to_string()) + &changes), MAX_STATUS_LENGTH)
 }
 
 /// A run's estate and status, with the `caution` of its headline.
@@ -41,7 +41,7 @@ pub fn comment(report: &Report) -> String {
         mode: &mode,
         commit: commit.as_deref(),
         link: report.link.as_deref(),
-        room: LONGEST,
+        room: MAX_COMMENT_LENGTH,
     };
     match &report.details {
         Some(details) if details.plan.is_some() || !details.messages.is_empty() => {
@@ -57,7 +57,7 @@ pub fn comment(report: &Report) -> String {
             };
             let mut text = views::comment::comment(&bare, options);
             if !report.text.is_empty() {
-                let room = LONGEST.saturating_sub(text.len());
+                let room = MAX_COMMENT_LENGTH.saturating_sub(text.len());
                 text.push_str(&folded(&report.text, room));
             }
             text
@@ -100,9 +100,9 @@ fn record_changes(report: &Report) -> String {
     parts.map(|(count, verb)| format!(", {count} to {verb}")).collect()
 }
 
-pub(super) fn shortened(text: &str, longest: usize) -> String {
-    if text.chars().count() > longest {
-        text.chars().take(longest - 1).chain(['…']).collect()
+pub(super) fn shortened(text: &str, max_length: usize) -> String {
+    if text.chars().count() > max_length {
+        text.chars().take(max_length - 1).chain(['…']).collect()
     } else {
         text.to_owned()
     }

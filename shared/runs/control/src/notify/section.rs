@@ -2,7 +2,7 @@
 
 use super::Report;
 use super::annotations::preview_basis;
-use super::comment::{LONGEST, capitalized, folded};
+use super::comment::{MAX_COMMENT_LENGTH, capitalized, folded};
 use super::exemption::Exemption;
 use engine_model::environment::identifiers::RunId;
 use engine_model::verdict::Outcome;
@@ -197,15 +197,16 @@ fn deferred_result(state: &Run, details: &RunReport) -> String {
 /// whole if it fits. Others leave room for more estates.
 fn text(report: &Report, details: &RunReport) -> (String, bool) {
     let is_pending = report.mode != Mode::Plan && !report.status.is_final();
-    let whole = is_pending.then(|| whole_body(details)).filter(|text| text.len() <= LONGEST);
+    let whole =
+        is_pending.then(|| whole_body(details)).filter(|text| text.len() <= MAX_COMMENT_LENGTH);
     let is_shortened = whole.is_none();
     let mut text = whole.unwrap_or_default();
     if is_shortened {
-        push_body(details, LONGEST, &mut text);
+        push_body(details, MAX_COMMENT_LENGTH, &mut text);
     }
     // Without a structured report, show the raw output of the steps.
     if details.plan.is_none() && details.messages.is_empty() && !report.text.is_empty() {
-        text.push_str(&folded(&report.text, LONGEST.saturating_sub(text.len())));
+        text.push_str(&folded(&report.text, MAX_COMMENT_LENGTH.saturating_sub(text.len())));
     }
     (text, is_shortened)
 }

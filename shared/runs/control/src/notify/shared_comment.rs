@@ -15,7 +15,7 @@ const SHORT_HASH: usize = 12;
 /// as how to approve.
 const RESERVE: usize = 700;
 /// The most estates that a warning or the list of missing results names.
-const MAX_NAMED: usize = 20;
+const MAX_NAMED_ESTATES: usize = 20;
 const INCLUDED: &str = "below";
 const LEFT_OUT: &str = "left out";
 
@@ -106,7 +106,7 @@ impl<'a> CommentInput<'a> {
             self.sections.iter().filter(|section| section.weight != Weight::Untouched).count();
         for (note, estates) in notes {
             if estates.len() < planned {
-                head.push_str(&format!("For {}:\n\n", names(&estates, MAX_NAMED)));
+                head.push_str(&format!("For {}:\n\n", names(&estates, MAX_NAMED_ESTATES)));
             }
             head.push_str(&format!("{}\n", fenced("", note)));
         }
@@ -136,7 +136,10 @@ impl<'a> CommentInput<'a> {
             lines.push_str(&format!("Not affected: {}.\n\n", estates(untouched)));
         }
         if !self.missing.is_empty() {
-            lines.push_str(&format!("**No result yet:** {}.\n\n", names(self.missing, MAX_NAMED)));
+            lines.push_str(&format!(
+                "**No result yet:** {}.\n\n",
+                names(self.missing, MAX_NAMED_ESTATES)
+            ));
         }
         for exemption in [Exemption::UnrelatedFailure, Exemption::NotEnabled] {
             lines.extend(self.exempt_line(exemption));
@@ -147,8 +150,8 @@ impl<'a> CommentInput<'a> {
 
     fn exempt_line(&self, exemption: Exemption) -> Option<String> {
         let exempt = self.sections.iter().filter(|section| section.exemption == Some(exemption));
-        let more = exempt.clone().count().saturating_sub(MAX_NAMED);
-        let mut names: Vec<String> = exempt.take(MAX_NAMED).map(linked_name).collect();
+        let more = exempt.clone().count().saturating_sub(MAX_NAMED_ESTATES);
+        let mut names: Vec<String> = exempt.take(MAX_NAMED_ESTATES).map(linked_name).collect();
         names.extend((more > 0).then(|| format!("and {more} more")));
         let label = match exemption {
             Exemption::NotEnabled => "Not enabled yet (only in `deployment.toml`, without records)",
@@ -215,9 +218,9 @@ fn fold(section: &Section, is_alone: bool) -> String {
     )
 }
 
-fn names(all: &[&str], most: usize) -> String {
-    let more = all.len().checked_sub(most).filter(|more| *more > 0);
-    let named = all.iter().take(most).map(|name| code(name));
+fn names(all: &[&str], max_names: usize) -> String {
+    let more = all.len().checked_sub(max_names).filter(|more| *more > 0);
+    let named = all.iter().take(max_names).map(|name| code(name));
     named.chain(more.map(|more| format!("and {more} more"))).collect::<Vec<_>>().join(", ")
 }
 

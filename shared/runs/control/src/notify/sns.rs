@@ -10,7 +10,7 @@ use aws_sdk_sns::error::DisplayErrorContext;
 use serde::Serialize;
 
 /// SNS's limit for a subject.
-const LONGEST_SUBJECT: usize = 99;
+const MAX_SUBJECT_LENGTH: usize = 99;
 
 /// A topic that receives every run's report.
 #[derive(Clone, Debug)]
@@ -32,7 +32,7 @@ impl Topic {
     ) -> Result<(), NotifyError> {
         let failed = |problem: String| NotifyError { to: self.arn.clone(), problem };
         // SNS accepts only printable ASCII in a subject.
-        let subject = subject.chars().filter(|c| matches!(c, ' '..='~')).take(LONGEST_SUBJECT);
+        let subject = subject.chars().filter(|c| matches!(c, ' '..='~')).take(MAX_SUBJECT_LENGTH);
         let message = serde_json::to_string(report).map_err(|error| failed(error.to_string()))?;
         let sent = self.client.publish().topic_arn(&self.arn).subject(subject.collect::<String>());
         let sent = sent.message(message).send().await;

@@ -28,7 +28,7 @@ use std::collections::BTreeSet;
 
 /// How long a run waits for upstream runs, in seconds. The limit keeps the execution's history
 /// within its quota. The run then ends as blocked, and its estate is planned again in its turn.
-const LONGEST_WAIT: i64 = 7 * 24 * 60 * 60;
+const MAX_WAIT: i64 = 7 * 24 * 60 * 60;
 
 /// If an apply has not updated its run state for this many seconds, its execution is assumed dead
 /// and other runs stop waiting for it. The longest apply on CodeBuild takes 44 hours.
@@ -237,7 +237,7 @@ impl Coordinator<'_> {
     }
 
     pub(super) fn may_wait(&self, state: &Run) -> bool {
-        self.now() - state.request.requested < LONGEST_WAIT
+        self.now() - state.request.requested < MAX_WAIT
     }
 
     /// The nearest upstream preview that a preview has to wait for.

@@ -29,7 +29,9 @@ pub use catch_up::{ReconcileInvocation, ReconcileRequest};
 pub(crate) use graph::note_declared;
 pub use graph::{Dependencies, Dependency, Graph};
 pub use rollout::enlist;
-pub use starting::{MAX_UNCOMPARED, PlanComment, Received, RunsRequest, StartInvocation, Starter};
+pub use starting::{
+    MAX_UNCOMPARED_RUNS, PlanComment, Received, RunsRequest, StartInvocation, Starter,
+};
 
 use crate::effects;
 use crate::window::Windows;

@@ -38,13 +38,13 @@ use vcs::repository::{Repositories, proposed_files};
 use vcs::webhook::Trigger;
 
 /// The most runs that a webhook starts if it lists the changed files.
-const MAX_STARTED: usize = 25;
+const MAX_STARTED_RUNS: usize = 25;
 /// The most runs that it starts if it does not. Each then finds out whether it is affected, which
 /// costs about as much as comparing first.
-pub const MAX_UNCOMPARED: usize = 5;
+pub const MAX_UNCOMPARED_RUNS: usize = 5;
 /// The most estates whose used paths a webhook reads one by one, because their cached copies are
 /// outdated.
-const MAX_READ: usize = 100;
+const MAX_ESTATES_READ: usize = 100;
 
 /// A push, a pull request, a merge group or a `plumb plan` comment. The fields are those of
 /// [`Trigger`].
@@ -170,9 +170,10 @@ impl Starter<'_> {
         E: From<RunStateError> + From<ExecutionError>,
     {
         let missed = self.note_push(request).await?;
-        let mut estates = self.touched(request, None, MAX_READ).await;
+        let mut estates = self.touched(request, None, MAX_ESTATES_READ).await;
         estates.retain(|estate| request.may_start(estate));
-        let max_started = if request.files.is_some() { MAX_STARTED } else { MAX_UNCOMPARED };
+        let max_started =
+            if request.files.is_some() { MAX_STARTED_RUNS } else { MAX_UNCOMPARED_RUNS };
         if estates.len() <= max_started {
             self.expect::<E>(request, &estates).await?;
             let begun = self.start::<E>(request, &estates, missed).await?;
@@ -273,12 +274,12 @@ impl Starter<'_> {
         &self,
         request: &RunsRequest,
         moves: Option<Vec<Move>>,
-        most_reads: usize,
+        max_reads: usize,
     ) -> Vec<EstateReference> {
         let moves = moves.or_else(|| Some(vec![Move::of_files(request.files.as_ref()?)]));
         let branch = &Branch::from_commit(&request.commit);
         let edit = Edit { branch, mode: request.mode, moves: moves.as_deref() };
-        self.states.affected_estates(self.deployment, edit, most_reads).await
+        self.states.affected_estates(self.deployment, edit, max_reads).await
     }
 
     /// Records which estates a commit affects. This comes before their runs, so that an

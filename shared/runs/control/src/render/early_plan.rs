@@ -20,7 +20,7 @@ use views::run_report::{Message, StepReport};
 
 const MAX_MESSAGES: usize = 20;
 /// The length limit of a message, in characters.
-const LONGEST_MESSAGE: usize = 4_000;
+const MAX_MESSAGE_LENGTH: usize = 4_000;
 
 const UNFINISHED: &str = "Its early plan did not finish in one invocation.";
 const FAILED: &str =
@@ -145,7 +145,7 @@ fn messages(part: &StepReport) -> Vec<Message> {
     let all = objections.chain(part.messages.iter().map(|message| (message.error, &message.text)));
     let shorten = |(error, text): (bool, &String)| Message {
         error,
-        text: text.chars().take(LONGEST_MESSAGE).collect(),
+        text: text.chars().take(MAX_MESSAGE_LENGTH).collect(),
     };
     all.take(MAX_MESSAGES).map(shorten).collect()
 }

@@ -7,7 +7,7 @@ const MAX_CHANGES: usize = 50;
 /// The most attribute lines that are shown for each side (reviewed and current) of a change that
 /// differs. Both sides must fit into the 60 lines to which a pull request comment cuts a message.
 const MAX_LINES: usize = 25;
-const LONGEST_LINE: usize = 400;
+const MAX_LINE_LENGTH: usize = 400;
 
 /// Describes how the `planned` changes differ from the `reviewed` ones, in one paragraph for each
 /// change. An additional planned change is not reported if it is in `approved`, which names the
@@ -75,7 +75,7 @@ fn only_in(lines: &[String], other: &[String], label: &str) -> String {
     let own: Vec<&String> = lines.iter().filter(|line| !other.contains(line)).collect();
     let mut text = String::new();
     for line in own.iter().take(MAX_LINES) {
-        let end = line.char_indices().nth(LONGEST_LINE).map(|(end, _)| end);
+        let end = line.char_indices().nth(MAX_LINE_LENGTH).map(|(end, _)| end);
         let line = end.map_or_else(|| (*line).clone(), |end| format!("{}…", &line[..end]));
         text.push_str(&format!("\n  {label} {line}"));
     }

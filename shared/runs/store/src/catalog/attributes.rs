@@ -12,7 +12,7 @@ const TOO_LARGE: &str = "(too large to show)";
 /// first.
 const ROOM: usize = 16 << 10;
 /// Deeper values are left out, so that the document stays within the limit of the JSON parser.
-const DEEPEST: usize = 32;
+const MAX_DEPTH: usize = 32;
 
 /// The attributes that are not null.
 pub(super) type Attributes = BTreeMap<String, Json>;
@@ -22,7 +22,7 @@ pub(super) fn masked(object: &Value, secrets: &SecretDetector) -> Attributes {
     let is_secret = object.marks().is_secret();
     let set = object.as_map().into_iter().flatten().filter(|(_, value)| !value.is_null());
     let shown = set.map(|(name, value)| {
-        let json = if is_secret { MASK.into() } else { json(value, secrets, DEEPEST) };
+        let json = if is_secret { MASK.into() } else { json(value, secrets, MAX_DEPTH) };
         (json.to_string().len(), name.to_string(), json)
     });
     let mut shown: Vec<_> = shown.collect();

@@ -99,16 +99,16 @@ impl Directory {
         Ok(Directory { loading: estates.len() - unpublished - terms.len(), unpublished, terms })
     }
 
-    /// The estates that have at least `least` of the terms.
+    /// The estates that have at least `min_terms` of the terms.
     pub(super) fn estates_with(
         &self,
         terms: &BTreeSet<Term>,
-        least: usize,
+        min_terms: usize,
     ) -> Vec<&EstateReference> {
         let wanted: HashSet<&[u8]> = terms.iter().map(|term| term.0.as_bytes()).collect();
         let found = self.terms.iter().filter(|(_, packed)| {
             let own = packed.as_bytes().chunks(LENGTH);
-            own.filter(|term| wanted.contains(term)).take(least).count() == least
+            own.filter(|term| wanted.contains(term)).take(min_terms).count() == min_terms
         });
         found.map(|(estate, _)| estate).collect()
     }

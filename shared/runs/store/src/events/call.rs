@@ -11,9 +11,9 @@ use std::collections::{BTreeMap, VecDeque};
 /// resources.
 const MAX_STRINGS: usize = 2_000;
 /// The most top-level strings of a request that are also looked up in pairs.
-const MAX_PAIRED: usize = 16;
-const LONGEST_PRINCIPAL: usize = 256;
-const LONGEST_NAME: usize = 100;
+const MAX_PAIRED_STRINGS: usize = 16;
+const MAX_PRINCIPAL_LENGTH: usize = 256;
+const MAX_NAME_LENGTH: usize = 100;
 /// Older records have no `readOnly` field.
 const READING_VERBS: [&str; 6] = ["BatchGet", "Describe", "Get", "Head", "List", "Lookup"];
 const IGNORED_SERVICES: [&str; 2] = ["signin", "sts"];
@@ -116,9 +116,9 @@ impl Call {
         let region = region.unwrap_or_default();
         Ok(Call {
             id: Digest::from_parts(&[&record.to_string()]),
-            event: record["eventID"].as_str().map(|id| printable(id, LONGEST_NAME)),
-            principal: printable(principal.unwrap_or("unknown"), LONGEST_PRINCIPAL),
-            name: printable(&format!("{service}:{operation}"), LONGEST_NAME),
+            event: record["eventID"].as_str().map(|id| printable(id, MAX_NAME_LENGTH)),
+            principal: printable(principal.unwrap_or("unknown"), MAX_PRINCIPAL_LENGTH),
+            name: printable(&format!("{service}:{operation}"), MAX_NAME_LENGTH),
             time: time.as_second(),
             session: Session::from_identity(identity),
             references: references(record, Scope { service, account, region }),
@@ -140,9 +140,9 @@ fn first_text<'v>(values: impl IntoIterator<Item = &'v Value>) -> Option<&'v str
 }
 
 /// AWS writes these names in printable ASCII. Anything else could disguise one.
-fn printable(text: &str, longest: usize) -> String {
+fn printable(text: &str, max_length: usize) -> String {
     text.chars()
-        .take(longest)
+        .take(max_length)
         .map(|character| if character.is_ascii_graphic() { character } else { '?' })
         .collect()
 }
@@ -172,7 +172,7 @@ fn references(record: &Value, scope: Scope<'_>) -> BTreeMap<Digest, Reference> {
 /// together.
 fn pair_digests(request: &[(&str, Reference)], scope: Scope<'_>) -> impl Iterator<Item = Digest> {
     let top_level = request.iter().filter(|(_, position)| *position == Reference::Subject);
-    let names: Vec<_> = top_level.map(|(text, _)| *text).take(MAX_PAIRED).collect();
+    let names: Vec<_> = top_level.map(|(text, _)| *text).take(MAX_PAIRED_STRINGS).collect();
     let mut digests = Vec::new();
     for (at, first) in names.iter().enumerate() {
         for second in &names[at + 1..] {

@@ -10,7 +10,7 @@ const MAX_CHECKS: usize = 4;
 const CONSISTENCY_DELAY: i64 = 5;
 /// EventBridge gives up on an event after a day. An older call was replayed, and the checks since
 /// then may be unknown.
-const LONGEST_DELIVERY: i64 = 24 * 60 * 60;
+const MAX_DELIVERY_DELAY: i64 = 24 * 60 * 60;
 
 /// The recent calls on one instance, and the recent checks that read it. Both are sorted by time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -66,7 +66,7 @@ impl History {
             names_part: reference == Reference::NamedPart,
         };
         if reference == Reference::Mention
-            || now - call.time > LONGEST_DELIVERY
+            || now - call.time > MAX_DELIVERY_DELAY
             || self.predates_checks(&call)
         {
             return;

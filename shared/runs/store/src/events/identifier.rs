@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 /// The longest text that can be an identifier, which is the limit of an ARN.
-const LONGEST: usize = 2_048;
+const MAX_IDENTIFIER_BYTES: usize = 2_048;
 
 /// 48 bits of a SHA-256 digest in base64. A collision costs one needless check.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -120,7 +120,7 @@ pub(super) enum Identifier<'a> {
 
 impl<'a> Identifier<'a> {
     pub(super) fn parse(text: &'a str) -> Option<Identifier<'a>> {
-        if text.is_empty() || text.len() > LONGEST {
+        if text.is_empty() || text.len() > MAX_IDENTIFIER_BYTES {
             return None;
         }
         // A queue's URL has several possible hosts, and Route 53 accepts a zone with or without its

@@ -29,4 +29,4 @@ pub use index::ResourceIndex;
 pub use related_estates::estates_related_to;
 pub use suspicion::{suspected_drift, suspected_drift_in};
 
-pub use pacing::LONGEST_WAIT;
+pub use pacing::MAX_WAIT;

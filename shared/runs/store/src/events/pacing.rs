@@ -11,15 +11,15 @@ const COLLECTING: i64 = 10;
 /// The least time from the start of one check to the start of the next.
 const GAP: i64 = 20;
 /// A check that covers at least this many events counts as a burst. During a burst, the delay
-/// between checks doubles up to `LONGEST_GAP`.
+/// between checks doubles up to `MAX_GAP`.
 const BURST: usize = 10;
-const LONGEST_GAP: i64 = 300;
+const MAX_GAP: i64 = 300;
 /// The most instances that an estate's checks read in a minute, on average.
 const READS_PER_MINUTE: usize = 300;
 
 /// The longest that collected events wait for a running check or apply. The limit is needed because
 /// that run's execution may have died.
-pub const LONGEST_WAIT: i64 = 60 * 60;
+pub const MAX_WAIT: i64 = 60 * 60;
 
 /// The instances to check.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -68,7 +68,7 @@ impl Pacing {
     pub fn earliest_start(&self, window: &Window) -> i64 {
         let after_check = self.check.as_ref().map_or(0, |check| {
             let reading = check.reads.saturating_mul(60) / READS_PER_MINUTE;
-            check.started + check.gap.max(i64::try_from(reading).unwrap_or(LONGEST_WAIT))
+            check.started + check.gap.max(i64::try_from(reading).unwrap_or(MAX_WAIT))
         });
         after_check.max(window.opened + COLLECTING)
     }
@@ -81,7 +81,7 @@ impl Pacing {
         if events < BURST {
             GAP
         } else {
-            (2 * previous.map_or(GAP, |check| check.gap)).min(LONGEST_GAP)
+            (2 * previous.map_or(GAP, |check| check.gap)).min(MAX_GAP)
         }
     }
 }

@@ -17,13 +17,13 @@ pub struct Edit<'e> {
 }
 
 impl RunStates {
-    /// The estates that an edit may affect. At most `most_reads` records of each kind are read
+    /// The estates that an edit may affect. At most `max_reads` records of each kind are read
     /// whose cached copies are outdated. An estate whose records are not read counts as affected.
     pub async fn affected_estates(
         &self,
         deployment: &Deployment,
         Edit { branch, mode, moves }: Edit<'_>,
-        most_reads: usize,
+        max_reads: usize,
     ) -> Vec<EstateReference> {
         let mut estates = branch.estates(deployment);
         let has_paths = estates.iter().any(|estate| !follower(deployment, estate).paths.is_empty());
@@ -31,7 +31,7 @@ impl RunStates {
             return estates;
         }
         let Some(moves) = moves else { return estates };
-        let ledgers = self.some_ledgers(&estates, most_reads).await.unwrap_or_default();
+        let ledgers = self.some_ledgers(&estates, max_reads).await.unwrap_or_default();
         let mut unplanned = Vec::new();
         estates.retain(|estate| {
             let Some(ledger) = ledgers.get(estate).map(|standing| &standing.ledger) else {
@@ -48,7 +48,7 @@ impl RunStates {
             is_affected || is_unknown
         });
         if !unplanned.is_empty() {
-            let previews = self.previews_of(&unplanned, most_reads).await.unwrap_or_default();
+            let previews = self.previews_of(&unplanned, max_reads).await.unwrap_or_default();
             estates.retain(|estate| {
                 previews
                     .get(estate)

@@ -103,15 +103,15 @@ impl RunStates {
         Ok(all.into_iter().map(|(estate, stored)| (estate, stored.ledger)).collect())
     }
 
-    /// At most `most_reads` ledgers are read whose cached copies are outdated. The other such
+    /// At most `max_reads` ledgers are read whose cached copies are outdated. The other such
     /// estates are left out.
     async fn some_ledgers(
         &self,
         estates: &[EstateReference],
-        mut most_reads: usize,
+        mut max_reads: usize,
     ) -> Result<BTreeMap<EstateReference, Stored>, RunStateError> {
         let read = |estate, exists| {
-            most_reads = most_reads.checked_sub(usize::from(exists))?;
+            max_reads = max_reads.checked_sub(usize::from(exists))?;
             Some(async move {
                 let stored = if exists { self.read_ledger(estate).await? } else { None };
                 let stored = stored.map(|(stored, _)| stored).unwrap_or_default();

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// The most changed files that are kept for a pull request.
-const MAX_PROPOSED: usize = 100;
+const MAX_PROPOSED_FILES: usize = 100;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Previews {
@@ -45,7 +45,7 @@ impl Document for Previews {
 impl Previews {
     /// Notes the files that a pull request's commit changes, before its preview.
     pub fn expect(&mut self, commit: &str, changed: &ChangedPaths) {
-        if changed.len() <= MAX_PROPOSED {
+        if changed.len() <= MAX_PROPOSED_FILES {
             self.proposal = Some(Proposal { commit: commit.to_owned(), changed: changed.clone() });
         }
     }
@@ -91,12 +91,12 @@ impl RunStates {
         self.change_document(&keys::used_paths(estate)?, change).await.map(drop)
     }
 
-    /// At most `most_reads` records are read whose cached copies are outdated. The other such
+    /// At most `max_reads` records are read whose cached copies are outdated. The other such
     /// estates are left out.
     pub(super) async fn previews_of(
         &self,
         estates: &[EstateReference],
-        mut most_reads: usize,
+        mut max_reads: usize,
     ) -> Result<BTreeMap<EstateReference, Previews>, RunStateError> {
         let cache = keys::used_paths_cache()?;
         let prefix = keys::all_used_paths();
@@ -104,7 +104,7 @@ impl RunStates {
             if !exists {
                 return None;
             }
-            most_reads = most_reads.checked_sub(1)?;
+            max_reads = max_reads.checked_sub(1)?;
             Some(async move { self.previews(estate).await.map(Some) })
         };
         cache::read_some(self, Source { cache, prefix, key: keys::used_paths }, estates, read).await

@@ -15,7 +15,7 @@ use views::findings::Finding;
 /// The size limit of the cached findings, in bytes. All estates share it.
 const ROOM: usize = 2 << 20;
 /// The bytes that an estate may always use, however many estates there are.
-const LEAST_ROOM: usize = 1 << 10;
+const MIN_ROOM: usize = 1 << 10;
 
 type Cache = SummaryCache<(Version, Vec<Finding>)>;
 
@@ -31,7 +31,7 @@ impl RunStates {
         if versions.is_empty() {
             return Ok(estates.iter().map(|estate| (estate.clone(), Vec::new())).collect());
         }
-        let room = (ROOM / versions.len()).max(LEAST_ROOM);
+        let room = (ROOM / versions.len()).max(MIN_ROOM);
         let mut cache = Cache::read(self.store(), keys::findings_cache()?).await?;
         let mut found = BTreeMap::new();
         let mut stale = Vec::new();

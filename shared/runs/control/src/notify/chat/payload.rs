@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 
 /// The size limit of one line, in bytes after escaping. With it, the longest message stays below
 /// Slack's limits and the 28 KB of Teams.
-const LONGEST_LINE: usize = 450;
+const MAX_LINE_BYTES: usize = 450;
 /// Slack's limit for a header, in characters.
-const LONGEST_HEADER: usize = 150;
+const MAX_HEADER_LENGTH: usize = 150;
 
 impl ChatMessage {
     /// The body of the request to an incoming webhook.
@@ -32,23 +32,23 @@ impl ChatMessage {
     fn for_slack(&self) -> Value {
         let plain = |text: &str, limit| json!({"type": "plain_text", "text": line(text, limit, slack_entity), "emoji": false});
         let mut blocks =
-            vec![json!({"type": "header", "text": plain(self.header(), LONGEST_HEADER)})];
+            vec![json!({"type": "header", "text": plain(self.header(), MAX_HEADER_LENGTH)})];
         let section = |text: Value| json!({"type": "section", "text": text});
-        blocks.extend(self.body().map(|text| section(plain(text, LONGEST_LINE))));
+        blocks.extend(self.body().map(|text| section(plain(text, MAX_LINE_BYTES))));
         blocks.extend(self.link.iter().map(|(label, url)| {
             let url = line(&url.replace('|', "%7C"), usize::MAX, slack_entity);
             section(json!({"type": "mrkdwn", "text": format!("<{url}|{label}>"), "verbatim": true}))
         }));
         // Slack shows the top-level `text` in desktop and mobile notifications, and `blocks` in the
         // channel.
-        let text = line(&self.summary(), LONGEST_LINE, slack_entity);
+        let text = line(&self.summary(), MAX_LINE_BYTES, slack_entity);
         json!({"text": text, "mrkdwn": false, "unfurl_links": false, "blocks": blocks})
     }
 
     /// An Adaptive Card. Unlike a `TextBlock`, a `TextRun` does not render Markdown.
     fn for_teams(&self) -> Value {
         let block = |text: &str, weight: &str| {
-            let text = line(text, LONGEST_LINE, |_| None);
+            let text = line(text, MAX_LINE_BYTES, |_| None);
             let run = json!({"type": "TextRun", "text": text, "weight": weight});
             json!({"type": "RichTextBlock", "inlines": [run]})
         };

@@ -172,8 +172,8 @@ async fn send_comment(
     let Some(comment) = &update.comment else { return Ok(()) };
     let commit = states.last_edit(&comment.estate, &update.commit).await?;
     let Some(number) = pull_request(host, &commit).await? else { return Ok(()) };
-    let place =
+    let slot_name =
         (slot::comments_subject(&update.commit.repository, number), comment.marker.as_str());
     let write = |comment: CommentUpdate| async move { comment.write(host, number).await };
-    slot::publish(states, place, position, comment, write).await
+    slot::publish(states, slot_name, position, comment, write).await
 }

@@ -145,10 +145,10 @@ pub(super) async fn publish_status(
     commit: &Commit,
     status: &StatusUpdate,
 ) -> Result<(), DeliveryError> {
-    let place = (subject(&commit.repository, &commit.sha), status.context.as_str());
+    let slot_name = (subject(&commit.repository, &commit.sha), status.context.as_str());
     let write = |status: StatusUpdate| async move { status.write(host, commit).await };
     let named = status.clone().named(&sender.outbox.hosts.deployment);
-    publish(sender.states(), place, position, &named, write).await
+    publish(sender.states(), slot_name, position, &named, write).await
 }
 
 /// Calls `write` to make the git host show `content` in the status or comment `name`, unless a

@@ -1,6 +1,6 @@
 //! Computes a commit's combined status from this deployment's runs.
 
-use crate::notify::comment::{LONGEST_STATUS, shortened};
+use crate::notify::comment::{MAX_STATUS_LENGTH, shortened};
 use crate::notify::host_update::StatusUpdate;
 use crate::notify::outbox::{DeliveryError, Sender};
 use crate::notify::shared_comment::estates;
@@ -144,7 +144,7 @@ impl CommitRuns<'_> {
         let status = StatusUpdate {
             context: CONTEXT.to_owned(),
             state,
-            description: shortened(&description, LONGEST_STATUS),
+            description: shortened(&description, MAX_STATUS_LENGTH),
             link: self.sender.outbox.rollout_link(self.commit),
         };
         let status = status.named(&self.sender.outbox.hosts.deployment);
