@@ -72,9 +72,6 @@ pub(crate) async fn run_step<A: Borrow<StepAnswer> + serde::Serialize>(
 ) -> Result<(), String> {
     function.begin_invocation()?;
     let environment = &function.environment;
-    let missing = |name: &str| {
-        format!("{name} is not set or not valid; only the stack's state machine starts builds")
-    };
     let variable = |name: &str| environment.variables.get(name).ok_or_else(|| missing(name));
     let run = serde_json::from_str(variable(RUN_VARIABLE)?).map_err(|_| missing(RUN_VARIABLE))?;
     let invocation = Invocation { run };
@@ -94,4 +91,8 @@ pub(crate) async fn run_step<A: Borrow<StepAnswer> + serde::Serialize>(
     let answer = serde_json::to_vec(&answer).map_err(|error| error.to_string())?;
     std::fs::write(answer_file, answer)
         .map_err(|error| format!("cannot write {}: {error}", answer_file.display()))
+}
+
+fn missing(variable: &str) -> String {
+    format!("{variable} is not set or not valid; only the stack's state machine starts builds")
 }

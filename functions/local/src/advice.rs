@@ -150,12 +150,15 @@ fn repeated_flags(plan: &SavedPlan, flags: &Flags) -> Vec<String> {
     if plan.ephemeral_variables.is_empty() {
         return Vec::new();
     }
-    let repeat = |(flag, value): (&str, &str)| match flag {
-        "var" => {
-            let (name, _) = value.split_once('=')?;
-            plan.ephemeral_variables.contains(name).then(|| format!("-var={name}=VALUE"))
+    let mut repeated = Vec::new();
+    for (flag, value) in flags.all(&["var", "var-file"]) {
+        if flag == "var-file" {
+            repeated.push(format!("-var-file={}", shell_word(value)));
+        } else if let Some((name, _)) = value.split_once('=')
+            && plan.ephemeral_variables.contains(name)
+        {
+            repeated.push(format!("-var={name}=VALUE"));
         }
-        _ => Some(format!("-var-file={}", shell_word(value))),
-    };
-    flags.all(&["var", "var-file"]).filter_map(repeat).collect()
+    }
+    repeated
 }

@@ -74,12 +74,11 @@ pub(super) fn find(
     let here = invocation.directory.as_deref().unwrap_or(Path::new(".")).canonicalize().ok()?;
     // An invalid plumb.toml, an unknown name and a missing directory are reported by the command.
     let (root, project) = project::locate(&here, environment).ok()?;
-    let directory_of = |path: &Path| root.join(path).canonicalize().ok();
-    let there = directory_of(&project.estates.get(name)?.directory)?;
+    let there = root.join(&project.estates.get(name)?.directory).canonicalize().ok()?;
     let is_in_estate = || {
-        project.estates.values().any(|table| directory_of(&table.directory).as_ref() == Some(&here))
+        let mut directories = project.estates.values().map(|table| root.join(&table.directory));
+        directories.any(|directory| directory.canonicalize().is_ok_and(|path| path == here))
     };
-    let is_in_other_module = || has_configuration(&here) && !is_in_estate();
     // The two options then name different estates, and either may be the mistake.
     let is_contradicted = invocation.directory.is_some() && is_in_estate();
     let is_for_deployment = flags.value("remote").is_some()
@@ -88,7 +87,7 @@ pub(super) fn find(
     let shows_file_here =
         command == "show" && flags.positional.first().is_some_and(|file| here.join(file).is_file());
     let needs_it = ESTATE_COMMANDS.contains(&command)
-        || MODULE_COMMANDS.contains(&command) && !is_in_other_module();
+        || MODULE_COMMANDS.contains(&command) && (!has_configuration(&here) || is_in_estate());
     let stays = there == here
         || is_contradicted
         || is_for_deployment

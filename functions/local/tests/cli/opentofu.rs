@@ -128,23 +128,28 @@ fn an_empty_target_file_does_not_plan_everything() {
     assert!(flat(&ran.stderr).contains("targets has no addresses"), "{}", ran.stderr);
 }
 
-#[test]
-fn only_opentofus_registry_may_have_no_key_and_a_locked_version_moves_there() {
-    let registry = ProviderRegistry::start();
-    let release = |version| Release {
+fn release(version: &'static str) -> Release<'static> {
+    Release {
         namespace: "acme",
         ty: "x",
         version,
         protocols: &["5.0"],
         platforms: &["linux_amd64"],
-    };
-    let change = |name: &str, value: serde_json::Value| {
-        let path = release("1.0.0").download_path("linux_amd64");
-        let mut download: serde_json::Value =
-            serde_json::from_slice(&registry.site.page(&path).body).unwrap();
-        download[name] = value;
-        registry.site.put(path, Page::json(download.to_string()));
-    };
+    }
+}
+
+/// Replaces a field of the registry's response about the download of version 1.0.0.
+fn change_download(registry: &ProviderRegistry, field: &str, value: serde_json::Value) {
+    let path = release("1.0.0").download_path("linux_amd64");
+    let mut download: serde_json::Value =
+        serde_json::from_slice(&registry.site.page(&path).body).unwrap();
+    download[field] = value;
+    registry.site.put(path, Page::json(download.to_string()));
+}
+
+#[test]
+fn only_opentofus_registry_may_have_no_key_and_a_locked_version_moves_there() {
+    let registry = ProviderRegistry::start();
     registry.publish(&release("1.0.0"));
     let discovery: serde_json::Value =
         serde_json::from_slice(&registry.site.page("/.well-known/terraform.json").body).unwrap();
@@ -165,7 +170,7 @@ fn only_opentofus_registry_may_have_no_key_and_a_locked_version_moves_there() {
     };
     assert_eq!(init().code, 0);
     registry.publish(&release("2.0.0"));
-    change("signing_keys", serde_json::json!({}));
+    change_download(&registry, "signing_keys", serde_json::json!({}));
     assert_eq!(init().code, 1);
 
     scene.write("a.tofu", b"");
@@ -179,7 +184,7 @@ fn only_opentofus_registry_may_have_no_key_and_a_locked_version_moves_there() {
     );
     let locks = String::from_utf8(scene.read(".terraform.lock.hcl")).unwrap();
     assert!(locks.contains("zh:") && !locks.contains("registry.terraform.io"), "{locks}");
-    change("shasum", "0".repeat(64).into());
+    change_download(&registry, "shasum", "0".repeat(64).into());
     init().assert_refused("checksum");
 }
 

@@ -85,13 +85,12 @@ pub async fn leave_pointer(
     let header = estate.read_header().await?.ok_or(HandoverError::NoRecords)?;
     let serial = accounted_serial(estate, &header, &place, &held.content).await?;
     let pointer = |header: &EstateHeader| Pointer { mirrored, ..pointer_to(estate, header, store) };
-    let found = Pointer::find(&held.content);
     // Adding a mirror needs no write here, because its first update sets `mirrored`. If the mirror
     // was removed, the pointer is rewritten to clear that flag.
-    let is_current = |found: &Pointer| {
-        Pointer { mirrored: mirrored || found.mirrored, ..found.clone() } == pointer(&header)
-    };
-    if found.as_ref().is_some_and(is_current) && has_lineage_of(&header, &held.content) {
+    let is_current = Pointer::find(&held.content).is_some_and(|found| {
+        Pointer { mirrored: mirrored || found.mirrored, ..found } == pointer(&header)
+    });
+    if is_current && has_lineage_of(&header, &held.content) {
         estate.confirm_handover().await?;
         return Ok(None);
     }

@@ -116,45 +116,82 @@ impl Directory {
         repository: &Path,
         dependencies: &Dependencies,
     ) -> String {
-        let upstream = |name: &str| dependencies.get(name).cloned().unwrap_or_default();
-        let single = |environment: Option<&str>, settings: &EstateSettings| {
-            let name = self.estate(environment);
-            self.table(&name, settings, &upstream(&name))
-        };
-        let plain = self.environments.plain.iter().filter(|settings| settings.doubt == doubt);
+        let mut text = String::new();
+        if let Some(settings) = &self.environments.plain
+            && settings.doubt == doubt
+        {
+            text += &self.single_table(None, settings, dependencies);
+        }
         let named = self.environments.named.iter().filter(|(_, settings)| settings.doubt == doubt);
         let named: Named<'_> = named.map(|(name, settings)| (name.as_str(), settings)).collect();
-        let environments = || named.keys().copied();
-        let mut text: String = plain.map(|settings| single(None, settings)).collect();
-        let pattern = if self.own_names.is_empty() { pattern(&named) } else { None };
-        let Some(pattern) = pattern else {
-            text.extend(named.iter().map(|(&name, &settings)| single(Some(name), settings)));
-            return text;
-        };
-        let own = |environment: &str| upstream(&self.estate(Some(environment)));
-        let general = |environment: &str| -> BTreeSet<String> {
-            let with_placeholder = |name: String| match name.strip_suffix(environment) {
-                Some(base) if base.is_empty() || base.ends_with('-') => {
-                    format!("{base}{PLACEHOLDER}")
-                }
-                _ => name,
-            };
-            own(environment).into_iter().map(with_placeholder).collect()
-        };
-        let lists: BTreeSet<_> = environments().map(general).collect();
-        let common = if lists.len() == 1 { lists.first() } else { None };
-        let name = self.estate(Some(PLACEHOLDER));
-        text += &self.table(&name, &pattern, common.unwrap_or(&BTreeSet::new()));
-        if !self.matched_environments(repository, &name, &pattern).iter().eq(environments()) {
-            text += &format!("environments = {}\n", list(environments()));
-        }
-        for environment in
-            environments().filter(|environment| common.is_none() && !own(environment).is_empty())
+        if self.own_names.is_empty()
+            && let Some(pattern) = pattern(&named)
         {
-            let name = key(&self.estate(Some(environment)));
-            text += &format!("\n[estates.{name}]\ndepends_on = {}\n", list(own(environment)));
+            let environments: Vec<&str> = named.into_keys().collect();
+            text += &self.pattern_tables(&environments, &pattern, repository, dependencies);
+        } else {
+            for (environment, settings) in named {
+                text += &self.single_table(Some(environment), settings, dependencies);
+            }
         }
         text
+    }
+
+    fn single_table(
+        &self,
+        environment: Option<&str>,
+        settings: &EstateSettings,
+        dependencies: &Dependencies,
+    ) -> String {
+        let upstream = self.upstream(environment, dependencies);
+        self.table(&self.estate(environment), settings, &upstream)
+    }
+
+    /// One table for all `environments`. If their dependencies follow no pattern, each one that has
+    /// any also gets a table that lists them.
+    fn pattern_tables(
+        &self,
+        environments: &[&str],
+        pattern: &EstateSettings,
+        repository: &Path,
+        dependencies: &Dependencies,
+    ) -> String {
+        let common = self.common_upstream(environments, dependencies);
+        let name = self.estate(Some(PLACEHOLDER));
+        let mut text = self.table(&name, pattern, common.as_ref().unwrap_or(&BTreeSet::new()));
+        if !self.matched_environments(repository, &name, pattern).iter().eq(environments) {
+            text += &format!("environments = {}\n", list(environments));
+        }
+        if common.is_some() {
+            return text;
+        }
+        for &environment in environments {
+            let upstream = self.upstream(Some(environment), dependencies);
+            if !upstream.is_empty() {
+                let name = key(&self.estate(Some(environment)));
+                text += &format!("\n[estates.{name}]\ndepends_on = {}\n", list(upstream));
+            }
+        }
+        text
+    }
+
+    /// The estates that an environment's estate depends on.
+    fn upstream(&self, environment: Option<&str>, dependencies: &Dependencies) -> BTreeSet<String> {
+        dependencies.get(&self.estate(environment)).cloned().unwrap_or_default()
+    }
+
+    /// The dependencies with `{env}`, if that makes them the same for all `environments`.
+    fn common_upstream(
+        &self,
+        environments: &[&str],
+        dependencies: &Dependencies,
+    ) -> Option<BTreeSet<String>> {
+        let mut lists = BTreeSet::new();
+        for &environment in environments {
+            let upstream = self.upstream(Some(environment), dependencies);
+            lists.insert(upstream.iter().map(|name| with_placeholder(name, environment)).collect());
+        }
+        if lists.len() == 1 { lists.pop_first() } else { None }
     }
 
     /// The environments whose files the pattern matches. Those need not be listed.
@@ -200,6 +237,14 @@ impl Directory {
             text += &if settings.doubt.is_some() { setting } else { commented(&setting) };
         }
         text
+    }
+}
+
+/// Replaces the environment at the end of an estate's name by `{env}`.
+fn with_placeholder(estate: &str, environment: &str) -> String {
+    match estate.strip_suffix(environment) {
+        Some(base) if base.is_empty() || base.ends_with('-') => format!("{base}{PLACEHOLDER}"),
+        _ => estate.to_owned(),
     }
 }
 

@@ -16,7 +16,7 @@ use project_settings::workspace::{WorkspaceName, workspace_of};
 use project_settings::{EstateTable, Project, StoreTable};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use views::product::shell_word;
 
 pub(crate) struct LeftBehind<'a> {
@@ -105,16 +105,17 @@ impl<'a> LeftBehind<'a> {
 
     /// Adds the state files of the workspaces that have no estate.
     pub(super) fn add_local_workspaces(&mut self, layout: &Layout) {
-        let local = || {
-            layout.surveyed().filter(|(_, survey)| survey.backend.kind == BackendSettings::LOCAL)
-        };
+        let local: Vec<_> = layout
+            .surveyed()
+            .filter(|(_, survey)| survey.backend.kind == BackendSettings::LOCAL)
+            .collect();
         let digest = |survey: &EstateSurvey, workspace: &WorkspaceName| {
             survey.backend.state_digest(workspace, &survey.directory)
         };
         let mut seen: BTreeSet<_> =
-            local().map(|(_, survey)| digest(survey, &survey.workspace)).collect();
+            local.iter().map(|(_, survey)| digest(survey, &survey.workspace)).collect();
         let mut listed = BTreeSet::new();
-        for (table, survey) in local() {
+        for (table, survey) in local {
             if !listed.insert(digest(survey, &WorkspaceName::default())) {
                 continue;
             }
@@ -150,20 +151,20 @@ impl<'a> LeftBehind<'a> {
         let files = listed_files(self.root).unwrap_or_default();
         let files: Vec<&str> = files.iter().map(String::as_str).collect();
         let found = root_modules::find(self.root, &files);
-        let module = |path: &PathBuf| {
+        let mut modules = Vec::new();
+        for path in &found.directories {
+            if known.contains(&real(path)) {
+                continue;
+            }
             let terragrunt = found.units.contains_key(path);
             let table =
                 EstateTable { directory: path.clone(), terragrunt, ..EstateTable::default() };
             let backend =
                 EstateSurvey::read(self.root, &table, self.project.language.dialect).backend;
-            UnlistedModule { table, backend, is_root: terragrunt || found.roots.contains_key(path) }
-        };
-        found
-            .directories
-            .iter()
-            .filter(|path| !known.contains(&real(path.as_path())))
-            .map(module)
-            .collect()
+            let is_root = terragrunt || found.roots.contains_key(path);
+            modules.push(UnlistedModule { table, backend, is_root });
+        }
+        modules
     }
 
     /// Adds the state files of modules without an estate.

@@ -115,12 +115,8 @@ impl Folder<'_> {
         uses_terragrunt: bool,
     ) -> Option<&'static str> {
         let Folder { path, module, .. } = self;
-        let files = || {
-            self.names
-                .iter()
-                .filter(|name| is_module_file(name))
-                .map(|name| self.directory.join(name))
-        };
+        let module_files = self.names.iter().filter(|name| is_module_file(name));
+        let mut files = module_files.map(|name| self.directory.join(name));
         let is_state = |name: &str| {
             name.ends_with(".tfstate") && Content::at(&self.directory.join(name)) != Content::Absent
         };
@@ -130,7 +126,7 @@ impl Folder<'_> {
         let backend = BackendSettings::of_storage(module.settings.storage.as_ref());
         if is_never_deployed(path) {
             Some(TEMPLATE)
-        } else if !is_used_here && files().all(|file| link_targets.contains(&file)) {
+        } else if !is_used_here && files.all(|file| link_targets.contains(&file)) {
             Some("other folders link to all of its files")
         } else if module.settings.storage.is_some() {
             let is_auxiliary = path.iter().any(|part| part == "modules");

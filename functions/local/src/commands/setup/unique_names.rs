@@ -15,17 +15,21 @@ pub(super) fn choose(
     former: &Project,
 ) -> BTreeMap<PathBuf, String> {
     let mut short_names = BTreeMap::<String, usize>::new();
-    directories.keys().for_each(|path| *short_names.entry(short(path)).or_default() += 1);
+    for path in directories.keys() {
+        *short_names.entry(short(path)).or_default() += 1;
+    }
     let mut former_names = BTreeMap::<PathBuf, Vec<&String>>::new();
     for (name, table) in &former.estates {
         former_names.entry(normalize(&table.directory)).or_default().push(name);
     }
-    let kept = |path: &PathBuf, found: &Environments| match former_names.get(path)?[..] {
-        [only] if found.plain.is_some() => Some(only.clone()),
-        _ => None,
-    };
-    let mut ordered: Vec<_> =
-        directories.iter().map(|(path, found)| (path, found, kept(path, found))).collect();
+    let mut ordered = Vec::new();
+    for (path, found) in directories {
+        let kept = match former_names.get(path).map(Vec::as_slice) {
+            Some(&[only]) if found.plain.is_some() => Some(only.clone()),
+            _ => None,
+        };
+        ordered.push((path, found, kept));
+    }
     ordered.sort_by_key(|(_, _, kept)| kept.is_none());
     let mut taken = BTreeSet::new();
     let mut bases = BTreeMap::new();

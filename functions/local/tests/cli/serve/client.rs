@@ -64,6 +64,20 @@ fn a_throttled_request_is_sent_again_under_its_name_until_the_wait_would_be_too_
     assert!(serde_json::from_slice::<Value>(&sent[0].body).unwrap()["request"].is_string());
 }
 
+/// Adds the fields that every run has.
+fn complete_run(mut run: Value) -> Value {
+    for field in ["run", "estate", "mode", "author"] {
+        run[field] = json!("plan");
+    }
+    run["has_changes"] = json!(false);
+    run["requested"] = json!(0);
+    run
+}
+
+fn count_posts(visits: &[Visit]) -> usize {
+    visits.iter().filter(|visit| visit.method == "POST").count()
+}
+
 #[test]
 fn submit_all_keeps_as_many_runs_at_work_as_the_deployment_has_room_for() {
     let scene = Scene::new(&[]);
@@ -72,19 +86,10 @@ fn submit_all_keeps_as_many_runs_at_work_as_the_deployment_has_room_for() {
         .map(|index| json!({"name": format!("e{index}"), "repository": "r", "branch": "b", "behind": 0}))
         .collect();
     let put = |path: &str, body: Value| api.put(path, Page::json(body.to_string()));
-    let show = |mut run: Value| {
-        for field in ["run", "estate", "mode", "author"] {
-            run[field] = json!("plan");
-        }
-        run["has_changes"] = json!(false);
-        run["requested"] = json!(0);
-        put("/runs/r1", run);
-    };
     let submit = || {
         let mut command = scene.command(&["submit", "-all", &format!("-remote={}", api.url(""))]);
         command.env("PLUMB_TOKEN", "token").spawn().unwrap()
     };
-    let posts = |visits: Vec<Visit>| visits.iter().filter(|visit| visit.method == "POST").count();
     put("/estates", json!({"estates": estates, "runs_at_once": 5}));
     put("/runs", json!({"run": "r1"}));
     let upstream = json!({"estate": "e", "run": "r0"});
@@ -96,12 +101,12 @@ fn submit_all_keeps_as_many_runs_at_work_as_the_deployment_has_room_for() {
             json!({"status": "fetched", "waiting_for": upstream}),
         ),
     ] {
-        show(working);
+        put("/runs/r1", complete_run(working));
         let mut child = submit();
-        assert_eq!(posts(visits_until(&api, "/runs/r1", 3)), 5);
-        show(idle);
+        assert_eq!(count_posts(&visits_until(&api, "/runs/r1", 3)), 5);
+        put("/runs/r1", complete_run(idle));
         assert!(child.wait().unwrap().success());
-        assert_eq!(posts(api.take_visits()), 2);
+        assert_eq!(count_posts(&api.take_visits()), 2);
     }
     for list in [json!({"estates": estates}), json!({"estates": estates, "runs_at_once": 500})] {
         put("/estates", list);

@@ -149,14 +149,10 @@ fn an_apply_is_followed_stopped_and_retried() {
         }
     };
     std::thread::scope(|scope| {
-        let follow = || {
-            laptop.scene.run_with(
-                &["logs", "-follow", &remote, &run],
-                &[("PLUMB_TOKEN", &token)],
-                "",
-            )
-        };
-        let following = scope.spawn(follow);
+        let following = scope.spawn(|| {
+            let arguments = ["logs", "-follow", &remote, &run];
+            laptop.scene.run_with(&arguments, &[("PLUMB_TOKEN", &token)], "")
+        });
         await_line("(local-exec): Executing");
         plumb(&["cancel", &remote, &run]).assert_refused("plumb stop");
         assert_eq!(plumb(&["stop", &remote, &run]).stdout, format!("Run {run} is stopping.\n"));

@@ -26,6 +26,19 @@ fn id(run: &Value) -> &str {
     run["run"].as_str().unwrap()
 }
 
+fn short_hash(run: &Value) -> &str {
+    &run["commit"]["sha"].as_str().unwrap()[..7]
+}
+
+/// The only row of a list of runs that contains `text`, without its first column and its time.
+#[track_caller]
+fn row(listed: &str, text: &str) -> String {
+    let rows: Vec<_> = listed.lines().filter(|line| line.contains(text)).collect();
+    assert_eq!(rows.len(), 1, "{text}: {listed}");
+    let words = rows[0].split_whitespace().skip(1).filter(|word| !word.contains(':'));
+    words.collect::<Vec<_>>().join(" ")
+}
+
 #[test]
 fn an_id_is_enough_and_one_list_has_all_runs() {
     let team = Team::new(&[("network", "", ""), ("app", "", "")]);
@@ -55,25 +68,13 @@ removed {
     let second = team.waiting("network");
     assert_eq!(second["record_changes"], json!({"forget": 1, "move": 1}));
     let listed = succeed(&team, &["-estate=network", "runs", "list"]).stdout;
-    let row = |text: &str| {
-        let rows: Vec<_> = listed.lines().filter(|line| line.contains(text)).collect();
-        assert_eq!(rows.len(), 1, "{text}: {listed}");
-        let is_time = |word: &str| word.contains(':');
-        rows[0]
-            .split_whitespace()
-            .skip(1)
-            .filter(|word| !is_time(word))
-            .collect::<Vec<_>>()
-            .join(" ")
-    };
-    let hash = |run: &Value| run["commit"]["sha"].as_str().unwrap()[..7].to_owned();
-    let old = hash(&first);
-    let new = hash(&second);
-    assert_eq!(row(id(&first)), format!("Change ada applied {old} 2 to add"));
-    assert_eq!(row(" recorded"), format!("- grace applied {old} 2 recorded"));
+    let old = short_hash(&first);
+    let new = short_hash(&second);
+    assert_eq!(row(&listed, id(&first)), format!("Change ada applied {old} 2 to add"));
+    assert_eq!(row(&listed, " recorded"), format!("- grace applied {old} 2 recorded"));
     let waiting = format!("Change ada waiting_for_approval {new} 1 to forget, 1 to move");
-    assert_eq!(row(id(&second)), waiting);
-    for (name, run) in [("HEAD", &second), ("HEAD~1", &first), (&*old, &first)] {
+    assert_eq!(row(&listed, id(&second)), waiting);
+    for (name, run) in [("HEAD", &second), ("HEAD~1", &first), (old, &first)] {
         let found = succeed(&team, &["-estate=network", "logs", "-json", name]).json();
         assert_eq!(found["run"], run["run"], "{name}");
     }
@@ -110,9 +111,12 @@ fn assert_commits_are_found(team: &Team, parent: &str) {
     assert_eq!(without_git(&["rollout", "-json", &parent[..7]]).json()["commit"], parent);
     without_git(&["rollout", "HEAD"]).assert_refused("Unknown commit");
     let submit = |name| ["-estate=network", "submit", "-json", "-follow", name];
-    let planned = |ran: Ran| ran.messages().pop().unwrap()["commit"]["sha"].clone();
-    assert_eq!(planned(succeed(team, &submit("HEAD~1"))), parent);
-    assert_eq!(planned(without_git(&submit(&parent[..7]))), parent);
+    assert_eq!(planned_commit(&succeed(team, &submit("HEAD~1"))), parent);
+    assert_eq!(planned_commit(&without_git(&submit(&parent[..7]))), parent);
+}
+
+fn planned_commit(followed: &Ran) -> Value {
+    followed.messages().pop().unwrap()["commit"]["sha"].clone()
 }
 
 #[test]

@@ -29,20 +29,21 @@ impl Lookup<'_> {
             pointer: file.and_then(Pointer::find),
             version: file.filter(|file| has_content(file)).and_then(parse),
         };
-        let is_other = |entry: &Entry| {
-            estate_of(entry.name.as_str()) != module.estate.as_str()
-                || own.name.is_none() && entry.directory.is_some()
-        };
         let repository = LazyLock::new(|| self.caller.repository(&Repository::default()));
-        let is_from_here = |entry: &Entry| {
-            self.resolution.is_in_checkout()
-                || relation(&repository, &entry.summary.repository) == Relation::Same
-        };
         let is_tied = |entry: &Entry| {
-            is_other(entry)
-                && entry.tie(&sought).is_some_and(|tie| {
-                    tie != Tie::Objects || self.caller.sees_all_estates() && is_from_here(entry)
-                })
+            let is_other = estate_of(entry.name.as_str()) != module.estate.as_str()
+                || own.name.is_none() && entry.directory.is_some();
+            if !is_other {
+                return false;
+            }
+            match entry.tie(&sought) {
+                Some(Tie::Objects) => {
+                    self.caller.sees_all_estates()
+                        && (self.resolution.is_in_checkout()
+                            || relation(&repository, &entry.summary.repository) == Relation::Same)
+                }
+                tie => tie.is_some(),
+            }
         };
         let found = owners.find(Unregistered::for_state(file), &is_tied).await;
         // A run's checkout is temporary, so advice names the file from the estate's directory.

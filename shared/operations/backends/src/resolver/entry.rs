@@ -75,17 +75,20 @@ impl Entry {
             self.directory == Some(normalize(directory))
                 || self.summary.migrated_serial == Some(version.serial)
         };
-        let is_on_same_server = || match (backend.server(&module.checkout), &self.summary.server) {
+        !are_shared && version.is_some_and(is_copy)
+            || backend.missing_settings().is_empty()
+                && self.stands_for(backend, workspace.as_str(), directory)
+                && (version.is_some() || self.is_on_same_server(module))
+    }
+
+    fn is_on_same_server(&self, module: &RootModule) -> bool {
+        match (module.backend.server(&module.checkout), &self.summary.server) {
             (Server::Unnamed, _) => false,
             (own, Some(recorded)) => own.digest() == *recorded,
             (Server::Usual, None) => true,
             // On the same server, the state would have the pointer.
             (Server::Named(_), None) => self.summary.handover.is_none(),
-        };
-        !are_shared && version.is_some_and(is_copy)
-            || backend.missing_settings().is_empty()
-                && self.stands_for(backend, workspace.as_str(), directory)
-                && (version.is_some() || is_on_same_server())
+        }
     }
 
     /// Whether it has no shared backend, is no longer declared, and its root module is gone.

@@ -38,23 +38,35 @@ pub(super) struct Profiles {
     named: BTreeSet<(String, Option<String>)>,
 }
 
-impl Profiles {
-    pub(super) fn new(sandbox: &Sandbox<'_>, estate: &DeployedEstate) -> Profiles {
-        let is_stack = sandbox.target.bucket.is_some();
-        let given = |name: &str| estate.plan.environment.get(name).or(estate.environment.get(name));
-        // The outer `None` means that the value is a secret.
-        let variable = |name: &str| match given(name) {
+/// The files of profiles that an estate's runs read. `None` if they are not known.
+fn profile_files(sandbox: &Sandbox<'_>, estate: &DeployedEstate) -> Option<Vec<PathBuf>> {
+    let is_stack = sandbox.target.bucket.is_some();
+    // The outer `None` means that the value is a secret.
+    let variable =
+        |name: &str| match estate.plan.environment.get(name).or(estate.environment.get(name)) {
             Some(Input::Plain(text)) => Some(Some(text.as_str())),
             Some(_) => None,
             None if is_stack => Some(None),
             None => Some(sandbox.environment.inherited_variable(name)),
         };
-        let file = |(name, default): &(&str, &str)| match variable(name)? {
-            Some(path) => (!is_stack && Path::new(path).is_absolute()).then(|| Some(path.into())),
-            None => Some(variable("HOME")?.map(|home| Path::new(home).join(default))),
-        };
-        let files: Option<Vec<Option<PathBuf>>> = FILES.iter().map(file).collect();
-        let files = files.map(|files| files.into_iter().flatten().collect());
+    let mut files = Vec::new();
+    for (name, default) in FILES {
+        if let Some(path) = variable(name)? {
+            if is_stack || !Path::new(path).is_absolute() {
+                return None;
+            }
+            files.push(PathBuf::from(path));
+        } else if let Some(home) = variable("HOME")? {
+            files.push(Path::new(home).join(default));
+        }
+    }
+    Some(files)
+}
+
+impl Profiles {
+    pub(super) fn new(sandbox: &Sandbox<'_>, estate: &DeployedEstate) -> Profiles {
+        let is_stack = sandbox.target.bucket.is_some();
+        let files = profile_files(sandbox, estate);
         let mut profiles =
             Profiles { is_stack, needs_backend: true, files, named: BTreeSet::new() };
         for access in [&estate.environment, &estate.plan.environment, &estate.apply.environment] {

@@ -67,16 +67,18 @@ pub(super) fn group(target: &Target, heads: Heads) -> (Vec<Group<'_>>, Vec<(&str
         }
     }
     let mut groups: Vec<_> = by_commit.into_values().collect();
-    match (!uploaded.is_empty()).then(|| archive_of_head(&target.root)) {
-        Some(Ok(archive)) => groups.push((Source::Upload(archive), uploaded)),
-        Some(Err(error)) => {
+    if uploaded.is_empty() {
+        return (groups, without_source);
+    }
+    match archive_of_head(&target.root) {
+        Ok(archive) => groups.push((Source::Upload(archive), uploaded)),
+        Err(error) => {
             let message = format!(
                 "These estates were not tried, because they have no repository and this directory's HEAD cannot be archived: {error}"
             );
             let cause = skipped(&message, "Run this command in a clone that has a commit.");
             without_source.extend(uploaded.into_iter().map(|name| (name, cause.clone())));
         }
-        None => {}
     }
     (groups, without_source)
 }

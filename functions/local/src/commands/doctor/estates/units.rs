@@ -91,23 +91,28 @@ pub(super) fn check(
 /// Names the unit itself, and each dependency whose outputs are known to be read, if it has no
 /// configuration.
 fn missing_units(unit: &Unit) -> Vec<String> {
-    let dependencies = unit.blocks(&["dependency"]).into_iter().filter_map(|(name, block)| {
+    let mut needed = Vec::new();
+    for (name, block) in unit.blocks(&["dependency"]) {
         let is = |name, default| {
             block.attribute(name).is_none_or(|switch| switch.as_bool() == Some(default))
         };
-        if !is("enabled", true) || !is("skip_outputs", false) {
-            return None;
+        let is_read = is("enabled", true) && is("skip_outputs", false);
+        if is_read
+            && let Some(path) = block.attribute("config_path")
+            && let Some(path) = path.as_str()
+        {
+            needed
+                .push((format!("The dependency {name:?}"), normalize(&unit.directory.join(path))));
         }
-        let path = block.attribute("config_path")?;
-        Some((format!("The dependency {name:?}"), normalize(&unit.directory.join(path.as_str()?))))
-    });
-    let all = dependencies.chain([("The estate".to_owned(), unit.directory.clone())]);
-    let is_unit = |path: &Path| {
-        let names = [FILE, "terragrunt.hcl.json", "terragrunt.stack.hcl"];
-        path.is_file() || names.iter().any(|name| path.join(name).is_file())
-    };
-    let missing = all.filter(|(_, path)| path.starts_with(&unit.root) && !is_unit(path));
+    }
+    needed.push(("The estate".to_owned(), unit.directory.clone()));
+    let missing = needed.iter().filter(|(_, path)| path.starts_with(&unit.root) && !is_unit(path));
     missing.map(|(what, path)| format!("{what} has no {}.", path.join(FILE).display())).collect()
+}
+
+fn is_unit(path: &Path) -> bool {
+    let names = [FILE, "terragrunt.hcl.json", "terragrunt.stack.hcl"];
+    path.is_file() || names.iter().any(|name| path.join(name).is_file())
 }
 
 fn needs_provider(configuration: &Configuration) -> bool {

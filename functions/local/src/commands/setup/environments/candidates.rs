@@ -112,27 +112,26 @@ pub(in crate::commands::setup) fn read_all(
     listed: &[&str],
     found: &ConfigDirectories,
 ) -> Vec<SettingsFile> {
-    let read = |name: &&str| {
-        let path = Path::new(name);
-        let module = path.ancestors().skip(1).find(|folder| found.directories.contains(*folder));
-        let below =
-            module.and_then(|module| path.strip_prefix(module).ok()).unwrap_or(path).to_str()?;
-        let is_settings =
-            is_variable_file(name) || mentions_backend(below) && has_backend_extension(name);
-        let is_example =
-            below.split(['/', '.', '-', '_']).any(|word| EXAMPLE_WORDS.contains(&word));
-        let is_automatic =
-            module.is_some() && !below.contains('/') && is_loaded_automatically(below);
-        if !is_settings || is_example || is_automatic {
-            return None;
-        }
-        let sources = Sources::new();
-        let parse = if name.ends_with(".json") { parse_json_body } else { parse_body };
-        let (body, _) = parse(&sources, sources.add(*name, std::fs::read(root.join(path)).ok()?));
-        let keys = body.attributes.iter().map(|attribute| attribute.name.to_string()).collect();
-        Some(SettingsFile { path: path.to_owned(), module: module.map(Path::to_owned), keys })
-    };
-    listed.iter().filter_map(read).collect()
+    listed.iter().filter_map(|name| read(root, name, found)).collect()
+}
+
+fn read(root: &Path, name: &str, found: &ConfigDirectories) -> Option<SettingsFile> {
+    let path = Path::new(name);
+    let module = path.ancestors().skip(1).find(|folder| found.directories.contains(*folder));
+    let below =
+        module.and_then(|module| path.strip_prefix(module).ok()).unwrap_or(path).to_str()?;
+    let is_settings =
+        is_variable_file(name) || mentions_backend(below) && has_backend_extension(name);
+    let is_example = below.split(['/', '.', '-', '_']).any(|word| EXAMPLE_WORDS.contains(&word));
+    let is_automatic = module.is_some() && !below.contains('/') && is_loaded_automatically(below);
+    if !is_settings || is_example || is_automatic {
+        return None;
+    }
+    let sources = Sources::new();
+    let parse = if name.ends_with(".json") { parse_json_body } else { parse_body };
+    let (body, _) = parse(&sources, sources.add(name, std::fs::read(root.join(path)).ok()?));
+    let keys = body.attributes.iter().map(|attribute| attribute.name.to_string()).collect();
+    Some(SettingsFile { path: path.to_owned(), module: module.map(Path::to_owned), keys })
 }
 
 fn is_variable_file(name: &str) -> bool {
@@ -155,47 +154,25 @@ pub(super) fn for_module<'f>(
     files: &'f [SettingsFile],
     found: &ConfigDirectories,
 ) -> Vec<Candidate<'f>> {
-    let is_for_other_module = |file: &SettingsFile| {
-        let names = |other: &Path| {
-            other.file_name().is_some_and(|name| {
-                file.path.iter().any(|part| part == name) || *name == *file.stem()
-            })
-        };
-        !names(directory)
-            && found.roots.keys().any(|other| {
-                names(other)
-                    && !directory.starts_with(other)
-                    && other.parent() == directory.parent()
-            })
-    };
-    let is_in_other_tree = |file: &&SettingsFile| {
-        let mut folders =
-            file.path.ancestors().skip(1).filter(|folder| !directory.starts_with(folder));
-        folders.any(|folder| found.roots.keys().any(|other| other.starts_with(folder)))
-    };
-    let fitting = files.iter().filter(|file| !is_in_other_tree(file)).filter_map(|file| {
+    let mut fitting = Vec::new();
+    for file in files {
+        if file.is_in_other_tree(directory, found) {
+            continue;
+        }
         let is_inside = file.module.as_deref() == Some(directory);
-        let is_free = file.module.as_ref().is_none_or(|owner| {
-            let is_between = file.folder() != owner && directory.starts_with(file.folder());
-            is_between || !found.roots.contains_key(owner)
-        });
-        let is_near = file
-            .path
-            .ancestors()
-            .skip(1)
-            .take(DEPTH + 1)
-            .any(|folder| directory.starts_with(folder));
-        let is_beside = !is_inside && is_free && is_near && !is_for_other_module(file);
-        let kind = (is_inside || is_beside).then(|| file.kind(root, module, is_inside))??;
-        Some((file, kind))
-    });
-    let fitting: Vec<_> = fitting.collect();
-    let candidates = fitting.iter().map(|&(file, kind)| {
+        if (is_inside || file.is_beside(directory, found))
+            && let Some(kind) = file.kind(root, module, is_inside)
+        {
+            fitting.push((file, kind));
+        }
+    }
+    let mut candidates = Vec::new();
+    for &(file, kind) in &fitting {
         let others = fitting.iter().filter(|(other, of)| *of == kind && other.path != file.path);
-        let role = file.role(directory, &others.map(|(other, _)| *other).collect::<Vec<_>>());
-        Candidate { file, kind, path: relative(&file.path, directory), role }
-    });
-    let mut candidates: Vec<_> = candidates.collect();
+        let others: Vec<_> = others.map(|(other, _)| *other).collect();
+        let role = file.role(directory, &others);
+        candidates.push(Candidate { file, kind, path: relative(&file.path, directory), role });
+    }
     let environments: BTreeSet<String> = candidates
         .iter()
         .filter_map(|candidate| candidate.environment().map(str::to_owned))
@@ -224,6 +201,40 @@ impl Candidate<'_> {
 }
 
 impl SettingsFile {
+    /// Whether it is below a folder that has root modules, but not the one in `directory`.
+    fn is_in_other_tree(&self, directory: &Path, found: &ConfigDirectories) -> bool {
+        let mut folders =
+            self.path.ancestors().skip(1).filter(|folder| !directory.starts_with(folder));
+        folders.any(|folder| found.roots.keys().any(|other| other.starts_with(folder)))
+    }
+
+    /// Whether a file outside the module in `directory` is near it, and belongs to no other root
+    /// module.
+    fn is_beside(&self, directory: &Path, found: &ConfigDirectories) -> bool {
+        let is_free = self.module.as_ref().is_none_or(|owner| {
+            let is_between = self.folder() != owner && directory.starts_with(self.folder());
+            is_between || !found.roots.contains_key(owner)
+        });
+        let mut folders = self.path.ancestors().skip(1).take(DEPTH + 1);
+        let is_near = folders.any(|folder| directory.starts_with(folder));
+        is_free && is_near && !self.is_for_sibling(directory, found)
+    }
+
+    /// Whether its path names a sibling of the module in `directory`, but not that module.
+    fn is_for_sibling(&self, directory: &Path, found: &ConfigDirectories) -> bool {
+        !self.names_module(directory)
+            && found.roots.keys().any(|other| {
+                self.names_module(other)
+                    && !directory.starts_with(other)
+                    && other.parent() == directory.parent()
+            })
+    }
+
+    fn names_module(&self, directory: &Path) -> bool {
+        let Some(name) = directory.file_name() else { return false };
+        self.path.iter().any(|part| part == name) || *name == *self.stem()
+    }
+
     /// Classifies the file for a module. A file outside the module's folder needs more evidence.
     fn kind(&self, root: &Path, module: &Module, is_inside: bool) -> Option<Kind> {
         let declared =

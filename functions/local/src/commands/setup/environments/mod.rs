@@ -70,8 +70,8 @@ pub(super) fn find(
     let of_variables = names(&candidates, Kind::Variables);
     let workspaces = root.workspaces(&block);
     let may_have_workspaces = workspaces.is_none() && root.uses_workspace(&block);
-    let settings = |name: Option<&str>| root.settings(&candidates, name);
-    let has_backend_file = !of_backends.is_empty() || !settings(None).backend_files.is_empty();
+    let has_backend_file =
+        !of_backends.is_empty() || !root.settings(&candidates, None).backend_files.is_empty();
     let missing = if has_backend_file { Vec::new() } else { block.missing_settings() };
     // A module that is itself one environment reads only that one's files. The others belong to
     // sibling modules.
@@ -84,17 +84,10 @@ pub(super) fn find(
     let own = own_names.find(|part| of_backends.contains(part) || of_variables.contains(part));
     let mut found = Environments::default();
     if own.is_none() {
-        found.named =
-            of_backends.iter().map(|&name| (name.to_owned(), settings(Some(name)))).collect();
+        for &name in &of_backends {
+            found.named.insert(name.to_owned(), root.settings(&candidates, Some(name)));
+        }
     }
-    let guesses = |doubt, workspace: &dyn Fn(&str) -> Option<String>| -> BTreeMap<_, _> {
-        let guess = |name: &str| EstateSettings {
-            workspace: workspace(name),
-            doubt: Some(doubt),
-            ..settings(Some(name))
-        };
-        of_variables.iter().map(|&name| (name.to_owned(), guess(name))).collect()
-    };
     let has_alternatives = own.is_none() && !of_variables.is_empty();
     if let Some(all) =
         workspaces.as_ref().filter(|all| all.iter().any(|name| name != DEFAULT_WORKSPACE))
@@ -112,11 +105,11 @@ pub(super) fn find(
             Some(component) if block.kind == "cloud" => format!("{}-", component.display()),
             _ => String::new(),
         };
-        found.named = guesses(Doubt::Workspaces, &|name| Some(format!("{prefix}{name}")));
+        found.named = root.guesses(&candidates, Doubt::Workspaces, Some(&prefix));
     } else if has_alternatives && !missing.is_empty() {
-        found.named = guesses(Doubt::BackendSettings, &|_| None);
+        found.named = root.guesses(&candidates, Doubt::BackendSettings, None);
     } else {
-        let mut plain = settings(own);
+        let mut plain = root.settings(&candidates, own);
         if may_have_workspaces && block.kind != BackendSettings::LOCAL {
             if is_for_workspaces(&block) {
                 plain.workspace = Some(String::new());
@@ -170,6 +163,21 @@ fn is_for_workspaces(block: &BackendSettings) -> bool {
     let settings = ["workspace_key_prefix", "workspace_dir", "workspaces.prefix"];
     settings.iter().any(|name| location.contains_key(*name))
         || block.kind == "cloud" && !has_one_workspace(block)
+}
+
+/// The paths of the files of one kind that an environment reads: the shared ones, then its own.
+fn files_of(candidates: &[Candidate<'_>], kind: Kind, environment: Option<&str>) -> Vec<String> {
+    let mut shared = Vec::new();
+    let mut own = Vec::new();
+    for candidate in candidates.iter().filter(|candidate| candidate.kind == kind) {
+        if candidate.role.is_shared_with(environment) {
+            shared.push(candidate);
+        } else if environment.is_some() && candidate.environment() == environment {
+            own.push(candidate);
+        }
+    }
+    shared.sort_by_key(|candidate| candidate.role != Role::Shared);
+    shared.into_iter().chain(own).map(|candidate| candidate.path.clone()).collect()
 }
 
 /// The environments that files of one kind are for. A backend file names one even if there is no
@@ -257,31 +265,33 @@ impl Root<'_> {
         }
     }
 
+    /// An estate in doubt for each environment that has variable files. With a `workspace_prefix`,
+    /// each one gets a workspace that is named after its environment.
+    fn guesses(
+        &self,
+        candidates: &[Candidate<'_>],
+        doubt: Doubt,
+        workspace_prefix: Option<&str>,
+    ) -> BTreeMap<String, EstateSettings> {
+        let mut guesses = BTreeMap::new();
+        for name in names(candidates, Kind::Variables) {
+            let settings = EstateSettings {
+                workspace: workspace_prefix.map(|prefix| format!("{prefix}{name}")),
+                doubt: Some(doubt),
+                ..self.settings(candidates, Some(name))
+            };
+            guesses.insert(name.to_owned(), settings);
+        }
+        guesses
+    }
+
     /// The files of one environment, or of a module that has none.
     fn settings(&self, candidates: &[Candidate<'_>], environment: Option<&str>) -> EstateSettings {
-        let chosen = |kind: Kind| {
-            let of_kind = || candidates.iter().filter(move |candidate| candidate.kind == kind);
-            let is_shared = |candidate: &&Candidate<'_>| candidate.role.is_shared_with(environment);
-            let mut shared: Vec<_> = of_kind().filter(is_shared).collect();
-            shared.sort_by_key(|candidate| candidate.role != Role::Shared);
-            let own = of_kind().filter(|candidate| {
-                environment.is_some()
-                    && candidate.environment() == environment
-                    && !is_shared(candidate)
-            });
-            shared
-                .into_iter()
-                .chain(own)
-                .map(|candidate| candidate.path.clone())
-                .collect::<Vec<_>>()
-        };
-        let mut var_files = chosen(Kind::Variables);
-        let mut backend_files = chosen(Kind::Backend);
-        if let [only] = candidates
-            .iter()
-            .filter(|candidate| candidate.kind == Kind::Backend)
-            .collect::<Vec<_>>()[..]
-        {
+        let mut var_files = files_of(candidates, Kind::Variables, environment);
+        let mut backend_files = files_of(candidates, Kind::Backend, environment);
+        let of_backend: Vec<_> =
+            candidates.iter().filter(|candidate| candidate.kind == Kind::Backend).collect();
+        if let [only] = of_backend[..] {
             // A file that overrides a complete block may be for another state than the usual one.
             let block = BackendSettings::of_storage(self.module.settings.storage.as_ref());
             if backend_files.is_empty()

@@ -29,16 +29,18 @@ pub(super) fn environments<'w>(
             || matched_files.get(prefix).is_some_and(|count| *count > 1)
     };
     let mut taken: BTreeSet<String> = workspaces.iter().map(|&name| name.to_owned()).collect();
-    let name_of = |&workspace: &&'w str| {
+    let mut environments = BTreeMap::new();
+    for &workspace in workspaces {
         let rests: Vec<&str> = splits(workspace)
             .filter(|(prefix, _)| is_component(prefix))
             .map(|(_, rest)| rest)
             .collect();
         let rest = rests.iter().find(|rest| with_files.contains(**rest)).or(rests.last());
         let name = usable(rest.unwrap_or(&workspace), workspace, module.len());
-        (workspace, if taken.insert(name.clone()) { name } else { workspace.to_owned() })
-    };
-    workspaces.iter().map(name_of).collect()
+        let name = if taken.insert(name.clone()) { name } else { workspace.to_owned() };
+        environments.insert(workspace, name);
+    }
+    environments
 }
 
 /// Each way to divide a name into a component and the rest.

@@ -224,16 +224,19 @@ impl BackendReader {
     /// Whether the backend or the environment names a kubeconfig that a repository could supply.
     /// Its `exec` entry would run a program.
     pub fn may_run_program(&self, backend: &BackendSettings) -> bool {
+        if backend.kind != "kubernetes" {
+            return false;
+        }
         let environment = &*self.store_environment;
         let is_absolute = |path: &str| expanded(path, Path::new(""), environment).is_absolute();
-        let is_own =
-            |path: &str| path.starts_with("~/.kube/") && !path.contains("..") && is_absolute(path);
         let listed = backend.list("config_paths").unwrap_or_default();
         let mut in_block = listed.into_iter().chain(backend.string("config_path"));
         let [one, many] = ["KUBE_CONFIG_PATH", "KUBE_CONFIG_PATHS"]
             .map(|name| environment.variable(name).unwrap_or_default());
         let mut in_environment = many.split(':').chain([&*one]).filter(|path| !path.is_empty());
-        backend.kind == "kubernetes" && !(in_block.all(is_own) && in_environment.all(is_absolute))
+        let are_own = in_block
+            .all(|path| path.starts_with("~/.kube/") && !path.contains("..") && is_absolute(path));
+        !(are_own && in_environment.all(is_absolute))
     }
 }
 
@@ -293,12 +296,13 @@ fn expanded(path: &str, directory: &Path, environment: &dyn StoreEnvironment) ->
 
 /// Whether this is a valid name for a Secret.
 fn is_name(name: &str) -> bool {
+    name.len() <= LONGEST_NAME && name.split('.').all(is_label)
+}
+
+fn is_label(label: &str) -> bool {
     let is_edge = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
-    let labels = |label: &str| {
-        let bytes = label.as_bytes();
-        bytes.iter().all(|byte| is_edge(*byte) || *byte == b'-')
-            && bytes.first().copied().is_some_and(is_edge)
-            && bytes.last().copied().is_some_and(is_edge)
-    };
-    name.len() <= LONGEST_NAME && name.split('.').all(labels)
+    let bytes = label.as_bytes();
+    bytes.iter().all(|byte| is_edge(*byte) || *byte == b'-')
+        && bytes.first().copied().is_some_and(is_edge)
+        && bytes.last().copied().is_some_and(is_edge)
 }

@@ -67,14 +67,17 @@ pub(super) fn complete(
     settings: &BackendSettings,
     environment: &dyn StoreEnvironment,
 ) -> Result<BackendSettings, BackendError> {
-    let set = |name: &str| environment.variable(name).filter(|value| !value.is_empty());
-    let ignores_endpoint = set("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS")
+    let ignores_endpoint = non_empty_variable(environment, "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS")
         .is_some_and(|value| value.eq_ignore_ascii_case("true"));
-    let variable =
-        |name: &str| if ignores_endpoint && name == ANY_ENDPOINT { None } else { set(name) };
+    let variable = |name: &str| {
+        if ignores_endpoint && name == ANY_ENDPOINT {
+            None
+        } else {
+            non_empty_variable(environment, name)
+        }
+    };
     let mut complete = settings.completed(&VARIABLES, variable);
 
-    let has = |settings: &BackendSettings, name: &str| settings.string(name).is_some();
     let with_keys = complete.completed(&KEYS, variable);
     if !["profile", "access_key", "secret_key"].iter().any(|name| has(settings, name))
         && has(&with_keys, "access_key")
@@ -96,6 +99,14 @@ pub(super) fn complete(
         }
     }
     Ok(complete)
+}
+
+fn non_empty_variable(environment: &dyn StoreEnvironment, name: &str) -> Option<String> {
+    environment.variable(name).filter(|value| !value.is_empty())
+}
+
+fn has(settings: &BackendSettings, name: &str) -> bool {
+    settings.string(name).is_some()
 }
 
 /// The URL of a service, from `endpoints` or else from the older setting. That may lack its scheme.
