@@ -146,21 +146,30 @@ fn arguments(
     schema: &Block,
     planned: &Value,
 ) -> Option<Parts> {
-    let unknown = |name: &str| planned.attribute(name).filter(|value| !value.is_wholly_known());
-    let is_wanted = |name: &str| unknown(name).is_some() || is_write_only(schema, name);
+    let is_wanted =
+        |name: &str| unknown_attribute(planned, name).is_some() || is_write_only(schema, name);
     let all =
         tracer.reduce(site, |reducer| reducer.body(&interpreted(body, schema), &is_wanted))?;
-    let parts = all.members()?.into_iter().filter_map(|(name, argument)| {
-        let planned = if is_write_only(schema, &name) { None } else { unknown(&name) };
-        let digest = match planned {
-            None => tracer.digester.digest(&argument),
-            // Only attributes that the provider computes are unknown.
-            Some(planned) if planned.is_known() && argument.value.is_wholly_known() => return None,
-            Some(planned) => argument.converted(planned, &tracer.digester).pending.digest(),
+    let mut parts = Parts::new();
+    for (name, argument) in all.members()? {
+        let digest = match unknown_attribute(planned, &name) {
+            Some(unknown) if !is_write_only(schema, &name) => {
+                // Only attributes that the provider computes are unknown.
+                if unknown.is_known() && argument.value.is_wholly_known() {
+                    continue;
+                }
+                argument.converted(unknown, &tracer.digester).pending.digest()
+            }
+            _ => tracer.digester.digest(&argument),
         };
-        Some((name.to_string(), digest.into()))
-    });
-    Some(parts.collect())
+        parts.insert(name.to_string(), digest.into());
+    }
+    Some(parts)
+}
+
+/// An attribute of a planned object, if any part of it is unknown.
+fn unknown_attribute(planned: &Value, name: &str) -> Option<Value> {
+    planned.attribute(name).filter(|value| !value.is_wholly_known())
 }
 
 /// Whether an argument or a type of block is write-only, or has write-only attributes.

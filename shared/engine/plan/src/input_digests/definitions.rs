@@ -278,28 +278,28 @@ struct DefinitionScope<'s, 'a> {
 
 impl DefinitionScope<'_, '_> {
     fn residual(&self, reference: &Reference) -> Residual {
-        let of = |part: Part| self.definitions.residual(self.module, part);
+        let define = |part: Part| self.definitions.residual(self.module, part);
         let evaluated = || {
             let value = self.inner.value(reference).ok();
             value.filter(|value| !value.deep_marks().is_ephemeral()).map(Residual::known)
         };
         let residual = match &reference.subject {
-            Subject::Variable(name) => Some(of(Part::Named(Named::Variable(name.clone())))),
-            Subject::Local(name) => Some(of(Part::Named(Named::Local(name.clone())))),
+            Subject::Variable(name) => Some(define(Part::Named(Named::Variable(name.clone())))),
+            Subject::Local(name) => Some(define(Part::Named(Named::Local(name.clone())))),
             Subject::ModuleCall(name) => {
-                Some(of(Part::Call(name.clone(), self.selected_output(name, reference))))
+                Some(define(Part::Call(name.clone(), self.selected_output(name, reference))))
             }
             Subject::Resource(resource)
                 if resource.mode == ResourceMode::Data
                     && self.definitions.data_sources == DataSources::WithArguments =>
             {
-                Some(of(Part::Data(resource.clone())))
+                Some(define(Part::Data(resource.clone())))
             }
             Subject::Resource(resource) => {
                 Some(unknown(&resource.absolute(self.module).to_string(), []))
             }
             Subject::EachValue => self.each.clone().and_then(|each| {
-                let all = of(each);
+                let all = define(each);
                 if all.value.is_wholly_known() {
                     evaluated()
                 } else {

@@ -76,7 +76,7 @@ impl EstateHeader {
     }
 
     pub(crate) fn set_output_definitions(&mut self, all: &BTreeMap<String, RecordedDefinition>) {
-        OUTPUT_DEFINITIONS.write(&mut self.unknown, Some(all).filter(|all| !all.is_empty()));
+        OUTPUT_DEFINITIONS.write(&mut self.unknown, (!all.is_empty()).then_some(all));
     }
 
     fn from_body(body: EstateBody, version: Version) -> EstateHeader {

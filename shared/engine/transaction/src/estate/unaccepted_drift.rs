@@ -31,10 +31,8 @@ impl EstateHeader {
             !object.values.is_empty()
         });
         let fields = &mut self.unknown;
-        UNACCEPTED_CHANGES
-            .write(fields, Some(&drift.objects).filter(|objects| !objects.is_empty()));
-        UNACCEPTED_DRIFT
-            .write(fields, Some(&drift.released).filter(|released| !released.is_empty()));
+        UNACCEPTED_CHANGES.write(fields, (!drift.objects.is_empty()).then_some(&drift.objects));
+        UNACCEPTED_DRIFT.write(fields, (!drift.released.is_empty()).then_some(&drift.released));
     }
 }
 

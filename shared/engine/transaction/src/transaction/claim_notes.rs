@@ -46,9 +46,9 @@ impl ClaimNotes {
         if aliases.is_some() || body.kind == RecordKind::Shell {
             ALIASES.write(&mut body.unknown, aliases);
         }
-        let footprint = Some(self.footprint(member, body))
-            .filter(|footprint| *footprint != Footprint::default());
-        FOOTPRINT.write(&mut body.unknown, footprint.as_ref());
+        let footprint = self.footprint(member, body);
+        let is_empty = footprint == Footprint::default();
+        FOOTPRINT.write(&mut body.unknown, (!is_empty).then_some(&footprint));
     }
 
     /// The plan may yet be refused, so its claim keeps the facts of the change that led to the

@@ -23,7 +23,7 @@ impl DoubtDetails {
     }
 
     pub fn write(&self, fields: &mut UnknownFields) {
-        DOUBT_DETAILS.write(fields, Some(self).filter(|details| !details.candidates.is_empty()));
+        DOUBT_DETAILS.write(fields, (!self.candidates.is_empty()).then_some(self));
     }
 
     pub fn remove(fields: &mut UnknownFields) {

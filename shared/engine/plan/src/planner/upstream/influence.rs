@@ -8,7 +8,7 @@ use engine_model::plan::Plan;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::planned_upstream::{PlannedUpstream, UpstreamChange};
 use engine_model::record_format::key::EstateName;
-use language::diagnostics::{Diagnostic, Diagnostics};
+use language::diagnostics::Diagnostics;
 use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::sync::{Arc, RwLock};

@@ -68,12 +68,9 @@ fn check(
             .filter(|read| error.subject.is_some_and(|at| read.span.start < at.start));
         let sources = Sources::of_reads(walk, module, earlier.max_by_key(|read| read.span.start));
         sources.0.iter().any(|(address, path)| {
+            let working = &walk.context.working;
             is_upstream(address)
-                && walk
-                    .context
-                    .working
-                    .instance(address)
-                    .is_some_and(|state| path.get(&state).is_none())
+                && working.instance(address).is_some_and(|state| path.get(&state).is_none())
         })
     };
     found.diagnostics.iter().filter(is_undefined_output).cloned().collect()

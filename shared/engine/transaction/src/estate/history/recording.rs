@@ -141,7 +141,7 @@ impl Estate {
         let writer = |subject: &Subject| {
             let Subject::Instance(address) = subject else { return None };
             let facts = reading.records.get(address).filter(|facts| !facts.is_void())?;
-            Some(facts.written_by.clone()).filter(|by| by.run != checkpoint.by.run)
+            (facts.written_by.run != checkpoint.by.run).then(|| facts.written_by.clone())
         };
         if let Some(previous) = previous {
             let vanished = match checkpoint.accepted {
