@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use records::conformance::{Report, artifacts, records};
 use records::testing::{Answer, ObservedStore};
 use records::{
-    ArtifactStore, BulkRead, CountingStore, DirectoryArtifacts, Entry, Key, MemoryArtifacts,
-    MemoryStore, Opening, Record, RecordStore, StoreError, Version,
+    ArtifactStore, CountingStore, DirectoryArtifacts, Key, MemoryArtifacts, MemoryStore, Opening,
+    RecordStore, StoreError, Version,
 };
+use test_kit::HookedStore;
 
 use crate::created;
 
@@ -67,70 +67,38 @@ async fn artifacts_in_memory_and_below_every_layer() {
     assert_sound(&artifacts(store).await);
 }
 
-/// A faulty store, whose comparison and write are not atomic.
-struct CheckThenAct {
-    inner: MemoryStore,
+async fn current_version(store: &MemoryStore, key: &Key) -> Result<Version, StoreError> {
+    Ok(store.get(key).await?.map_or_else(Version::absent, |record| record.version))
 }
 
-impl CheckThenAct {
-    async fn force(&self, key: &Key, body: Bytes, seen: &Version) -> Result<Version, StoreError> {
-        let actual = self.inner.get(key).await?.map_or_else(Version::absent, |it| it.version);
-        if actual != *seen {
-            let key = key.clone();
-            let expected = seen.clone();
-            return Err(StoreError::Conflict { key, expected, actual });
+/// A faulty put, whose comparison and write are not atomic.
+async fn check_then_write(
+    store: Arc<MemoryStore>,
+    key: Key,
+    body: Bytes,
+    expected: Version,
+) -> Result<Version, StoreError> {
+    let actual = current_version(&store, &key).await?;
+    if actual != expected {
+        return Err(StoreError::Conflict { key, expected, actual });
+    }
+    tokio::task::yield_now().await;
+    loop {
+        let current = current_version(&store, &key).await?;
+        match store.put_if_version(&key, body.clone(), &current).await {
+            Err(StoreError::Conflict { .. }) => {}
+            done => return done,
         }
-        tokio::task::yield_now().await;
-        loop {
-            let now = self.inner.get(key).await?.map_or_else(Version::absent, |it| it.version);
-            match self.inner.put_if_version(key, body.clone(), &now).await {
-                Err(StoreError::Conflict { .. }) => {}
-                done => return done,
-            }
-        }
-    }
-}
-
-#[async_trait]
-impl RecordStore for CheckThenAct {
-    async fn get(&self, key: &Key) -> Result<Option<Record>, StoreError> {
-        self.inner.get(key).await
-    }
-    async fn put_if_version(
-        &self,
-        key: &Key,
-        body: Bytes,
-        expected: &Version,
-    ) -> Result<Version, StoreError> {
-        self.force(key, body, expected).await
-    }
-    async fn put_if_absent(&self, key: &Key, body: Bytes) -> Result<Version, StoreError> {
-        self.force(key, body, &Version::absent()).await
-    }
-    async fn delete(&self, key: &Key, expected: &Version) -> Result<(), StoreError> {
-        self.inner.delete(key, expected).await
-    }
-    async fn list(&self, prefix: &str) -> Result<Vec<Entry>, StoreError> {
-        self.inner.list(prefix).await
-    }
-    async fn get_all(&self, prefix: &str) -> Result<Vec<(Key, Record)>, StoreError> {
-        self.inner.get_all(prefix).await
-    }
-    fn location(&self) -> String {
-        self.inner.location()
-    }
-    fn bulk_read(&self) -> BulkRead {
-        self.inner.bulk_read()
-    }
-    fn max_body_size(&self) -> Option<u64> {
-        None
     }
 }
 
 #[tokio::test]
 async fn the_suite_convicts_a_store_that_checks_and_then_writes() {
     let store = || async {
-        let store = CheckThenAct { inner: MemoryStore::new() };
+        let memory = Arc::new(MemoryStore::new());
+        let store = HookedStore::new(memory.clone()).on_put(move |key, body, expected| {
+            check_then_write(memory.clone(), key, body, expected)
+        });
         Arc::new(store) as Arc<dyn RecordStore>
     };
     let report = records(store).await;

@@ -10,9 +10,8 @@ use records::contract::{
     StoreContract, StoreKind, WaiverError, Waivers, assert, first_contact,
 };
 use records::testing::{Answer, ObservedStore, Write};
-use records::{
-    BulkRead, Entry, Key, MemoryStore, Method, Record, RecordStore, StoreError, Version,
-};
+use records::{MemoryStore, Method, RecordStore};
+use test_kit::HookedStore;
 
 use crate::key;
 
@@ -94,7 +93,8 @@ fn findings_are_always_all_and_in_order() {
     findings.reverse();
     findings.pop();
     let report = report(findings, &Waivers::none());
-    let settings: Vec<_> = report.findings().iter().map(|f| f.finding.setting.name()).collect();
+    let settings: Vec<_> =
+        report.findings().iter().map(|reported| reported.finding.setting.name()).collect();
     assert_eq!(
         settings,
         [
@@ -200,11 +200,13 @@ fn two_buckets_give_one_finding_for_each_setting() {
     findings.push(failed(Setting::PublicAccessBlock));
     findings.push(Finding::passed(Setting::Versioning, "The other bucket needs none."));
     let report = report(findings, &Waivers::none());
-    let of =
-        |setting| &report.findings().iter().find(|f| f.finding.setting == setting).unwrap().finding;
-    assert_eq!(of(Setting::PublicAccessBlock).outcome, Outcome::Failed);
+    let finding = |setting| {
+        let mut findings = report.findings().iter().map(|reported| &reported.finding);
+        findings.find(|finding| finding.setting == setting).unwrap()
+    };
+    assert_eq!(finding(Setting::PublicAccessBlock).outcome, Outcome::Failed);
     assert_eq!(
-        of(Setting::Versioning).found,
+        finding(Setting::Versioning).found,
         "versioning is as it must be. The other bucket needs none."
     );
 }
@@ -284,7 +286,7 @@ async fn a_sentinel_of_somebody_else_is_left_alone() {
 
 #[tokio::test]
 async fn a_store_that_does_not_list_what_it_keeps_is_refused() {
-    let store = EmptyListings(MemoryStore::new());
+    let store = HookedStore::new(MemoryStore::new()).with_empty_listings();
     let contract = FixedFindings(passing());
     let body = Bytes::from_static(b"{}");
     let refused = first_contact(&store, &contract, &Waivers::none(), &key(SENTINEL), body).await;
@@ -313,51 +315,4 @@ async fn a_sentinel_that_cannot_be_removed_is_reported() {
 async fn assert_asks_for_what_the_run_needs() {
     let contract = FixedFindings(passing());
     assert_eq!(assert(&contract, Access::Read, &Waivers::none()).await.unwrap(), []);
-}
-
-/// A store whose listings are always empty.
-struct EmptyListings(MemoryStore);
-
-#[async_trait]
-impl RecordStore for EmptyListings {
-    async fn get(&self, key: &Key) -> Result<Option<Record>, StoreError> {
-        self.0.get(key).await
-    }
-
-    async fn put_if_version(
-        &self,
-        key: &Key,
-        body: Bytes,
-        expected: &Version,
-    ) -> Result<Version, StoreError> {
-        self.0.put_if_version(key, body, expected).await
-    }
-
-    async fn put_if_absent(&self, key: &Key, body: Bytes) -> Result<Version, StoreError> {
-        self.0.put_if_absent(key, body).await
-    }
-
-    async fn delete(&self, key: &Key, expected: &Version) -> Result<(), StoreError> {
-        self.0.delete(key, expected).await
-    }
-
-    async fn list(&self, _: &str) -> Result<Vec<Entry>, StoreError> {
-        Ok(Vec::new())
-    }
-
-    async fn get_all(&self, _: &str) -> Result<Vec<(Key, Record)>, StoreError> {
-        Ok(Vec::new())
-    }
-
-    fn location(&self) -> String {
-        self.0.location()
-    }
-
-    fn bulk_read(&self) -> BulkRead {
-        self.0.bulk_read()
-    }
-
-    fn max_body_size(&self) -> Option<u64> {
-        self.0.max_body_size()
-    }
 }

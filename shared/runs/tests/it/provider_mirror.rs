@@ -1,34 +1,30 @@
 //! Installing provider packages in functions, from an in-memory mirror.
 
-use bytes::Bytes;
 use providers::install::{Locks, PackageHash, Platform, ProviderLock};
-use records::{
-    ArtifactEntry, ArtifactStore, Key, MemoryArtifacts, MemoryStore, PutMode, StoreError,
-};
+use records::{ArtifactStore, CountingStore, Key, MemoryArtifacts, MemoryStore, Method, PutMode};
 use run_step::environment::provider_mirror;
 use run_step::environment::provider_mirror::{
     MirrorError, PackageFolder, UnpackedChecksums, package_key,
 };
 use std::io::{Cursor, Write};
-use std::sync::atomic::{AtomicUsize, Ordering};
 use tempfile::TempDir;
 use values::address::ProviderAddress;
 use zip::write::SimpleFileOptions;
 
-/// The size of each provider's program, in bytes. The content is incompressible.
-const PROGRAM: usize = 100_000;
+/// The size of each provider's program. The content is incompressible.
+const PROGRAM_BYTES: usize = 100_000;
 
-struct Scene {
+struct Installer {
     mirror: MemoryArtifacts,
     directory: TempDir,
     locks: Locks,
     checksums: UnpackedChecksums,
 }
 
-impl Scene {
-    fn new() -> Scene {
+impl Installer {
+    fn new() -> Installer {
         let directory = tempfile::tempdir().unwrap();
-        Scene {
+        Installer {
             mirror: MemoryArtifacts::new(),
             directory,
             locks: Locks::default(),
@@ -43,7 +39,7 @@ impl Scene {
             .compression_method(zip::CompressionMethod::Stored)
             .unix_permissions(0o755);
         archive.start_file(format!("terraform-provider-{ty}"), options).unwrap();
-        archive.write_all(&vec![ty.as_bytes()[0]; PROGRAM]).unwrap();
+        archive.write_all(&vec![ty.as_bytes()[0]; PROGRAM_BYTES]).unwrap();
         let archive = archive.finish().unwrap().into_inner();
         let file = self.directory.path().join(ty);
         std::fs::write(&file, &archive).unwrap();
@@ -74,113 +70,91 @@ impl Scene {
 
 #[tokio::test]
 async fn what_was_there_is_there_again_once_room_was_made() {
-    let mut scene = Scene::new();
-    let room = PROGRAM as u64 * 15 / 2;
+    let mut installer = Installer::new();
+    let room = PROGRAM_BYTES as u64 * 15 / 2;
     for other in ["c", "d", "e", "f", "g", "h", "a"] {
-        scene.locks = Locks::default();
-        scene.lock(other).await;
-        assert_eq!(scene.install(room).await.unwrap(), [true]);
+        installer.locks = Locks::default();
+        installer.lock(other).await;
+        assert_eq!(installer.install(room).await.unwrap(), [true]);
     }
-    scene.lock("b").await;
-    assert_eq!(scene.install(room).await.unwrap(), [true, true]);
+    installer.lock("b").await;
+    assert_eq!(installer.install(room).await.unwrap(), [true, true]);
 }
 
 #[tokio::test]
 async fn all_that_is_locked_has_to_fit_together() {
-    let mut scene = Scene::new();
-    scene.lock("a").await;
-    let room = PROGRAM as u64 * 3 / 2;
-    assert_eq!(scene.install(room).await.unwrap(), [true]);
-    scene.lock("b").await;
+    let mut installer = Installer::new();
+    installer.lock("a").await;
+    let room = PROGRAM_BYTES as u64 * 3 / 2;
+    assert_eq!(installer.install(room).await.unwrap(), [true]);
+    installer.lock("b").await;
     // The second package would fit on its own, but the first is needed too.
-    let refused = scene.install(room).await;
+    let refused = installer.install(room).await;
     assert!(matches!(refused, Err(MirrorError::NoRoom { .. })), "{refused:?}");
 }
 
 #[tokio::test]
 async fn a_lock_file_from_another_platform_vouches_by_the_archive() {
-    let mut scene = Scene::new();
-    scene.lock("a").await;
+    let mut installer = Installer::new();
+    installer.lock("a").await;
     let provider = ProviderAddress::implied("a");
-    let archive = PackageHash::of_archive_bytes(&scene.directory.path().join("a")).unwrap();
+    let archive = PackageHash::of_archive_bytes(&installer.directory.path().join("a")).unwrap();
     let elsewhere: PackageHash = "h1:b2YgYW5vdGhlciBwbGF0Zm9ybQ==".parse().unwrap();
-    scene.locks.0.get_mut(&provider).unwrap().hashes = [archive, elsewhere.clone()].into();
-    assert_eq!(scene.install(u64::MAX).await.unwrap(), [true]);
+    installer.locks.0.get_mut(&provider).unwrap().hashes = [archive, elsewhere.clone()].into();
+    assert_eq!(installer.install(u64::MAX).await.unwrap(), [true]);
 
     // Lambda keeps the folder of a process that has died.
-    scene.checksums = UnpackedChecksums::default();
-    assert_eq!(scene.install(u64::MAX).await.unwrap(), [true]);
-    let mirror = std::mem::replace(&mut scene.mirror, MemoryArtifacts::new());
-    assert_eq!(scene.install(u64::MAX).await.unwrap(), [true], "nothing is fetched again");
-    scene.mirror = mirror;
+    installer.checksums = UnpackedChecksums::default();
+    assert_eq!(installer.install(u64::MAX).await.unwrap(), [true]);
+    let mirror = std::mem::replace(&mut installer.mirror, MemoryArtifacts::new());
+    assert_eq!(installer.install(u64::MAX).await.unwrap(), [true], "nothing is fetched again");
+    installer.mirror = mirror;
 
-    scene.locks.0.get_mut(&provider).unwrap().hashes.clear();
-    assert_eq!(scene.install(u64::MAX).await.unwrap(), [false], "no checksum vouches for it");
-    scene.locks.0.get_mut(&provider).unwrap().hashes = [elsewhere].into();
-    let refused = scene.install(u64::MAX).await;
+    installer.locks.0.get_mut(&provider).unwrap().hashes.clear();
+    assert_eq!(installer.install(u64::MAX).await.unwrap(), [false], "no checksum vouches for it");
+    installer.locks.0.get_mut(&provider).unwrap().hashes = [elsewhere].into();
+    let refused = installer.install(u64::MAX).await;
     assert!(matches!(refused, Err(MirrorError::Install(_))), "{refused:?}");
 }
 
 #[tokio::test]
 async fn baked_packages_are_verified_and_need_no_room() {
-    let mut scene = Scene::new();
-    scene.lock("a").await;
-    scene.install(u64::MAX).await.unwrap();
-    let baked = scene.directory.path().join("baked");
-    std::fs::rename(scene.directory.path().join("folder/packages"), &baked).unwrap();
-    assert_eq!(scene.install(0).await.unwrap(), [true]);
+    let mut installer = Installer::new();
+    installer.lock("a").await;
+    installer.install(u64::MAX).await.unwrap();
+    let baked = installer.directory.path().join("baked");
+    std::fs::rename(installer.directory.path().join("folder/packages"), &baked).unwrap();
+    assert_eq!(installer.install(0).await.unwrap(), [true]);
     let package = format!("registry.terraform.io/hashicorp/a/1.0.0/{}", Platform::current());
     std::fs::write(baked.join(package).join("terraform-provider-a"), "another").unwrap();
-    assert_eq!(scene.install(0).await.unwrap(), [false]);
-    scene.lock("b").await;
-    assert_eq!(scene.install(u64::MAX).await.unwrap(), [true, true], "both are the mirror's");
+    assert_eq!(installer.install(0).await.unwrap(), [false]);
+    installer.lock("b").await;
+    assert_eq!(installer.install(u64::MAX).await.unwrap(), [true, true], "both are the mirror's");
 }
 
 #[tokio::test]
 async fn a_package_that_has_changed_in_the_folder_is_installed_again() {
-    let mut scene = Scene::new();
-    scene.lock("a").await;
-    assert_eq!(scene.install(u64::MAX).await.unwrap(), [true]);
+    let mut installer = Installer::new();
+    installer.lock("a").await;
+    assert_eq!(installer.install(u64::MAX).await.unwrap(), [true]);
     let package = format!("registry.terraform.io/hashicorp/a/1.0.0/{}", Platform::current());
-    let package = scene.directory.path().join("folder/packages").join(package);
-    std::fs::write(package.join("terraform-provider-a"), vec![b'b'; PROGRAM]).unwrap();
-    assert_eq!(scene.install(u64::MAX).await.unwrap(), [true]);
-}
-
-/// Counts how often a package is looked up, which starts its download.
-struct LookUps<'a>(&'a MemoryArtifacts, AtomicUsize);
-
-#[async_trait::async_trait]
-impl ArtifactStore for LookUps<'_> {
-    async fn put(&self, key: &Key, content: Bytes, mode: PutMode) -> Result<(), StoreError> {
-        self.0.put(key, content, mode).await
-    }
-    async fn get(&self, key: &Key) -> Result<Option<Bytes>, StoreError> {
-        self.0.get(key).await
-    }
-    async fn list(&self, prefix: &str) -> Result<Vec<ArtifactEntry>, StoreError> {
-        self.1.fetch_add(1, Ordering::SeqCst);
-        self.0.list(prefix).await
-    }
-    async fn delete(&self, key: &Key) -> Result<(), StoreError> {
-        self.0.delete(key).await
-    }
-    fn location(&self) -> String {
-        self.0.location()
-    }
+    let package = installer.directory.path().join("folder/packages").join(package);
+    std::fs::write(package.join("terraform-provider-a"), vec![b'b'; PROGRAM_BYTES]).unwrap();
+    assert_eq!(installer.install(u64::MAX).await.unwrap(), [true]);
 }
 
 #[tokio::test]
 async fn concurrent_steps_of_one_process_download_a_package_once() {
-    let mut scene = Scene::new();
-    scene.lock("a").await;
-    let root = scene.directory.path().join("folder");
-    let checksums = scene.checksums.clone();
+    let mut installer = Installer::new();
+    installer.lock("a").await;
+    let root = installer.directory.path().join("folder");
+    let checksums = installer.checksums.clone();
     let folder = PackageFolder { root, room: u64::MAX, baked: None, checksums };
-    let mirror = LookUps(&scene.mirror, AtomicUsize::new(0));
+    let mirror = CountingStore::new(installer.mirror);
     let lists = MemoryStore::new();
     let installs =
-        [(); 4].map(|()| provider_mirror::install(&mirror, &lists, &scene.locks, &folder));
+        [(); 4].map(|()| provider_mirror::install(&mirror, &lists, &installer.locks, &folder));
     futures::future::try_join_all(installs).await.unwrap();
-    assert_eq!(mirror.1.into_inner(), 1);
+    // A download starts with a listing, which looks the package up.
+    assert_eq!(mirror.counts().of(Method::List), 1);
 }

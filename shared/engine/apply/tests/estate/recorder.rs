@@ -10,10 +10,12 @@ use engine_model::state::InstanceState;
 use engine_transaction::recorder::{Call, OutputsWritten, Recorder, Step};
 use engine_transaction::transaction::{Executing, Spill};
 use records::testing::{Answer, ObservedStore};
-use records::{CountingStore, Key, MemoryStore, RecordStore};
+use records::{CountingStore, Key, MemoryStore, Method, RecordStore};
 use std::collections::BTreeMap;
+use std::future::ready;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
+use test_kit::HookedStore;
 use values::Value;
 
 #[tokio::test]
@@ -219,71 +221,13 @@ async fn what_is_too_large_for_the_store_is_kept_in_part() {
     assert_eq!(kept.private, object("i-1").private);
 }
 
-/// A store that can be made unreachable.
-struct Away {
-    inner: MemoryStore,
-    away: AtomicBool,
-}
-
-#[async_trait::async_trait]
-impl RecordStore for Away {
-    async fn get(&self, key: &Key) -> Result<Option<records::Record>, records::StoreError> {
-        self.check(key)?;
-        self.inner.get(key).await
-    }
-    async fn put_if_version(
-        &self,
-        key: &Key,
-        body: bytes::Bytes,
-        expected: &records::Version,
-    ) -> Result<records::Version, records::StoreError> {
-        self.check(key)?;
-        self.inner.put_if_version(key, body, expected).await
-    }
-    async fn put_if_absent(
-        &self,
-        key: &Key,
-        body: bytes::Bytes,
-    ) -> Result<records::Version, records::StoreError> {
-        self.check(key)?;
-        self.inner.put_if_absent(key, body).await
-    }
-    async fn delete(
-        &self,
-        key: &Key,
-        expected: &records::Version,
-    ) -> Result<(), records::StoreError> {
-        self.check(key)?;
-        self.inner.delete(key, expected).await
-    }
-    async fn list(&self, prefix: &str) -> Result<Vec<records::Entry>, records::StoreError> {
-        self.inner.list(prefix).await
-    }
-    async fn get_all(
-        &self,
-        prefix: &str,
-    ) -> Result<Vec<(Key, records::Record)>, records::StoreError> {
-        self.inner.get_all(prefix).await
-    }
-    fn location(&self) -> String {
-        self.inner.location()
-    }
-    fn bulk_read(&self) -> records::BulkRead {
-        self.inner.bulk_read()
-    }
-    fn max_body_size(&self) -> Option<u64> {
-        None
-    }
-}
-
-impl Away {
-    fn check(&self, key: &Key) -> Result<(), records::StoreError> {
-        if self.away.load(Ordering::Relaxed) {
-            Err(records::StoreError::Unanswered { key: key.clone(), source: None })
-        } else {
-            Ok(())
-        }
-    }
+/// A store whose single records cannot be reached while `is_away` is set.
+fn unreachable_while(is_away: Arc<AtomicBool>) -> HookedStore<MemoryStore> {
+    HookedStore::new(MemoryStore::new()).before(move |call| {
+        let is_listing = matches!(call.method, Method::List | Method::GetAll);
+        let fails = is_away.load(Ordering::Relaxed) && !is_listing;
+        ready(if fails { Err(call.unanswered()) } else { Ok(()) })
+    })
 }
 
 #[derive(Default)]
@@ -298,13 +242,13 @@ impl Spill for Kept {
 
 #[tokio::test]
 async fn a_store_that_stays_away_spills_to_a_file() {
-    let store = Arc::new(Away { inner: MemoryStore::new(), away: AtomicBool::new(false) });
-    let estate = estate(store.clone());
+    let is_away = Arc::new(AtomicBool::new(false));
+    let estate = estate(Arc::new(unreachable_while(is_away.clone())));
     let reading = estate.read().await.unwrap();
     let begun = undecided(&estate, request("p1", "r1")).await;
     let kept = Arc::new(Kept::default());
     let run = begun.execute(reading, Some(kept.clone())).await.unwrap();
-    store.away.store(true, Ordering::Relaxed);
+    is_away.store(true, Ordering::Relaxed);
     let a = address("test_thing.a");
     let error = run.recorder().write(&a, &instance("i-1"), Step::Done).await.unwrap_err();
     assert!(error.detail.contains("/tmp/kept.json"), "{}", error.detail);
@@ -314,7 +258,7 @@ async fn a_store_that_stays_away_spills_to_a_file() {
         assert!(String::from_utf8_lossy(&kept[0].1).contains("i-1"));
     }
     // The store is reachable again, so the next result goes to the instance's record.
-    store.away.store(false, Ordering::Relaxed);
+    is_away.store(false, Ordering::Relaxed);
     run.recorder().write(&a, &InstanceState::default(), Step::Done).await.unwrap();
     run.recorder().write(&a, &instance("i-2"), Step::Done).await.unwrap();
     assert_eq!(estate.read().await.unwrap().state.instances.len(), 1);
@@ -328,8 +272,8 @@ async fn an_output_is_written_from_what_was_read_of_it() {
     let run = executing(&ours, "p1").await;
     let other = executing(&theirs, "p2").await;
     let outputs = |n: i64| BTreeMap::from([(Arc::from("o"), Value::number(n))]);
-    let write = async |of: &Executing, n| {
-        of.recorder().write_outputs(&BTreeMap::new(), &outputs(n)).await.unwrap()
+    let write = async |run: &Executing, n| {
+        run.recorder().write_outputs(&BTreeMap::new(), &outputs(n)).await.unwrap()
     };
     assert_eq!(write(&other, 1).await, OutputsWritten::Written);
     assert_eq!(write(&run, 2).await, OutputsWritten::OthersWereFirst);

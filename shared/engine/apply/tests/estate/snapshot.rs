@@ -1,7 +1,6 @@
 //! The snapshot, and the requests that it saves in a store that reads bodies one by one.
 
 use crate::support::{NOW, address, clock, estate_with, executing, instance, request, undecided};
-use async_trait::async_trait;
 use bytes::Bytes;
 use engine_model::environment::identifiers::Principal;
 use engine_plan::validation::check_snapshot;
@@ -9,63 +8,30 @@ use engine_transaction::estate::history::Selection;
 use engine_transaction::estate::{Estate, PushRules};
 use engine_transaction::recorder::{Recorder, Step};
 use records::{
-    ArtifactStore, BulkRead, CountingStore, Entry, Key, MemoryArtifacts, MemoryStore, Method,
-    PutMode, Record, RecordStore, StoreError, Version,
+    ArtifactStore, BulkRead, CountingStore, Key, MemoryArtifacts, MemoryStore, Method, PutMode,
+    Record, RecordStore,
 };
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use test_kit::HookedStore;
 use values::Value;
 
 /// An in-memory store without bulk reads, like a bucket.
-struct OneByOne(MemoryStore);
-
-#[async_trait]
-impl RecordStore for OneByOne {
-    async fn get(&self, key: &Key) -> Result<Option<Record>, StoreError> {
-        self.0.get(key).await
-    }
-    async fn put_if_version(
-        &self,
-        key: &Key,
-        body: Bytes,
-        expected: &Version,
-    ) -> Result<Version, StoreError> {
-        self.0.put_if_version(key, body, expected).await
-    }
-    async fn put_if_absent(&self, key: &Key, body: Bytes) -> Result<Version, StoreError> {
-        self.0.put_if_absent(key, body).await
-    }
-    async fn delete(&self, key: &Key, expected: &Version) -> Result<(), StoreError> {
-        self.0.delete(key, expected).await
-    }
-    async fn list(&self, prefix: &str) -> Result<Vec<Entry>, StoreError> {
-        self.0.list(prefix).await
-    }
-    async fn get_all(&self, prefix: &str) -> Result<Vec<(Key, Record)>, StoreError> {
-        self.0.get_all(prefix).await
-    }
-    fn location(&self) -> String {
-        self.0.location()
-    }
-    fn bulk_read(&self) -> BulkRead {
-        BulkRead::OneByOne
-    }
-    fn max_body_size(&self) -> Option<u64> {
-        None
-    }
+fn without_bulk_reads() -> HookedStore<MemoryStore> {
+    HookedStore::new(MemoryStore::new()).with_bulk_read(BulkRead::OneByOne)
 }
 
 /// An estate whose requests to the record store are counted.
 struct Counted {
-    records: Arc<CountingStore<OneByOne>>,
+    records: Arc<CountingStore<HookedStore<MemoryStore>>>,
     artifacts: Arc<MemoryArtifacts>,
 }
 
 impl Counted {
     fn new() -> Self {
         Self {
-            records: Arc::new(CountingStore::new(OneByOne(MemoryStore::new()))),
+            records: Arc::new(CountingStore::new(without_bulk_reads())),
             artifacts: Arc::default(),
         }
     }
@@ -188,7 +154,7 @@ async fn a_snapshot_that_is_stale_by_more_than_a_tenth_is_written_anew() {
 
 #[tokio::test]
 async fn a_replaced_value_leaves_the_snapshot_when_it_leaves_the_history() {
-    let store = Arc::new(OneByOne(MemoryStore::new()));
+    let store = Arc::new(without_bulk_reads());
     let clock = clock();
     let estate = estate_with(store, clock.clone(), 1);
     apply(&estate, "p1", 0..100).await;
@@ -251,7 +217,9 @@ async fn assert_same_as_the_entries(estate: &Estate) {
     let points = log.points(&Selection::default());
     assert_eq!(format!("{:?}", outline.points(&Selection::default())), format!("{points:?}"));
     assert!(outline.damaged().eq(log.damaged()));
-    for name in points.iter().flat_map(|it| [it.name.clone(), format!("before-{}", it.name)]) {
+    for name in
+        points.iter().flat_map(|point| [point.name.clone(), format!("before-{}", point.name)])
+    {
         assert_eq!(
             format!("{:?}", estate.past_state(&name).await),
             format!("{:?}", log.state_at(&name))

@@ -10,14 +10,15 @@ use bytes::Bytes;
 use engine_model::environment::clock::Clock;
 use records::kubernetes::{ClusterAccess, ManagedCluster};
 use records::{
-    ArtifactEntry, ArtifactStore, BulkRead, Entry, Key, MemoryArtifacts, MemoryStore, Opening,
-    PutMode, Record, RecordStore, StoreError, Version,
+    ArtifactStore, BulkRead, Key, MemoryArtifacts, MemoryStore, Method, Opening, RecordStore,
+    StoreError, Version,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use test_environment::Nowhere;
+use test_kit::{HookedStore, ReadSize, StoreCall};
 use tokio::sync::Semaphore;
 
 /// The assumed time of a request. A listing takes as long again for every `KEYS_PER_LATENCY` keys.
@@ -29,8 +30,8 @@ const AT_ONCE: usize = 16;
 
 #[derive(Default)]
 struct Content {
-    records: MemoryStore,
-    artifacts: MemoryArtifacts,
+    records: Arc<MemoryStore>,
+    artifacts: Arc<MemoryArtifacts>,
     /// The first part of each record's key.
     folders: Mutex<BTreeSet<String>>,
 }
@@ -60,17 +61,18 @@ impl Bucket {
         Bucket { step: step.to_owned(), ..self.clone() }
     }
 
-    fn open(&self, path: PathBuf) -> Store {
+    fn open(&self, path: PathBuf) -> Arc<Store> {
         let name = path.file_name().unwrap().display().to_string();
         let content = self.stores.lock().unwrap().entry(path).or_default().clone();
-        Store { bucket: self.clone(), name, content, connections: Semaphore::new(AT_ONCE) }
+        let connections = Semaphore::new(AT_ONCE);
+        Arc::new(Store { bucket: self.clone(), name, content, connections })
     }
 }
 
 impl Store {
     /// Counts a request for its step and its key's folders, as far as those hold no name or ID.
     fn count(&self, key: &str, amounts: &[(Unit, usize)]) {
-        let is_fixed = |part: &&str| !part.contains(|it: char| it.is_ascii_digit());
+        let is_fixed = |part: &&str| !part.contains(|character: char| character.is_ascii_digit());
         let folders: Vec<&str> = key.split('/').take(2).take_while(is_fixed).collect();
         let subject = format!("{}: {}/{}", self.bucket.step, self.name, folders.join("/"));
         for (unit, amount) in amounts {
@@ -88,11 +90,6 @@ impl Store {
         self.wait(objects.div_ceil(AT_ONCE)).await;
     }
 
-    async fn write(&self, key: &Key) {
-        self.count(key.as_str(), &[(Unit::StoreWrites, 1)]);
-        self.wait(1).await;
-    }
-
     async fn listed(&self, prefix: &str, keys: usize) {
         let pages = keys.saturating_sub(1) / PAGE;
         self.count(
@@ -101,29 +98,42 @@ impl Store {
         );
         self.wait(1 + keys / KEYS_PER_LATENCY).await;
     }
-}
 
-#[async_trait]
-impl RecordStore for Store {
-    async fn get(&self, key: &Key) -> Result<Option<Record>, StoreError> {
-        let record = self.content.records.get(key).await?;
-        self.read(key.as_str(), 1, record.as_ref().map_or(0, |it| it.body.len())).await;
-        Ok(record)
+    /// A write is delayed before it takes effect.
+    async fn before(self: Arc<Self>, call: StoreCall) -> Result<(), StoreError> {
+        if call.method.is_write() {
+            self.count(&call.target, &[(Unit::StoreWrites, 1)]);
+            self.wait(1).await;
+        }
+        Ok(())
     }
 
-    async fn put_if_version(
-        &self,
-        key: &Key,
+    /// A read is delayed after it has found its result.
+    async fn after(self: Arc<Self>, call: StoreCall, size: ReadSize) {
+        match call.method {
+            Method::Get => self.read(&call.target, 1, size.bytes).await,
+            Method::List => self.listed(&call.target, size.keys).await,
+            Method::GetAll => {
+                self.listed(&call.target, size.keys).await;
+                self.read(&call.target, size.keys, size.bytes).await;
+            }
+            Method::Put | Method::PutIfAbsent | Method::PutIfVersion | Method::Delete => {}
+        }
+    }
+
+    async fn put_record(
+        self: Arc<Self>,
+        key: Key,
         body: Bytes,
-        expected: &Version,
+        expected: Version,
     ) -> Result<Version, StoreError> {
-        self.write(key).await;
         let folder = key.as_str().split('/').next().unwrap().to_owned();
         self.content.folders.lock().unwrap().insert(folder);
-        let written = self.content.records.put_if_version(key, body.clone(), expected).await;
+        let records = &self.content.records;
+        let written = records.put_if_version(&key, body.clone(), &expected).await;
         // After a refused write, the S3 store reads the object, and takes an equal one for its own.
         if written.is_err()
-            && let Some(stored) = RecordStore::get(self, key).await?
+            && let Some(stored) = self.metered(records.clone()).get(&key).await?
             && stored.body == body
         {
             return Ok(stored.version);
@@ -131,79 +141,26 @@ impl RecordStore for Store {
         written
     }
 
-    async fn put_if_absent(&self, key: &Key, body: Bytes) -> Result<Version, StoreError> {
-        self.put_if_version(key, body, &Version::absent()).await
-    }
-
-    async fn delete(&self, key: &Key, expected: &Version) -> Result<(), StoreError> {
-        self.write(key).await;
-        self.content.records.delete(key, expected).await
-    }
-
-    async fn list(&self, prefix: &str) -> Result<Vec<Entry>, StoreError> {
-        self.list_first(prefix, usize::MAX).await
-    }
-
-    async fn list_first(&self, prefix: &str, limit: usize) -> Result<Vec<Entry>, StoreError> {
-        let entries = self.content.records.list_first(prefix, limit).await?;
-        self.listed(prefix, entries.len()).await;
-        Ok(entries)
-    }
-
-    async fn get_all(&self, prefix: &str) -> Result<Vec<(Key, Record)>, StoreError> {
-        let records = self.content.records.get_all(prefix).await?;
-        let bytes = records.iter().map(|(_, record)| record.body.len()).sum();
-        self.listed(prefix, records.len()).await;
-        self.read(prefix, records.len(), bytes).await;
-        Ok(records)
-    }
-
-    fn location(&self) -> String {
-        self.name.clone()
-    }
-
-    fn bulk_read(&self) -> BulkRead {
-        BulkRead::OneByOne
-    }
-
-    fn max_body_size(&self) -> Option<u64> {
-        None
-    }
-}
-
-#[async_trait]
-impl ArtifactStore for Store {
-    async fn put(&self, key: &Key, content: Bytes, mode: PutMode) -> Result<(), StoreError> {
-        self.write(key).await;
-        self.content.artifacts.put(key, content, mode).await
-    }
-
-    async fn get(&self, key: &Key) -> Result<Option<Bytes>, StoreError> {
-        let content = self.content.artifacts.get(key).await?;
-        self.read(key.as_str(), 1, content.as_ref().map_or(0, Bytes::len)).await;
-        Ok(content)
-    }
-
-    async fn list(&self, prefix: &str) -> Result<Vec<ArtifactEntry>, StoreError> {
-        let entries = self.content.artifacts.list(prefix).await?;
-        self.listed(prefix, entries.len()).await;
-        Ok(entries)
-    }
-
-    async fn delete(&self, key: &Key) -> Result<(), StoreError> {
-        self.write(key).await;
-        self.content.artifacts.delete(key).await
-    }
-
-    fn location(&self) -> String {
-        self.name.clone()
+    /// Counts and delays the calls to this store's records or artifacts.
+    fn metered<S>(self: &Arc<Self>, content: S) -> HookedStore<S> {
+        let for_writes = self.clone();
+        let for_reads = self.clone();
+        HookedStore::new(content)
+            .with_location(&self.name)
+            .before(move |call| for_writes.clone().before(call))
+            .after(move |call, size| for_reads.clone().after(call, size))
     }
 }
 
 #[async_trait]
 impl Directories for Bucket {
     async fn records(&self, path: PathBuf, _: Opening) -> Result<Arc<dyn RecordStore>, StoreError> {
-        Ok(Arc::new(self.open(path)))
+        let store = self.open(path);
+        let records = store
+            .metered(store.content.records.clone())
+            .with_bulk_read(BulkRead::OneByOne)
+            .on_put(move |key, body, expected| store.clone().put_record(key, body, expected));
+        Ok(Arc::new(records))
     }
 
     async fn artifacts(
@@ -211,7 +168,8 @@ impl Directories for Bucket {
         path: PathBuf,
         _: Opening,
     ) -> Result<Arc<dyn ArtifactStore>, StoreError> {
-        Ok(Arc::new(self.open(path)))
+        let store = self.open(path);
+        Ok(Arc::new(store.metered(store.content.artifacts.clone())))
     }
 
     async fn estates(&self, path: &Path) -> Vec<String> {

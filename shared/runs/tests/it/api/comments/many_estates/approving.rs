@@ -3,10 +3,8 @@
 use super::{Fleet, GITHUB, fleet};
 use crate::api::comments::comment;
 use crate::api::{DIGEST, reference};
-use async_trait::async_trait;
-use bytes::Bytes;
 use engine_model::environment::clock::{Clock, moment};
-use records::{BulkRead, Entry, Key, Record, RecordStore, StoreError, Version};
+use records::{Method, StoreError};
 use run_model::artifact::digest;
 use run_model::status::Status;
 use run_store::early_plan::EarlyPlan;
@@ -15,48 +13,17 @@ use run_store::states::RunStates;
 use serde_json::{Value, json};
 use std::sync::Arc;
 use test_environment::SetClock;
+use test_kit::{HookedStore, StoreCall};
 use vcs::markers::MERGED;
 
 /// A compare-and-swap takes a second, and simultaneous ones take the same second.
-struct SlowStore(Arc<dyn RecordStore>, Arc<SetClock>);
-
-#[async_trait]
-impl RecordStore for SlowStore {
-    async fn get(&self, key: &Key) -> Result<Option<Record>, StoreError> {
-        self.0.get(key).await
-    }
-    async fn put_if_version(
-        &self,
-        key: &Key,
-        body: Bytes,
-        expected: &Version,
-    ) -> Result<Version, StoreError> {
-        let end = self.1.seconds() + 1;
+async fn delay_swap(clock: Arc<SetClock>, call: StoreCall) -> Result<(), StoreError> {
+    if call.method == Method::PutIfVersion {
+        let end = clock.seconds() + 1;
         tokio::task::yield_now().await;
-        self.1.advance((end - self.1.seconds()).max(0));
-        self.0.put_if_version(key, body, expected).await
+        clock.advance((end - clock.seconds()).max(0));
     }
-    async fn put_if_absent(&self, key: &Key, body: Bytes) -> Result<Version, StoreError> {
-        self.0.put_if_absent(key, body).await
-    }
-    async fn delete(&self, key: &Key, expected: &Version) -> Result<(), StoreError> {
-        self.0.delete(key, expected).await
-    }
-    async fn list(&self, prefix: &str) -> Result<Vec<Entry>, StoreError> {
-        self.0.list(prefix).await
-    }
-    async fn get_all(&self, prefix: &str) -> Result<Vec<(Key, Record)>, StoreError> {
-        self.0.get_all(prefix).await
-    }
-    fn location(&self) -> String {
-        self.0.location()
-    }
-    fn bulk_read(&self) -> BulkRead {
-        self.0.bulk_read()
-    }
-    fn max_body_size(&self) -> Option<u64> {
-        self.0.max_body_size()
-    }
+    Ok(())
 }
 
 impl Fleet {
@@ -98,8 +65,11 @@ async fn early_plans_do_not_use_up_the_time_of_a_comment() {
     let mut fleet = fleet(GITHUB, 30).await;
     let waiting = fleet.plan_early().await;
     let clock = fleet.scene.clock.clone();
-    let store = Arc::new(SlowStore(fleet.store.clone(), clock.clone()));
-    fleet.states = RunStates::new(store, clock, fleet.scene.environment.random.clone());
+    let store = HookedStore::new(fleet.store.clone()).before({
+        let clock = clock.clone();
+        move |call| delay_swap(clock.clone(), call)
+    });
+    fleet.states = RunStates::new(Arc::new(store), clock, fleet.scene.environment.random.clone());
     let reply = fleet.approve_by_comment(waiting).await;
     assert!(reply.contains("Approved: 30 of 30 plans"), "{reply}");
 }
@@ -135,7 +105,7 @@ async fn a_repeated_command_reports_earlier_approvals_unless_another_plan_waits(
     fleet.approve_by_comment(waiting.clone()).await;
     for (estate, status) in [("e000", Status::Applied), ("e001", Status::WaitingForApproval)] {
         let run = serde_json::from_value(waiting[estate]["run"].clone()).unwrap();
-        fleet.states.change(&reference(estate), &run, |it| it.status = status).await.unwrap();
+        fleet.states.change(&reference(estate), &run, |state| state.status = status).await.unwrap();
     }
     let reply = fleet.reply_to_approve(2).await;
     for text in ["`e000`: already approved", "`e001`: not approved", "1 of 2 plans"] {
