@@ -1,20 +1,19 @@
 //! A cloud whose calls take simulated time, and which logs them.
 
 use crate::harness::{Fixed, TestEstate};
-use crate::schematic::{Schematic, flat};
-use async_trait::async_trait;
 use engine_model::environment::clock::Clock;
 use providers::limits::CallLimits;
 use providers::{
-    ApplyResourceRequest, ApplyResourceResponse, ConfigureRequest, PlanResourceRequest,
-    PlanResourceResponse, Provider, ProviderDiagnostic, ProviderError, ProviderSchema, Providers,
-    ReadDataSourceRequest, ReadDataSourceResponse, ReadResourceRequest, ReadResourceResponse,
-    Response, limited,
+    ApplyResourceRequest, ApplyResourceResponse, PlanResourceRequest, PlanResourceResponse,
+    ProviderDiagnostic, ProviderSchema, ReadDataSourceRequest, ReadDataSourceResponse,
+    ReadResourceRequest, ReadResourceResponse, Response, limited,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
+use test_kit::schema::flat;
+use test_kit::{Reply, TestProvider, TestProviders, responses, text};
 use tokio::sync::oneshot;
 use values::address::ProviderAddress;
 use values::schema::Attribute;
@@ -90,7 +89,10 @@ impl Cloud {
     }
 
     pub(crate) fn estate(&self, limits: CallLimits) -> TestEstate {
-        TestEstate::with(Arc::new(self.clone()), |_| limited(Arc::new(self.clone()), limits))
+        let cloud = self.clone();
+        let providers = TestProviders::new(move |address| cloud.provider(address));
+        let providers = Arc::new(providers.with_fingerprint("1.0.0"));
+        TestEstate::with(Arc::new(self.clone()), |_| limited(providers, limits))
     }
 
     pub(crate) fn take_calls(&self) -> Vec<Call> {
@@ -108,7 +110,7 @@ impl Cloud {
 
     /// Returns the object's name.
     async fn call(&self, kind: Kind, ty: &Arc<str>, object: &Value) -> String {
-        let name = object.attribute("name").unwrap().as_str().unwrap().to_owned();
+        let name = text(object, "name").unwrap();
         let started = self.elapsed();
         while self.is_throttled() {
             self.sleep(RETRY).await;
@@ -125,7 +127,7 @@ impl Cloud {
 /// The most of these calls that ran at the same time.
 pub(crate) fn most_at_once<'c>(calls: impl IntoIterator<Item = &'c Call>) -> i32 {
     let mut steps: Vec<_> =
-        calls.into_iter().flat_map(|it| [(it.started, 1), (it.ended, -1)]).collect();
+        calls.into_iter().flat_map(|call| [(call.started, 1), (call.ended, -1)]).collect();
     steps.sort();
     let running = steps.iter().scan(0, |running, (_, step)| {
         *running += step;
@@ -158,51 +160,31 @@ impl Clock for Cloud {
     }
 }
 
-#[async_trait]
-impl Providers for Cloud {
-    async fn start(&self, address: &ProviderAddress) -> Result<Arc<dyn Provider>, ProviderError> {
-        let text = || Attribute::plain(Type::String).optional();
-        let schema = || flat([("name", text()), ("value", text())]);
-        let thing = |service| (Arc::from(format!("{}_{service}_thing", address.ty)), schema());
-        let schema = ProviderSchema {
-            resources: SERVICES.map(thing).into(),
-            data_sources: [(Arc::from(format!("{}_lookup", address.ty)), schema())].into(),
-            ..ProviderSchema::default()
-        };
-        Ok(Arc::new(Running(Schematic::new(address, schema), self.clone())))
-    }
-
-    async fn fingerprint(&self, _: &ProviderAddress) -> Option<String> {
-        Some("1.0.0".to_owned())
+fn schema(provider: &str) -> ProviderSchema {
+    let string = Attribute::plain(Type::String).optional();
+    let object = flat([("name", string.clone()), ("value", string)]);
+    let things =
+        SERVICES.map(|service| (format!("{provider}_{service}_thing").into(), object.clone()));
+    ProviderSchema {
+        resources: things.into(),
+        data_sources: [(format!("{provider}_lookup").into(), object)].into(),
+        ..ProviderSchema::default()
     }
 }
 
-struct Running(Schematic, Cloud);
-
-#[async_trait]
-impl Provider for Running {
-    fn address(&self) -> &ProviderAddress {
-        self.0.address()
+impl Cloud {
+    fn provider(&self, address: &ProviderAddress) -> TestProvider<Cloud> {
+        TestProvider::new(address, self.clone())
+            .with_schema(schema(&address.ty))
+            .on_read(Cloud::read_resource)
+            .on_read_data_source(Cloud::read_data_source)
+            .on_plan(Cloud::plan_resource)
+            .on_apply(Cloud::apply_resource)
     }
 
-    fn beneath(&self) -> Option<&dyn Provider> {
-        Some(&self.0)
-    }
-
-    async fn schema(&self) -> Result<Response<Arc<ProviderSchema>>, ProviderError> {
-        self.0.schema().await
-    }
-
-    async fn configure(&self, _: ConfigureRequest) -> Result<Response<()>, ProviderError> {
-        Ok(Response::ok(()))
-    }
-
-    async fn read_resource(
-        &self,
-        request: ReadResourceRequest,
-    ) -> Result<Response<ReadResourceResponse>, ProviderError> {
-        let name = self.1.call(Kind::Refresh, &request.ty, &request.current).await;
-        let cloud = self.1.state();
+    async fn read_resource(self, request: ReadResourceRequest) -> Reply<ReadResourceResponse> {
+        let name = self.call(Kind::Refresh, &request.ty, &request.current).await;
+        let cloud = self.state();
         let mut diagnostics = Vec::new();
         let mut state = request.current;
         if cloud.denied.contains(&name) {
@@ -216,59 +198,34 @@ impl Provider for Running {
             ]);
             diagnostics.push(ProviderDiagnostic::warning("Changed outside", name));
         }
-        let private = request.private;
-        let response = ReadResourceResponse { state, private, deferred: None, identity: None };
-        Ok(Response::with(response, diagnostics))
+        Ok(Response::with(responses::read(state, request.private), diagnostics))
     }
 
     async fn read_data_source(
-        &self,
+        self,
         request: ReadDataSourceRequest,
-    ) -> Result<Response<ReadDataSourceResponse>, ProviderError> {
-        self.1.call(Kind::Lookup, &request.ty, &request.config).await;
+    ) -> Reply<ReadDataSourceResponse> {
+        self.call(Kind::Lookup, &request.ty, &request.config).await;
         Ok(Response::ok(ReadDataSourceResponse { state: request.config, deferred: None }))
     }
 
-    async fn plan_resource(
-        &self,
-        request: PlanResourceRequest,
-    ) -> Result<Response<PlanResourceResponse>, ProviderError> {
-        let name = request.config.attribute("name").and_then(|it| Some(it.as_str()?.to_owned()));
-        if name.is_some_and(|name| self.1.state().invalid.contains(&name)) {
+    async fn plan_resource(self, request: PlanResourceRequest) -> Reply<PlanResourceResponse> {
+        let name = text(&request.config, "name");
+        if name.is_some_and(|name| self.state().invalid.contains(&name)) {
             return Ok(Response::failed(ProviderDiagnostic::error("Invalid name", "")));
         }
-        Ok(Response::ok(PlanResourceResponse {
-            planned_state: request.proposed_new_state,
-            requires_replace: Vec::new(),
-            planned_private: request.prior_private,
-            legacy_type_system: false,
-            deferred: None,
-            planned_identity: None,
-        }))
+        Ok(Response::ok(responses::planned(request.proposed_new_state, request.prior_private)))
     }
 
-    async fn apply_resource(
-        &self,
-        request: ApplyResourceRequest,
-    ) -> Result<Response<ApplyResourceResponse>, ProviderError> {
+    async fn apply_resource(self, request: ApplyResourceRequest) -> Reply<ApplyResourceResponse> {
         let is_deletion = request.planned_state.is_null();
         let object = if is_deletion { &request.prior_state } else { &request.planned_state };
-        self.1.call(Kind::Change, &request.ty, object).await;
-        let is_legacy = self.1.state().has_legacy_sdk;
+        self.call(Kind::Change, &request.ty, object).await;
+        let is_legacy = self.state().has_legacy_sdk;
         let new_state = request.planned_state.map_children(&mut |_, value| {
             if is_legacy && value.is_null() { Value::string("") } else { value.clone() }
         });
-        Ok(Response::ok(ApplyResourceResponse {
-            new_state: Some(new_state),
-            private: request.planned_private,
-            legacy_type_system: is_legacy,
-            identity: None,
-        }))
+        let applied = responses::applied(new_state, request.planned_private);
+        Ok(Response::ok(ApplyResourceResponse { legacy_type_system: is_legacy, ..applied }))
     }
-
-    async fn stop(&self) -> Result<(), ProviderError> {
-        Ok(())
-    }
-
-    async fn close(&self) {}
 }

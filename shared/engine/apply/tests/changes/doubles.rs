@@ -1,26 +1,23 @@
 //! Mock providers and overrides: values that a test supplies, and generated ones.
 
 use crate::harness::{Counter, Fixed, TestEstate, actions};
-use crate::schematic::{Schematic, attributes, flat, typed};
-use async_trait::async_trait;
 use engine_evaluate::provider::doubles::{DoubleValues, Doubles, MockedProvider};
 use engine_model::plan::PlanMode;
 use engine_plan::planner::PlanOptions;
-use providers::{Provider, ProviderError, ProviderSchema, Providers};
+use providers::{ProviderError, ProviderSchema};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use test_kit::schema::{attributes, flat, typed};
+use test_kit::{TestProvider, TestProviders};
 use values::address::{ModulePath, ProviderAddress, ProviderConfigAddress, ResourceMode};
 use values::schema::{Attribute, AttributeType, Block, NestedAttributes, NestedBlock, Nesting};
 use values::{Type, Value};
 
-/// Starts providers that have only a schema, and refuse every remote operation.
-struct Schematics;
-
-#[async_trait]
-impl Providers for Schematics {
-    async fn start(&self, address: &ProviderAddress) -> Result<Arc<dyn Provider>, ProviderError> {
-        Ok(Arc::new(Schematic::new(address, schema())))
-    }
+/// A provider that has only a schema. It refuses to be configured, and every remote operation.
+fn schema_only(address: &ProviderAddress) -> TestProvider<ProviderAddress> {
+    TestProvider::new(address, address.clone()).with_schema(schema()).on_configure(
+        |address, _| async move { Err(ProviderError::unsupported(&address, "ConfigureProvider")) },
+    )
 }
 
 fn schema() -> ProviderSchema {
@@ -95,7 +92,8 @@ fn mocked(types: &[((ResourceMode, &str), DoubleValues)]) -> Doubles {
 }
 
 fn estate(doubles: Doubles) -> TestEstate {
-    let mut estate = TestEstate::with(Arc::new(Fixed), |_| Arc::new(Schematics));
+    let mut estate =
+        TestEstate::with(Arc::new(Fixed), |_| Arc::new(TestProviders::new(schema_only)));
     estate.doubles = Arc::new(doubles);
     estate
 }

@@ -1,7 +1,7 @@
 //! Ephemeral resources are open only while they are used, in plan and apply, and are never stored.
 
 use crate::harness::{TestEstate, actions};
-use crate::tokens::{Tokens, World};
+use crate::tokens::Tokens;
 use engine_model::plan::PlanMode;
 use engine_model::state::State;
 use language::diagnostics::Diagnostics;
@@ -17,24 +17,24 @@ const REQUIRED: &str = r#"
     }
 "#;
 
-struct Scene {
+struct Fixture {
     estate: TestEstate,
-    world: World,
+    tokens: Tokens,
 }
 
-impl Scene {
-    fn new() -> Scene {
-        let world = World::default();
-        let estate = TestEstate::with(world.clock.clone(), |random| {
-            std::sync::Arc::new(Tokens { world: world.clone(), random })
+impl Fixture {
+    fn new() -> Fixture {
+        let tokens = Tokens::default();
+        let estate = TestEstate::with(tokens.clock.clone(), |random| {
+            std::sync::Arc::new(tokens.providers(random))
         });
-        Scene { estate, world }
+        Fixture { estate, tokens }
     }
 
     /// The calls of a plan.
     #[track_caller]
     fn none_of(&self, words: &[&str]) {
-        let calls = self.world.take();
+        let calls = self.tokens.take();
         let found = calls.iter().any(|call| words.iter().any(|word| call.starts_with(word)));
         assert!(!found, "{calls:?}");
     }
@@ -50,12 +50,12 @@ impl Scene {
     async fn apply(&self, text: &str, mode: PlanMode) -> (Vec<String>, Vec<String>, Diagnostics) {
         let text = format!("{REQUIRED}{text}");
         let files = [("main.tf", text.as_str())];
-        self.world.take();
+        self.tokens.take();
         let (configuration, plan, diagnostics) = self.estate.plan_in(&files, &[], mode).await;
         assert!(!diagnostics.has_errors(), "{diagnostics:#?}");
-        let planned = self.world.take();
+        let planned = self.tokens.take();
         let (_, diagnostics) = self.estate.apply_plan(&files, &configuration, plan).await;
-        (planned, self.world.take(), diagnostics)
+        (planned, self.tokens.take(), diagnostics)
     }
 }
 
@@ -74,7 +74,7 @@ fn state_has(state: &State, text: &str) -> bool {
 
 #[tokio::test]
 async fn it_is_open_around_what_uses_it_and_no_longer() {
-    let scene = Scene::new();
+    let fixture = Fixture::new();
     let text = r#"
         ephemeral "test_token" "t" { name = "t" }
         resource "test_thing" "user" {
@@ -85,7 +85,7 @@ async fn it_is_open_around_what_uses_it_and_no_longer() {
           name = test_thing.user.id
         }
     "#;
-    let (planned, applied, diagnostics) = scene.apply(text, PlanMode::Normal).await;
+    let (planned, applied, diagnostics) = fixture.apply(text, PlanMode::Normal).await;
     assert!(diagnostics.is_empty(), "{diagnostics:#?}");
     assert_eq!(planned, ["configure ", "open t", "close t"]);
     let used = position(&applied, "apply user with \"token of t\"");
@@ -93,15 +93,20 @@ async fn it_is_open_around_what_uses_it_and_no_longer() {
     let closed = position(&applied, "close t");
     assert!(position(&applied, "apply user done") < closed);
     assert_eq!(applied.iter().filter(|call| call.contains("open")).count(), 1);
-    assert!(!state_has(&scene.estate.state(), "token of t"));
+    assert!(!state_has(&fixture.estate.state(), "token of t"));
     assert!(
-        scene.estate.state().instances.keys().all(|address| &*address.resource.ty != "test_token")
+        fixture
+            .estate
+            .state()
+            .instances
+            .keys()
+            .all(|address| &*address.resource.ty != "test_token")
     );
 }
 
 #[tokio::test]
 async fn instances_are_opened_one_by_one_and_closed_together() {
-    let scene = Scene::new();
+    let fixture = Fixture::new();
     let text = r#"
         ephemeral "test_token" "many" {
           for_each = toset(["a", "b"])
@@ -119,7 +124,7 @@ async fn instances_are_opened_one_by_one_and_closed_together() {
           password = "${local.all},${ephemeral.test_token.counted[1].value}"
         }
     "#;
-    let (planned, applied, _) = scene.apply(text, PlanMode::Normal).await;
+    let (planned, applied, _) = fixture.apply(text, PlanMode::Normal).await;
     for call in ["open a", "open b", "open n0", "open n1", "close a", "close b", "close n0"] {
         position(&planned, call);
         position(&applied, call);
@@ -129,7 +134,7 @@ async fn instances_are_opened_one_by_one_and_closed_together() {
 
 #[tokio::test]
 async fn a_provider_is_used_as_long_as_anything_of_it_is_done() {
-    let scene = Scene::new();
+    let fixture = Fixture::new();
     let text = r#"
         ephemeral "test_token" "t" { name = "t" }
         provider "test" {
@@ -141,14 +146,14 @@ async fn a_provider_is_used_as_long_as_anything_of_it_is_done() {
           name     = "user"
         }
     "#;
-    let (planned, applied, _) = scene.apply(text, PlanMode::Normal).await;
+    let (planned, applied, _) = fixture.apply(text, PlanMode::Normal).await;
     for calls in [&planned, &applied] {
         let configured = position(calls, "configure token of t");
         assert!(position(calls, "open t") < configured);
         assert!(configured < position(calls, "close t"), "{calls:?}");
     }
     assert!(position(&applied, "apply user done") < position(&applied, "close t"));
-    let (_, applied, diagnostics) = scene.apply(text, PlanMode::Destroy).await;
+    let (_, applied, diagnostics) = fixture.apply(text, PlanMode::Destroy).await;
     assert!(!diagnostics.has_errors(), "{diagnostics:#?}");
     assert!(position(&applied, "open t") < position(&applied, "delete user"));
     assert!(position(&applied, "delete user done") < position(&applied, "close t"));
@@ -156,7 +161,7 @@ async fn a_provider_is_used_as_long_as_anything_of_it_is_done() {
 
 #[tokio::test]
 async fn one_that_is_made_of_another_is_closed_first() {
-    let scene = Scene::new();
+    let fixture = Fixture::new();
     let text = r#"
         ephemeral "test_token" "outer" { name = "outer" }
         ephemeral "test_token" "inner" { name = ephemeral.test_token.outer.value }
@@ -165,7 +170,7 @@ async fn one_that_is_made_of_another_is_closed_first() {
           password = ephemeral.test_token.inner.value
         }
     "#;
-    let (_, applied, _) = scene.apply(text, PlanMode::Normal).await;
+    let (_, applied, _) = fixture.apply(text, PlanMode::Normal).await;
     let order =
         ["open outer", "open token of outer", "apply user done", "close token", "close outer"];
     let places: Vec<_> = order.iter().map(|call| position(&applied, call)).collect();
@@ -174,7 +179,7 @@ async fn one_that_is_made_of_another_is_closed_first() {
 
 #[tokio::test]
 async fn what_is_not_known_yet_is_opened_while_applying() {
-    let scene = Scene::new();
+    let fixture = Fixture::new();
     let text = r#"
         resource "test_thing" "first" { name = "first" }
         ephemeral "test_token" "t" { name = test_thing.first.id }
@@ -183,13 +188,13 @@ async fn what_is_not_known_yet_is_opened_while_applying() {
           password = ephemeral.test_token.t.value
         }
     "#;
-    let (planned, applied, diagnostics) = scene.apply(text, PlanMode::Normal).await;
+    let (planned, applied, diagnostics) = fixture.apply(text, PlanMode::Normal).await;
     assert!(!diagnostics.has_errors(), "{diagnostics:#?}");
     assert_eq!(planned, ["configure "]);
     position(&applied, "apply user with \"token of id-first\"");
     position(&applied, "close id-first");
     // A dependency through an ephemeral resource is recorded, because it orders deletions.
-    let state = scene.estate.state();
+    let state = fixture.estate.state();
     let user = state.instances.iter().find(|(address, _)| &*address.resource.name == "user");
     let dependencies = &user.unwrap().1.current.as_ref().unwrap().dependencies;
     assert_eq!(
@@ -200,7 +205,7 @@ async fn what_is_not_known_yet_is_opened_while_applying() {
 
 #[tokio::test]
 async fn it_is_renewed_in_time_and_not_after_it_was_closed() {
-    let scene = Scene::new();
+    let fixture = Fixture::new();
     let text = r#"
         ephemeral "test_token" "t" {
           name  = "t"
@@ -212,7 +217,7 @@ async fn it_is_renewed_in_time_and_not_after_it_was_closed() {
         }
         resource "test_thing" "later" { name = "slow ${test_thing.user.id}" }
     "#;
-    let (planned, applied, diagnostics) = scene.apply(text, PlanMode::Normal).await;
+    let (planned, applied, diagnostics) = fixture.apply(text, PlanMode::Normal).await;
     assert!(!diagnostics.has_errors(), "{diagnostics:#?}");
     assert!(!planned.iter().any(|call| call.starts_with("renew")), "{planned:?}");
     let renewed: Vec<_> = applied.iter().filter(|call| call.starts_with("renew")).collect();
@@ -221,7 +226,7 @@ async fn it_is_renewed_in_time_and_not_after_it_was_closed() {
 
 #[tokio::test]
 async fn a_renewal_that_fails_spoils_what_comes_after() {
-    let scene = Scene::new();
+    let fixture = Fixture::new();
     let text = r#"
         ephemeral "test_token" "t" {
           name    = "t"
@@ -235,7 +240,7 @@ async fn a_renewal_that_fails_spoils_what_comes_after() {
           depends_on = [test_thing.slow]
         }
     "#;
-    let (_, applied, diagnostics) = scene.apply(text, PlanMode::Normal).await;
+    let (_, applied, diagnostics) = fixture.apply(text, PlanMode::Normal).await;
     assert_eq!(
         summaries(&diagnostics),
         ["Ephemeral resource instance has expired", "Renewal refused"]
@@ -247,7 +252,7 @@ async fn a_renewal_that_fails_spoils_what_comes_after() {
 
 #[tokio::test]
 async fn it_is_closed_whatever_fails() {
-    let scene = Scene::new();
+    let fixture = Fixture::new();
     let failing = r#"
         ephemeral "test_token" "t" { name = "t" }
         resource "test_thing" "user" {
@@ -255,7 +260,7 @@ async fn it_is_closed_whatever_fails() {
           password = ephemeral.test_token.t.value
         }
     "#;
-    let (_, applied, diagnostics) = scene.apply(failing, PlanMode::Normal).await;
+    let (_, applied, diagnostics) = fixture.apply(failing, PlanMode::Normal).await;
     assert_eq!(summaries(&diagnostics), ["Apply refused"]);
     position(&applied, "close t");
 
@@ -270,9 +275,9 @@ async fn it_is_closed_whatever_fails() {
           password = "${ephemeral.test_token.good.value}${ephemeral.test_token.bad.value}"
         }
     "#;
-    let (_, diagnostics) = scene.plan(refused).await;
+    let (_, diagnostics) = fixture.plan(refused).await;
     assert_eq!(summaries(&diagnostics), ["Open refused"]);
-    let calls = scene.world.take();
+    let calls = fixture.tokens.take();
     position(&calls, "close good");
     assert!(!calls.iter().any(|call| call == "close bad"), "{calls:?}");
 
@@ -296,16 +301,16 @@ async fn it_is_closed_whatever_fails() {
           }
         }
     "#;
-    let (_, diagnostics) = scene.plan(spoilt).await;
+    let (_, diagnostics) = fixture.plan(spoilt).await;
     assert_eq!(summaries(&diagnostics), ["Resource postcondition failed"]);
-    assert_eq!(scene.world.take(), ["configure ", "open t", "close t"]);
+    assert_eq!(fixture.tokens.take(), ["configure ", "open t", "close t"]);
 }
 
 #[tokio::test]
 async fn it_is_closed_when_the_operation_is_stopped() {
-    let scene = Scene::new();
-    let stop = scene.estate.stop.clone();
-    *scene.world.meanwhile.lock().unwrap() = Some(Box::new(move || {
+    let fixture = Fixture::new();
+    let stop = fixture.estate.stop.clone();
+    *fixture.tokens.meanwhile.lock().unwrap() = Some(Box::new(move || {
         stop.request();
     }));
     let text = r#"
@@ -319,21 +324,21 @@ async fn it_is_closed_when_the_operation_is_stopped() {
           password = ephemeral.test_token.t.value
         }
     "#;
-    let (_, applied, _) = scene.apply(text, PlanMode::Normal).await;
+    let (_, applied, _) = fixture.apply(text, PlanMode::Normal).await;
     position(&applied, "close t");
     assert!(!applied.iter().any(|call| call.starts_with("apply id-slow")), "{applied:?}");
 }
 
 #[tokio::test]
 async fn a_failure_to_close_is_reported() {
-    let scene = Scene::new();
+    let fixture = Fixture::new();
     let text = r#"
         ephemeral "test_token" "t" {
           name    = "t"
           fail_on = "close"
         }
     "#;
-    let (_, diagnostics) = scene.plan(text).await;
+    let (_, diagnostics) = fixture.plan(text).await;
     assert_eq!(summaries(&diagnostics), ["Close refused"]);
     let error = diagnostics.iter().next().unwrap();
     assert_eq!(error.address.as_deref(), Some("ephemeral.test_token.t"));
@@ -341,7 +346,7 @@ async fn a_failure_to_close_is_reported() {
 
 #[tokio::test]
 async fn what_would_be_stored_is_refused() {
-    let scene = Scene::new();
+    let fixture = Fixture::new();
     let with = |more: &str| format!("ephemeral \"test_token\" \"t\" {{ name = \"t\" }}\n{more}");
     let refused = [
         (
@@ -381,17 +386,17 @@ async fn what_would_be_stored_is_refused() {
         ),
     ];
     for (more, summary) in refused {
-        let (_, diagnostics) = scene.plan(&with(more)).await;
+        let (_, diagnostics) = fixture.plan(&with(more)).await;
         assert_eq!(summaries(&diagnostics), [summary], "{more}");
-        scene.none_of(&["open"]);
+        fixture.none_of(&["open"]);
     }
 }
 
 #[tokio::test]
 async fn nothing_of_it_decides_what_a_plan_rests_on() {
-    let scene = Scene::new();
+    let fixture = Fixture::new();
     let base = r#"resource "test_thing" "base" { name = "base" }"#;
-    scene.apply(base, PlanMode::Normal).await;
+    fixture.apply(base, PlanMode::Normal).await;
     let text = format!(
         r#"{base}
         ephemeral "test_token" "t" {{ name = test_thing.base.id }}
@@ -400,7 +405,7 @@ async fn nothing_of_it_decides_what_a_plan_rests_on() {
           password = ephemeral.test_token.t.value
         }}"#
     );
-    let (plan, diagnostics) = scene.plan(&text).await;
+    let (plan, diagnostics) = fixture.plan(&text).await;
     assert!(!diagnostics.has_errors(), "{diagnostics:#?}");
     assert_eq!(actions(&plan), ["test_thing.user Create"]);
     let looked_at: Vec<_> =
@@ -411,19 +416,19 @@ async fn nothing_of_it_decides_what_a_plan_rests_on() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn functions_of_providers_are_called() {
-    let scene = Scene::new();
+    let fixture = Fixture::new();
     let text = r#"
         resource "terraform_data" "a" { input = provider::test::join("-", "x", 1) }
         output "known" { value = provider::test::join("+", terraform_data.a.input, "y") }
         output "unknown" { value = provider::test::join("+", terraform_data.a.id) }
         output "tried" { value = try(provider::test::join("", ""), "nothing") }
     "#;
-    let (plan, diagnostics) = scene.plan(text).await;
+    let (plan, diagnostics) = fixture.plan(text).await;
     assert!(!diagnostics.has_errors(), "{diagnostics:#?}");
     assert_eq!(plan.changes.outputs["known"].after, Value::string("x-1+y"));
     assert!(!plan.changes.outputs["unknown"].after.is_known());
     assert_eq!(plan.changes.outputs["tried"].after, Value::string("nothing"));
-    let calls = scene.world.take();
+    let calls = fixture.tokens.take();
     assert!(!calls.iter().any(|call| call.starts_with("configure")), "{calls:?}");
 
     let refused = [
@@ -461,7 +466,7 @@ async fn functions_of_providers_are_called() {
         ("provider::join()", "Unknown provider function", "must include the provider name"),
     ];
     for (call, summary, detail) in refused {
-        let (_, diagnostics) = scene.plan(&format!("output \"o\" {{ value = {call} }}")).await;
+        let (_, diagnostics) = fixture.plan(&format!("output \"o\" {{ value = {call} }}")).await;
         assert_eq!(summaries(&diagnostics), [summary], "{call}");
         let found = &diagnostics.iter().next().unwrap().detail;
         assert!(found.contains(detail), "{call}: {found}");

@@ -1,6 +1,5 @@
 //! Plans and applies in memory with the builtin provider, without starting a process.
 
-use async_trait::async_trait;
 use engine_apply::applying::ApplyOptions;
 use engine_apply::context::{Context, Variables};
 use engine_evaluate::provider::doubles::Doubles;
@@ -19,13 +18,13 @@ use language::files::{FileSystem, Memory};
 use language::module::{Configuration, LoadOptions, load};
 use language::source::Sources;
 use language::variables::{InputValue, ValueSource};
+use providers::Providers;
 use providers::builtin::BuiltinProvider;
-use providers::{Provider, ProviderError, Providers};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use test_kit::TestProviders;
 use values::Value;
-use values::address::ProviderAddress;
 
 pub(crate) struct Fixed;
 
@@ -51,19 +50,6 @@ impl Random for Counter {
     }
 }
 
-struct Builtin(Arc<dyn Random>);
-
-#[async_trait]
-impl Providers for Builtin {
-    async fn start(&self, address: &ProviderAddress) -> Result<Arc<dyn Provider>, ProviderError> {
-        if address.is_builtin() {
-            Ok(Arc::new(BuiltinProvider::new(self.0.clone(), None)))
-        } else {
-            Err(ProviderError::NotInstalled { provider: address.clone() })
-        }
-    }
-}
-
 /// An estate that lives for one test.
 pub(crate) struct TestEstate {
     pub(crate) records: Arc<InMemoryRecorder>,
@@ -77,7 +63,9 @@ pub(crate) struct TestEstate {
 
 impl TestEstate {
     pub(crate) fn new() -> TestEstate {
-        TestEstate::with(Arc::new(Fixed), |random| Arc::new(Builtin(random)))
+        TestEstate::with(Arc::new(Fixed), |random| {
+            Arc::new(TestProviders::default().with_instance(BuiltinProvider::new(random, None)))
+        })
     }
 
     pub(crate) fn with(

@@ -20,7 +20,6 @@ mod reads;
 mod refresh_only;
 mod removing;
 mod replacing;
-mod schematic;
 mod targeting;
 mod targeting_rules;
 mod tokens;
@@ -340,11 +339,10 @@ async fn an_index_at_the_end_of_what_is_ignored_is_for_maps() {
     let after = async |ignored: &str| {
         let plan = estate.plan(&text("2", ignored)).await;
         let input = plan.changes.resources[0].after.attribute("input").unwrap();
-        let of = |name: &str| input.attribute(name).unwrap().as_str().unwrap().to_owned();
-        (of("x"), of("y"))
+        ["x", "y"].map(|name| input.attribute(name).unwrap().as_str().unwrap().to_owned())
     };
-    assert_eq!(after("input.x").await, ("1".into(), "2".into()));
-    assert_eq!(after("input[\"x\"]").await, ("1".into(), "1".into()), "an object is kept whole");
+    assert_eq!(after("input.x").await, ["1", "2"]);
+    assert_eq!(after("input[\"x\"]").await, ["1", "1"], "an object is kept whole");
 }
 
 #[tokio::test]

@@ -1,24 +1,22 @@
 //! An in-memory provider with managed resources, ephemeral tokens and functions, and a clock that
 //! the test advances.
 
-use crate::schematic::{Schematic, flat};
-use async_trait::async_trait;
 use engine_model::environment::clock::Clock;
 use engine_model::environment::random::Random;
 use providers::builtin::BuiltinProvider;
 use providers::{
     ApplyResourceRequest, ApplyResourceResponse, CallFunctionRequest, ConfigureRequest,
-    EphemeralHandle, FunctionError, FunctionParameter, FunctionSignature, ImportResourceRequest,
-    ImportResourceResponse, OpenEphemeralRequest, OpenEphemeralResponse, PlanResourceRequest,
-    PlanResourceResponse, Provider, ProviderDiagnostic, ProviderError, ProviderSchema, Providers,
-    ReadDataSourceRequest, ReadDataSourceResponse, ReadResourceRequest, ReadResourceResponse,
-    RenewEphemeralResponse, Response,
+    EphemeralHandle, FunctionError, FunctionParameter, FunctionSignature, OpenEphemeralRequest,
+    OpenEphemeralResponse, PlanResourceRequest, PlanResourceResponse, ProviderDiagnostic,
+    ProviderSchema, ReadResourceRequest, ReadResourceResponse, RenewEphemeralResponse, Response,
 };
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
+use test_kit::schema::flat;
+use test_kit::{Reply, TestProvider, TestProviders, responses};
 use tokio::sync::Notify;
 use values::address::ProviderAddress;
 use values::schema::Attribute;
@@ -64,14 +62,14 @@ type Meanwhile = Box<dyn Fn() + Send>;
 
 /// Starts the provider, and logs every call to it.
 #[derive(Clone, Default)]
-pub(crate) struct World {
+pub(crate) struct Tokens {
     pub(crate) calls: Arc<Mutex<Vec<String>>>,
     pub(crate) clock: Arc<MovedClock>,
     /// Called while a thing whose name begins with "slow" is being created.
     pub(crate) meanwhile: Arc<Mutex<Option<Meanwhile>>>,
 }
 
-impl World {
+impl Tokens {
     fn log(&self, call: impl Into<String>) {
         self.calls.lock().unwrap().push(call.into());
     }
@@ -80,27 +78,13 @@ impl World {
     pub(crate) fn take(&self) -> Vec<String> {
         std::mem::take(&mut self.calls.lock().unwrap())
     }
-}
 
-pub(crate) struct Tokens {
-    pub(crate) world: World,
-    pub(crate) random: Arc<dyn Random>,
-}
-
-#[async_trait]
-impl Providers for Tokens {
-    async fn start(&self, address: &ProviderAddress) -> Result<Arc<dyn Provider>, ProviderError> {
-        if address.is_builtin() {
-            return Ok(Arc::new(BuiltinProvider::new(self.random.clone(), None)));
-        }
-        let described = Schematic::new(address, schema());
-        Ok(Arc::new(Running { described, world: self.world.clone() }))
+    /// This provider, and the builtin one.
+    pub(crate) fn providers(&self, random: Arc<dyn Random>) -> TestProviders {
+        let tokens = self.clone();
+        TestProviders::new(move |address| tokens.provider(address))
+            .with_instance(BuiltinProvider::new(random, None))
     }
-}
-
-struct Running {
-    described: Schematic,
-    world: World,
 }
 
 fn schema() -> ProviderSchema {
@@ -141,8 +125,7 @@ fn schema() -> ProviderSchema {
 }
 
 fn text(object: &Value, name: &str) -> String {
-    let value = object.attribute(name);
-    value.as_ref().and_then(Value::as_str).unwrap_or_default().to_owned()
+    test_kit::text(object, name).unwrap_or_default()
 }
 
 fn with<const N: usize>(object: &Value, changes: [(&str, Value); N]) -> Value {
@@ -155,56 +138,57 @@ fn refused<T>(what: &str) -> Response<T> {
     Response::failed(ProviderDiagnostic::error(format!("{what} refused"), "By the test."))
 }
 
-/// The provider's private data for a token: `name;seconds until renewal;operation that fails`.
-struct Handle(Vec<String>);
+/// The provider's private data for a token, stored as its fields with semicolons between them.
+struct Token {
+    name: String,
+    /// The seconds until renewal. Empty if the token needs none.
+    renew: String,
+    /// The operation that fails.
+    fail_on: String,
+}
 
-impl Handle {
-    fn decode(handle: &EphemeralHandle) -> Handle {
-        let text = String::from_utf8(handle.private.as_deref().unwrap_or_default().to_vec());
-        Handle(text.unwrap().split(';').map(str::to_owned).collect())
+impl Token {
+    fn from_handle(handle: &EphemeralHandle) -> Token {
+        let private = str::from_utf8(handle.private.as_deref().unwrap_or_default()).unwrap();
+        let [name, renew, fail_on] = private.split(';').collect::<Vec<_>>()[..] else {
+            panic!("{private:?} is not the private data of a token")
+        };
+        Token { name: name.into(), renew: renew.into(), fail_on: fail_on.into() }
     }
-    fn renew_at(&self, world: &World) -> Option<jiff::Timestamp> {
-        let seconds = self.0[1].parse().ok()?;
-        Some(world.clock.now() + Duration::from_secs(seconds))
+
+    fn renew_at(&self, clock: &MovedClock) -> Option<jiff::Timestamp> {
+        let seconds = self.renew.parse().ok()?;
+        Some(clock.now() + Duration::from_secs(seconds))
     }
 }
 
-#[async_trait]
-impl Provider for Running {
-    fn address(&self) -> &ProviderAddress {
-        self.described.address()
+impl Tokens {
+    fn provider(&self, address: &ProviderAddress) -> TestProvider<Tokens> {
+        TestProvider::new(address, self.clone())
+            .with_schema(schema())
+            .on_configure(Tokens::configure)
+            .on_read(Tokens::read_resource)
+            .on_plan(Tokens::plan_resource)
+            .on_apply(Tokens::apply_resource)
+            .on_import(|_, _| async { Ok(refused("Import")) })
+            .on_read_data_source(|_, _| async { Ok(refused("Read")) })
+            .on_open_ephemeral(Tokens::open_ephemeral)
+            .on_renew_ephemeral(Tokens::renew_ephemeral)
+            .on_close_ephemeral(Tokens::close_ephemeral)
+            .on_call_function(Tokens::call_function)
     }
 
-    fn beneath(&self) -> Option<&dyn Provider> {
-        Some(&self.described)
-    }
-
-    async fn schema(&self) -> Result<Response<Arc<ProviderSchema>>, ProviderError> {
-        self.described.schema().await
-    }
-
-    async fn configure(&self, request: ConfigureRequest) -> Result<Response<()>, ProviderError> {
-        self.world.log(format!("configure {}", text(&request.config, "token")));
+    async fn configure(self, request: ConfigureRequest) -> Reply<()> {
+        self.log(format!("configure {}", text(&request.config, "token")));
         Ok(Response::ok(()))
     }
 
-    async fn read_resource(
-        &self,
-        request: ReadResourceRequest,
-    ) -> Result<Response<ReadResourceResponse>, ProviderError> {
-        self.world.log(format!("read {}", text(&request.current, "name")));
-        Ok(Response::ok(ReadResourceResponse {
-            state: request.current,
-            private: request.private,
-            deferred: None,
-            identity: None,
-        }))
+    async fn read_resource(self, request: ReadResourceRequest) -> Reply<ReadResourceResponse> {
+        self.log(format!("read {}", text(&request.current, "name")));
+        Ok(Response::ok(responses::read(request.current, request.private)))
     }
 
-    async fn plan_resource(
-        &self,
-        request: PlanResourceRequest,
-    ) -> Result<Response<PlanResourceResponse>, ProviderError> {
+    async fn plan_resource(self, request: PlanResourceRequest) -> Reply<PlanResourceResponse> {
         let proposed = &request.proposed_new_state;
         let planned_state = if proposed.is_null() {
             proposed.clone()
@@ -216,37 +200,27 @@ impl Provider for Running {
             };
             with(proposed, [("id", id), ("password", Value::null(Type::String))])
         };
-        Ok(Response::ok(PlanResourceResponse {
-            planned_state,
-            requires_replace: Vec::new(),
-            planned_private: request.prior_private,
-            legacy_type_system: false,
-            deferred: None,
-            planned_identity: None,
-        }))
+        Ok(Response::ok(responses::planned(planned_state, request.prior_private)))
     }
 
-    async fn apply_resource(
-        &self,
-        request: ApplyResourceRequest,
-    ) -> Result<Response<ApplyResourceResponse>, ProviderError> {
+    async fn apply_resource(self, request: ApplyResourceRequest) -> Reply<ApplyResourceResponse> {
         let planned = request.planned_state;
         let named = if planned.is_null() { &request.prior_state } else { &planned };
         let name = text(named, "name");
         let action = if planned.is_null() { "delete" } else { "apply" };
-        self.world.log(format!("{action} {name} with {:?}", text(&request.config, "password")));
+        self.log(format!("{action} {name} with {:?}", text(&request.config, "password")));
         if name.starts_with("slow") {
-            if let Some(meanwhile) = &*self.world.meanwhile.lock().unwrap() {
+            if let Some(meanwhile) = &*self.meanwhile.lock().unwrap() {
                 meanwhile();
             }
             for _ in 0..200 {
-                self.world.clock.advance(Duration::from_secs(1));
+                self.clock.advance(Duration::from_secs(1));
                 for _ in 0..20 {
                     tokio::task::yield_now().await;
                 }
             }
         }
-        self.world.log(format!("{action} {name} done"));
+        self.log(format!("{action} {name} done"));
         if name.starts_with("fails") {
             return Ok(refused("Apply"));
         }
@@ -257,35 +231,13 @@ impl Provider for Running {
             let id = id.unwrap_or_else(|| Value::string(format!("id-{name}")));
             with(&planned, [("id", id)])
         };
-        Ok(Response::ok(ApplyResourceResponse {
-            new_state: Some(new_state),
-            private: request.planned_private,
-            legacy_type_system: false,
-            identity: None,
-        }))
+        Ok(Response::ok(responses::applied(new_state, request.planned_private)))
     }
 
-    async fn import_resource(
-        &self,
-        _: ImportResourceRequest,
-    ) -> Result<Response<ImportResourceResponse>, ProviderError> {
-        Ok(refused("Import"))
-    }
-
-    async fn read_data_source(
-        &self,
-        _: ReadDataSourceRequest,
-    ) -> Result<Response<ReadDataSourceResponse>, ProviderError> {
-        Ok(refused("Read"))
-    }
-
-    async fn open_ephemeral(
-        &self,
-        request: OpenEphemeralRequest,
-    ) -> Result<Response<OpenEphemeralResponse>, ProviderError> {
+    async fn open_ephemeral(self, request: OpenEphemeralRequest) -> Reply<OpenEphemeralResponse> {
         let name = text(&request.config, "name");
         let fail_on = text(&request.config, "fail_on");
-        self.world.log(format!("open {name}"));
+        self.log(format!("open {name}"));
         if fail_on == "open" {
             return Ok(refused("Open"));
         }
@@ -293,59 +245,47 @@ impl Provider for Running {
         let seconds = seconds.as_ref().and_then(Value::as_number).map(ToString::to_string);
         let seconds = seconds.unwrap_or_default();
         let private = format!("{name};{seconds};{fail_on}").into_bytes();
-        let handle = Handle(vec![name.clone(), seconds, fail_on]);
-        let token = Value::string(format!("token of {name}"));
+        let value = Value::string(format!("token of {name}"));
+        let token = Token { name, renew: seconds, fail_on };
         Ok(Response::ok(OpenEphemeralResponse {
-            result: with(&request.config, [("value", token)]),
+            result: with(&request.config, [("value", value)]),
             private: Some(private.into()),
-            renew_at: handle.renew_at(&self.world),
+            renew_at: token.renew_at(&self.clock),
             deferred: None,
         }))
     }
 
-    async fn renew_ephemeral(
-        &self,
-        handle: EphemeralHandle,
-    ) -> Result<Response<RenewEphemeralResponse>, ProviderError> {
-        let known = Handle::decode(&handle);
-        let at = self.world.clock.elapsed().as_secs();
-        self.world.log(format!("renew {} at {at}", known.0[0]));
-        if known.0[2] == "renew" {
+    async fn renew_ephemeral(self, handle: EphemeralHandle) -> Reply<RenewEphemeralResponse> {
+        let token = Token::from_handle(&handle);
+        let at = self.clock.elapsed().as_secs();
+        self.log(format!("renew {} at {at}", token.name));
+        if token.fail_on == "renew" {
             return Ok(refused("Renewal"));
         }
-        let renew_at = known.renew_at(&self.world);
+        let renew_at = token.renew_at(&self.clock);
         Ok(Response::ok(RenewEphemeralResponse { private: handle.private, renew_at }))
     }
 
-    async fn close_ephemeral(
-        &self,
-        handle: EphemeralHandle,
-    ) -> Result<Response<()>, ProviderError> {
-        let known = Handle::decode(&handle);
-        self.world.log(format!("close {}", known.0[0]));
-        if known.0[2] == "close" { Ok(refused("Close")) } else { Ok(Response::ok(())) }
+    async fn close_ephemeral(self, handle: EphemeralHandle) -> Reply<()> {
+        let token = Token::from_handle(&handle);
+        self.log(format!("close {}", token.name));
+        if token.fail_on == "close" { Ok(refused("Close")) } else { Ok(Response::ok(())) }
     }
 
-    async fn call_function(
-        &self,
-        request: CallFunctionRequest,
-    ) -> Result<Result<Value, FunctionError>, ProviderError> {
-        let texts: Vec<&str> =
-            request.arguments.iter().map(|a| a.as_str().unwrap_or_default()).collect();
-        self.world.log(format!("call {} {texts:?}", request.name));
+    fn call_function(&self, request: CallFunctionRequest) -> Result<Value, FunctionError> {
+        let texts: Vec<&str> = request
+            .arguments
+            .iter()
+            .map(|argument| argument.as_str().unwrap_or_default())
+            .collect();
+        self.log(format!("call {} {texts:?}", request.name));
         let Some((separator, parts)) = texts.split_first() else {
-            return Ok(Err(FunctionError { text: "nothing to do".into(), argument: None }));
+            return Err(FunctionError { text: "nothing to do".into(), argument: None });
         };
         if let Some(at) = parts.iter().position(|part| part.is_empty()) {
             let text = "a part must not be empty".into();
-            return Ok(Err(FunctionError { text, argument: Some(at + 1) }));
+            return Err(FunctionError { text, argument: Some(at + 1) });
         }
-        Ok(Ok(Value::string(parts.join(separator))))
+        Ok(Value::string(parts.join(separator)))
     }
-
-    async fn stop(&self) -> Result<(), ProviderError> {
-        Ok(())
-    }
-
-    async fn close(&self) {}
 }

@@ -1,5 +1,4 @@
 use super::{NEVER, STATE, Scene, holder, settings};
-use async_trait::async_trait;
 use backends::remote_state::StateFiles;
 use backends::resolver::{KnownEstates, Location, Resolver};
 use backends::state_source::{StateSource, TerraformState};
@@ -8,15 +7,13 @@ use backends::tfe_outputs;
 use engine_model::environment::identifiers::Principal;
 use project_settings::workspace::WorkspaceName;
 use project_settings::{Project, unnamed_estate};
-use providers::{
-    Provider, ProviderError, ProviderSchema, Providers, ReadDataSourceRequest,
-    ReadDataSourceResponse, Response,
-};
+use providers::{ReadDataSourceRequest, ReadDataSourceResponse, Response};
 use records::Opening;
 use serde_json::{Value as Json, json};
 use std::sync::Arc;
 use std::time::Duration;
 use test_environment::{Counter, Nowhere, SetClock};
+use test_kit::{TestProvider, TestProviders};
 use values::address::ProviderAddress;
 use values::{Type, Value};
 
@@ -156,37 +153,11 @@ async fn tags_select_the_workspaces() {
 }
 
 /// A `tfe` provider whose every data source is the string `from HCP`.
-#[derive(Clone)]
-struct Tfe(ProviderAddress);
-
-#[async_trait]
-impl Providers for Tfe {
-    async fn start(&self, _: &ProviderAddress) -> Result<Arc<dyn Provider>, ProviderError> {
-        Ok(Arc::new(self.clone()))
-    }
-}
-
-#[async_trait]
-impl Provider for Tfe {
-    fn address(&self) -> &ProviderAddress {
-        &self.0
-    }
-    async fn schema(&self) -> Result<Response<Arc<ProviderSchema>>, ProviderError> {
-        panic!("no schema is needed")
-    }
-    async fn read_data_source(
-        &self,
-        _: ReadDataSourceRequest,
-    ) -> Result<Response<ReadDataSourceResponse>, ProviderError> {
-        Ok(Response::ok(ReadDataSourceResponse {
-            state: Value::string("from HCP"),
-            deferred: None,
-        }))
-    }
-    async fn stop(&self) -> Result<(), ProviderError> {
-        Ok(())
-    }
-    async fn close(&self) {}
+fn tfe(address: &ProviderAddress) -> TestProvider<()> {
+    TestProvider::new(address, ()).on_read_data_source(|(), _| async {
+        let state = Value::string("from HCP");
+        Ok(Response::ok(ReadDataSourceResponse { state, deferred: None }))
+    })
 }
 
 /// Reads `tfe_outputs` of the workspace `net`, in a project with one estate.
@@ -205,7 +176,7 @@ async fn outputs(scene: &Scene) -> Response<Value> {
     let states = StateFiles::new(Arc::new(language::files::Memory::new()));
     let states = Arc::new(states.with_estates(estates).with_backends(reader));
     let address = ProviderAddress::implied("tfe");
-    let providers = tfe_outputs::redirect(Arc::new(Tfe(address.clone())), states);
+    let providers = tfe_outputs::redirect(Arc::new(TestProviders::new(tfe)), states);
     let unset = ["id", "organization", "values", "nonsensitive_values"];
     let unset = unset.map(|name| (name, Value::dynamic_null()));
     let config = Value::object(unset.into_iter().chain([("workspace", Value::string("net"))]));

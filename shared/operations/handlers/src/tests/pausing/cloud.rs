@@ -1,22 +1,19 @@
 //! In-process providers `cloud` and `local`, with objects, a disk and a clock that a test controls.
 
-use async_trait::async_trait;
 use providers::{
-    ApplyResourceRequest, ApplyResourceResponse, ConfigureRequest, EphemeralHandle,
-    OpenEphemeralRequest, OpenEphemeralResponse, PlanResourceRequest, PlanResourceResponse,
-    Provider, ProviderDiagnostic, ProviderError, ProviderSchema, Providers, ReadDataSourceRequest,
-    ReadDataSourceResponse, ReadResourceRequest, ReadResourceResponse, Response, TypedSchema,
-    UpgradeResourceStateRequest,
+    ApplyResourceRequest, ApplyResourceResponse, OpenEphemeralRequest, OpenEphemeralResponse,
+    PlanResourceRequest, PlanResourceResponse, ProviderDiagnostic, ProviderSchema,
+    ReadDataSourceRequest, ReadDataSourceResponse, ReadResourceRequest, ReadResourceResponse,
+    Response,
 };
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use test_environment::SetClock;
+use test_kit::schema::flat;
+use test_kit::{Reply, TestProvider, TestProviders, responses, text};
 use tokio::sync::Barrier;
-use values::address::ProviderAddress;
-use values::schema::{Attribute, Block, Schema};
+use values::schema::Attribute;
 use values::{Path, Type, Value};
-
-type Answer<T> = Result<Response<T>, ProviderError>;
 
 #[derive(Default)]
 pub(super) struct World {
@@ -47,6 +44,12 @@ pub(super) struct World {
 }
 
 impl World {
+    fn run_meanwhile(&mut self) {
+        if let Some(meanwhile) = self.meanwhile.take() {
+            meanwhile();
+        }
+    }
+
     /// Sets `members` in a new order, unless the object already has them. A provider that
     /// normalises a policy behaves like this.
     fn with_members(&mut self, object: &Value) -> Value {
@@ -65,42 +68,28 @@ pub(super) struct Cloud {
     pub(super) clock: Arc<SetClock>,
 }
 
-struct Running(Cloud, ProviderAddress);
-
-#[async_trait]
-impl Providers for Cloud {
-    async fn start(&self, address: &ProviderAddress) -> Result<Arc<dyn Provider>, ProviderError> {
-        Ok(Arc::new(Running(self.clone(), address.clone())))
-    }
+/// Optional string arguments, and a computed `id`.
+fn arguments(names: &[&'static str]) -> Vec<(&'static str, Attribute)> {
+    let string = || Attribute::plain(Type::String);
+    let arguments = names.iter().map(|name| (*name, string().optional()));
+    arguments.chain([("id", string().computed())]).collect()
 }
 
 fn schema() -> ProviderSchema {
-    let text = || Attribute::plain(Type::String);
-    let flat = |attributes: Vec<(&str, Attribute)>| {
-        let attributes = attributes.into_iter().map(|(name, it)| (name.into(), it)).collect();
-        TypedSchema::from(Schema { version: 0, block: Block { attributes, ..Block::default() } })
-    };
-    let optional = |names: &[&'static str]| {
-        let arguments = names.iter().map(|name| (*name, text().optional()));
-        arguments.chain([("id", text().computed())]).collect::<Vec<_>>()
-    };
-    let mut thing = optional(&["name", "kind", "note", "parent", "file", "stamp"]);
-    thing.push(("password", Attribute { write_only: true, ..text().optional() }));
+    let optional = || Attribute::plain(Type::String).optional();
+    let mut thing = arguments(&["name", "kind", "note", "parent", "file", "stamp"]);
+    thing.push(("password", Attribute { write_only: true, ..optional() }));
     // Like the rules of a security group, this is filled by other resources.
-    thing.push(("children", text().optional().computed()));
-    thing.push(("members", text().optional().computed()));
-    let file = optional(&["name", "kind"]);
+    thing.push(("children", optional().computed()));
+    thing.push(("members", optional().computed()));
+    let file = arguments(&["name", "kind"]);
     ProviderSchema {
-        provider: flat(vec![("token", text().optional())]),
+        provider: flat([("token", optional())]),
         resources: [("cloud_thing".into(), flat(thing)), ("local_file".into(), flat(file))].into(),
-        data_sources: [("cloud_lookup".into(), flat(optional(&["name"])))].into(),
-        ephemeral: [("cloud_password".into(), flat(optional(&["name"])))].into(),
+        data_sources: [("cloud_lookup".into(), flat(arguments(&["name"])))].into(),
+        ephemeral: [("cloud_password".into(), flat(arguments(&["name"])))].into(),
         ..ProviderSchema::default()
     }
-}
-
-fn text(object: &Value, name: &str) -> Option<String> {
-    Some(object.attribute(name)?.as_str()?.to_owned())
 }
 
 /// Sets an attribute if the object has it.
@@ -110,70 +99,56 @@ fn with(object: &Value, name: &str, value: Value) -> Value {
     Value::object(attributes)
 }
 
-#[async_trait]
-impl Provider for Running {
-    fn address(&self) -> &ProviderAddress {
-        &self.1
-    }
-    async fn schema(&self) -> Answer<Arc<ProviderSchema>> {
-        Ok(Response::ok(Arc::new(schema())))
-    }
-    async fn validate_provider_config(&self, config: &Value) -> Answer<Value> {
-        Ok(Response::ok(config.clone()))
-    }
-    async fn validate_resource_config(&self, _: &str, _: &Value, _: bool) -> Answer<()> {
-        Ok(Response::ok(()))
-    }
-    async fn validate_data_config(&self, _: &str, _: &Value) -> Answer<()> {
-        Ok(Response::ok(()))
-    }
-    async fn validate_ephemeral_config(&self, _: &str, _: &Value) -> Answer<()> {
-        Ok(Response::ok(()))
-    }
-    async fn configure(&self, _: ConfigureRequest) -> Answer<()> {
-        Ok(Response::ok(()))
-    }
-    async fn upgrade_resource_state(&self, request: UpgradeResourceStateRequest) -> Answer<Value> {
-        let ty = schema().resources[&request.ty].ty().clone();
-        Ok(Response::ok(values::json::from_json(&request.json, &ty).unwrap()))
+impl Cloud {
+    pub(super) fn providers(&self) -> TestProviders {
+        let cloud = self.clone();
+        TestProviders::new(move |address| {
+            TestProvider::new(address, cloud.clone())
+                .with_schema(schema())
+                .on_read(Cloud::read_resource)
+                .on_read_data_source(Cloud::read_data_source)
+                .on_plan(Cloud::plan_resource)
+                .on_apply(Cloud::apply_resource)
+                .on_open_ephemeral(Cloud::open_ephemeral)
+                .on_close_ephemeral(|_, _| async { Ok(Response::ok(())) })
+        })
     }
 
-    async fn read_resource(&self, request: ReadResourceRequest) -> Answer<ReadResourceResponse> {
-        let barrier = self.0.world.lock().unwrap().read_barrier.clone();
+    async fn read_resource(self, request: ReadResourceRequest) -> Reply<ReadResourceResponse> {
+        let barrier = self.world.lock().unwrap().read_barrier.clone();
         if let Some(barrier) = barrier {
             barrier.wait().await;
         }
-        let mut world = self.0.world.lock().unwrap();
+        let mut world = self.world.lock().unwrap();
         let id = text(&request.current, "id").unwrap();
-
         world.read.push(id.clone());
         let calls = world.calls;
         if let Some((_, seconds)) = world.slow_read.take_if(|(after, _)| *after == calls) {
-            self.0.clock.advance(seconds);
+            self.clock.advance(seconds);
         }
-        let children = world.things.values().filter(|it| it.get("parent") == Some(&id)).count();
+        let children =
+            world.things.values().filter(|thing| thing.get("parent") == Some(&id)).count();
         let state = if world.things.contains_key(&id) || world.disk.contains_key(&id) {
             let current = world.with_members(&request.current);
             with(&current, "children", Value::string(children.to_string()))
         } else {
             Value::null(request.current.ty())
         };
-        let private = request.private;
-        Ok(Response::ok(ReadResourceResponse { state, private, deferred: None, identity: None }))
+        Ok(Response::ok(responses::read(state, request.private)))
     }
 
     /// Takes 30 seconds. It fails for the thing named "missing", and outlasts the invocation for
     /// the one named "hanging".
     async fn read_data_source(
-        &self,
+        self,
         request: ReadDataSourceRequest,
-    ) -> Answer<ReadDataSourceResponse> {
-        self.0.clock.advance(30);
-        self.0.world.lock().unwrap().meanwhile.take().into_iter().for_each(|meanwhile| meanwhile());
+    ) -> Reply<ReadDataSourceResponse> {
+        self.clock.advance(30);
+        self.world.lock().unwrap().run_meanwhile();
         match &*text(&request.config, "name").unwrap() {
             "missing/" => return Ok(Response::failed(ProviderDiagnostic::error("Not found", ""))),
             "hanging/" => {
-                self.0.clock.advance(super::INVOCATION);
+                self.clock.advance(super::INVOCATION);
                 std::future::pending::<()>().await;
             }
             _ => {}
@@ -182,7 +157,7 @@ impl Provider for Running {
         Ok(Response::ok(ReadDataSourceResponse { state, deferred: None }))
     }
 
-    async fn plan_resource(&self, request: PlanResourceRequest) -> Answer<PlanResourceResponse> {
+    async fn plan_resource(self, request: PlanResourceRequest) -> Reply<PlanResourceResponse> {
         let prior = &request.prior_state;
         let mut planned = request.proposed_new_state.clone();
         let mut requires_replace = Vec::new();
@@ -195,21 +170,15 @@ impl Provider for Running {
                 requires_replace.push(Path::attribute("kind"));
             }
         }
-        Ok(Response::ok(PlanResourceResponse {
-            planned_state: planned,
-            requires_replace,
-            planned_private: request.prior_private,
-            legacy_type_system: false,
-            deferred: None,
-            planned_identity: None,
-        }))
+        let response = responses::planned(planned, request.prior_private);
+        Ok(Response::ok(PlanResourceResponse { requires_replace, ..response }))
     }
 
-    async fn apply_resource(&self, request: ApplyResourceRequest) -> Answer<ApplyResourceResponse> {
-        let mut world = self.0.world.lock().unwrap();
+    async fn apply_resource(self, request: ApplyResourceRequest) -> Reply<ApplyResourceResponse> {
+        let mut world = self.world.lock().unwrap();
         world.calls += 1;
-        self.0.clock.advance(std::mem::replace(&mut world.next_call, 1));
-        world.meanwhile.take().into_iter().for_each(|meanwhile| meanwhile());
+        self.clock.advance(std::mem::replace(&mut world.next_call, 1));
+        world.run_meanwhile();
         if let Some(parent) = world.added_by_next_call.take() {
             world.things.insert("added".into(), [("parent".into(), parent)].into());
         }
@@ -233,21 +202,17 @@ impl Provider for Running {
                 };
                 sent.insert("content".into(), content.clone());
             }
-            match &*request.ty {
-                "local_file" => drop(world.disk.insert(id.clone(), format!("content of {id}"))),
-                _ => drop(world.things.insert(id, sent)),
+            if &*request.ty == "local_file" {
+                world.disk.insert(id.clone(), format!("content of {id}"));
+            } else {
+                world.things.insert(id, sent);
             }
         }
-        Ok(Response::ok(ApplyResourceResponse {
-            new_state: Some(state),
-            private: request.planned_private,
-            legacy_type_system: false,
-            identity: None,
-        }))
+        Ok(Response::ok(responses::applied(state, request.planned_private)))
     }
 
-    async fn open_ephemeral(&self, request: OpenEphemeralRequest) -> Answer<OpenEphemeralResponse> {
-        let mut world = self.0.world.lock().unwrap();
+    async fn open_ephemeral(self, request: OpenEphemeralRequest) -> Reply<OpenEphemeralResponse> {
+        let mut world = self.world.lock().unwrap();
         if world.refuses_passwords {
             return Ok(Response::failed(ProviderDiagnostic::error("Expired", "")));
         }
@@ -259,11 +224,4 @@ impl Provider for Running {
             OpenEphemeralResponse { result, private: None, renew_at: None, deferred: None };
         Ok(Response::ok(opened))
     }
-    async fn close_ephemeral(&self, _: EphemeralHandle) -> Answer<()> {
-        Ok(Response::ok(()))
-    }
-    async fn stop(&self) -> Result<(), ProviderError> {
-        Ok(())
-    }
-    async fn close(&self) {}
 }

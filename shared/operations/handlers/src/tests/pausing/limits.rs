@@ -20,7 +20,7 @@ pub(super) fn limit(scene: &mut Scene, ty: &str, concurrency: usize, rate: u32) 
         calls_per_second: NonZeroU32::new(rate),
         ..CallLimit::default()
     }];
-    let providers = Arc::new(scene.cloud.clone());
+    let providers = Arc::new(scene.cloud.providers());
     scene.context.environment.providers =
         limited(providers, CallLimits { limits, ..CallLimits::default() });
 }

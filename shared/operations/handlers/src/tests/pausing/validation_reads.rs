@@ -65,7 +65,7 @@ async fn verdicts_and_reads_are_the_same_with_and_without_early_reads() {
         let without = validated(&scene, &plan).await;
         let refreshes = [RefreshConcurrency::Fixed, RefreshConcurrency::Adaptive][dice.below(2)];
         let limits = CallLimits { refreshes, ..CallLimits::default() };
-        scene.context.environment.providers = limited(Arc::new(scene.cloud.clone()), limits);
+        scene.context.environment.providers = limited(Arc::new(scene.cloud.providers()), limits);
         scene.context.environment.parallelism = 2 + dice.below(20);
         assert_eq!(validated(&scene, &plan).await, without, "seed {seed}");
         results.push(without.0);
