@@ -2,7 +2,7 @@
 
 use crate::dice::Dice;
 use crate::process_id::ProcessId;
-use crate::provider::SimulatedProviders;
+use crate::provider::simulated_providers;
 use crate::scheduler::Scheduler;
 use crate::store::SimulatedStore;
 use crate::thing::PlanNumber;
@@ -88,7 +88,7 @@ pub fn new_context(
     let name = EstateName::new("e").map_err(|_| StoreError::RootMissing { root: "e".into() })?;
     let estate = Estate::open(Arc::new(store.clone()), "", name, clock.clone(), random.clone())?;
     let estate = estate.with_artifacts(Arc::new(store));
-    let providers = SimulatedProviders::new(scheduler.clone(), process, plan, random.clone());
+    let providers = simulated_providers(scheduler.clone(), process, plan, random.clone());
     let environment = Environment {
         files: Arc::new(files),
         working_directory: PathBuf::from("/"),

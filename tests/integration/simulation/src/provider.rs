@@ -10,22 +10,22 @@ use crate::thing::{Facts, NAMED, PlanNumber, THING};
 use crate::things::{Change, Outcome};
 use crate::time::moment;
 use crate::world::World;
-use async_trait::async_trait;
 use engine_model::environment::random::Random;
 use providers::builtin::BuiltinProvider;
 use providers::{
-    ApplyResourceRequest, ApplyResourceResponse, ConfigureRequest, IdentityAttribute,
-    IdentitySchema, ImportResourceRequest, ImportResourceResponse, ImportedResource,
-    PlanResourceRequest, PlanResourceResponse, Provider, ProviderDiagnostic, ProviderError,
-    ProviderSchema, Providers, ReadDataSourceRequest, ReadDataSourceResponse, ReadResourceRequest,
+    ApplyResourceRequest, ApplyResourceResponse, IdentityAttribute, IdentitySchema,
+    ImportResourceRequest, ImportResourceResponse, ImportedResource, PlanResourceRequest,
+    PlanResourceResponse, ProviderDiagnostic, ProviderError, ProviderSchema, ReadResourceRequest,
     ReadResourceResponse, Response, TypedSchema, UpgradeIdentityRequest,
     UpgradeResourceStateRequest,
 };
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+use test_kit::schema::flat;
+use test_kit::{Reply, TestProvider, TestProviders, responses, text};
 use values::address::ProviderAddress;
-use values::schema::{Attribute, Block, Schema};
+use values::schema::Attribute;
 use values::{Path, Type, Value};
 
 const TOKEN: &str = "plumbline_request_token";
@@ -34,12 +34,6 @@ const CREATED: &str = "created_at";
 #[must_use]
 pub fn address() -> ProviderAddress {
     ProviderAddress::implied("sim")
-}
-
-/// The providers of one process.
-pub struct SimulatedProviders {
-    provider: Arc<SimulatedProvider>,
-    builtin: Arc<BuiltinProvider>,
 }
 
 struct SimulatedProvider {
@@ -59,56 +53,51 @@ struct PlannedCreate {
     has_key: bool,
 }
 
-impl SimulatedProviders {
-    /// The providers of one process. Their changes are attributed to its plan.
-    #[must_use]
-    pub fn new(
-        scheduler: Scheduler,
-        process: ProcessId,
-        plan: Option<PlanNumber>,
-        random: Arc<dyn Random>,
-    ) -> Self {
-        let tokens = scheduler.lock().world.tokens;
-        let breakage = scheduler.lock().faults.breakage();
-        let provider = SimulatedProvider {
-            scheduler,
-            process,
-            plan,
-            address: address(),
-            schema: Arc::new(schema(tokens)),
-            hides_creation_time: breakage == Some(Breakage::IgnoreCreationTime),
-            creates: Mutex::default(),
-        };
-        Self { provider: Arc::new(provider), builtin: Arc::new(BuiltinProvider::new(random, None)) }
-    }
-}
-
-#[async_trait]
-impl Providers for SimulatedProviders {
-    async fn start(&self, wanted: &ProviderAddress) -> Result<Arc<dyn Provider>, ProviderError> {
-        match () {
-            () if *wanted == self.provider.address => Ok(self.provider.clone()),
-            () if wanted.is_builtin() => Ok(self.builtin.clone()),
-            () => Err(ProviderError::NotInstalled { provider: wanted.clone() }),
-        }
-    }
+/// The providers of one process. Their changes are attributed to its plan.
+#[must_use]
+pub fn simulated_providers(
+    scheduler: Scheduler,
+    process: ProcessId,
+    plan: Option<PlanNumber>,
+    random: Arc<dyn Random>,
+) -> TestProviders {
+    let tokens = scheduler.lock().world.tokens;
+    let breakage = scheduler.lock().faults.breakage();
+    let schema = Arc::new(schema(tokens));
+    let state = SimulatedProvider {
+        scheduler,
+        process,
+        plan,
+        address: address(),
+        schema: schema.clone(),
+        hides_creation_time: breakage == Some(Breakage::IgnoreCreationTime),
+        creates: Mutex::default(),
+    };
+    let provider = TestProvider::new(&address(), Arc::new(state))
+        .with_schema(schema)
+        .on_upgrade_state(SimulatedProvider::upgrade_state)
+        .on_upgrade_identity(SimulatedProvider::upgrade_identity)
+        .on_read(SimulatedProvider::read_resource)
+        .on_plan(SimulatedProvider::plan_resource)
+        .on_apply(SimulatedProvider::apply_resource)
+        .on_import(SimulatedProvider::import_resource)
+        .on_stop(|provider| provider.scheduler.hurry(provider.process));
+    let builtin = BuiltinProvider::new(random, None);
+    TestProviders::default().with_instance(provider).with_instance(builtin)
 }
 
 fn schema(tokens: bool) -> ProviderSchema {
-    let text = || Attribute::plain(Type::String);
-    let attributes = [
-        ("id", text().computed()),
-        ("label", text().required()),
-        ("value", text().optional()),
-        ("place", text().optional()),
-        ("link", text().optional()),
-        ("stamp", text().computed()),
-        ("hits", text().computed()),
-        (CREATED, text().computed()),
-    ];
-    let attributes = attributes.into_iter().map(|(name, a)| (Arc::from(name), a)).collect();
-    let resource =
-        TypedSchema::from(Schema { version: 0, block: Block { attributes, ..Block::default() } });
+    let string = || Attribute::plain(Type::String);
+    let resource = flat([
+        ("id", string().computed()),
+        ("label", string().required()),
+        ("value", string().optional()),
+        ("place", string().optional()),
+        ("link", string().optional()),
+        ("stamp", string().computed()),
+        ("hits", string().computed()),
+        (CREATED, string().computed()),
+    ]);
     let label = IdentityAttribute {
         ty: Type::String,
         required_for_import: true,
@@ -116,23 +105,25 @@ fn schema(tokens: bool) -> ProviderSchema {
         description: None,
     };
     let identity = IdentitySchema::new(0, [(Arc::from("label"), label)].into());
-    let meta = || {
-        let attributes = [(Arc::from(TOKEN), text().optional())].into();
-        TypedSchema::from(Schema { version: 0, block: Block { attributes, ..Block::default() } })
-    };
     ProviderSchema {
         resources: [
             (Arc::from(THING), resource.clone()),
             (Arc::from(NAMED), resource.with_identity(identity)),
         ]
         .into(),
-        provider_meta: tokens.then(meta),
+        provider_meta: tokens.then(|| flat([(TOKEN, string().optional())])),
         ..ProviderSchema::default()
     }
 }
 
-fn text(object: &Value, name: &str) -> Option<String> {
-    object.attribute(name)?.as_str().map(str::to_owned)
+/// Decodes a stored object or identity.
+fn decode(json: &[u8], ty: &Type) -> Response<Value> {
+    match values::json::from_json(json, ty) {
+        Ok(value) => Response::ok(value),
+        Err(error) => {
+            Response::failed(ProviderDiagnostic::error("not stored by us", error.to_string()))
+        }
+    }
 }
 
 /// Converts a resource's value to the attributes of a simulated object. Unknown attributes are left
@@ -151,7 +142,8 @@ pub(crate) fn facts(object: &Value) -> Option<Facts> {
 }
 
 fn value(facts: &Facts, hides_creation_time: bool) -> Value {
-    let created = facts.created.filter(|_| !hides_creation_time).map(|at| moment(at).to_string());
+    let created = if hides_creation_time { None } else { facts.created };
+    let created = created.map(|at| moment(at).to_string());
     let optional = |text: &Option<String>| match text {
         Some(text) => Value::string(text),
         None => Value::null(Type::String),
@@ -202,82 +194,28 @@ impl SimulatedProvider {
         let lost = Err(self.died("ReadResource"));
         self.scheduler.ask(self.process, Kind::Read, what, read, |found, _| Ok(found), lost).await
     }
-}
 
-#[async_trait]
-impl Provider for SimulatedProvider {
-    fn address(&self) -> &ProviderAddress {
-        &self.address
+    async fn upgrade_state(self: Arc<Self>, request: UpgradeResourceStateRequest) -> Reply<Value> {
+        Ok(decode(&request.json, &self.null(&request.ty).ty()))
     }
 
-    async fn schema(&self) -> Result<Response<Arc<ProviderSchema>>, ProviderError> {
-        Ok(Response::ok(self.schema.clone()))
-    }
-
-    async fn validate_provider_config(
-        &self,
-        config: &Value,
-    ) -> Result<Response<Value>, ProviderError> {
-        Ok(Response::ok(config.clone()))
-    }
-
-    async fn validate_resource_config(
-        &self,
-        _ty: &str,
-        _config: &Value,
-        _write_only_allowed: bool,
-    ) -> Result<Response<()>, ProviderError> {
-        Ok(Response::ok(()))
-    }
-
-    async fn validate_data_config(
-        &self,
-        _ty: &str,
-        _config: &Value,
-    ) -> Result<Response<()>, ProviderError> {
-        Ok(Response::ok(()))
-    }
-
-    async fn configure(&self, _request: ConfigureRequest) -> Result<Response<()>, ProviderError> {
-        Ok(Response::ok(()))
-    }
-
-    async fn upgrade_resource_state(
-        &self,
-        request: UpgradeResourceStateRequest,
-    ) -> Result<Response<Value>, ProviderError> {
-        let ty = self.null(&request.ty).ty();
-        Ok(match values::json::from_json(&request.json, &ty) {
-            Ok(state) => Response::ok(state),
-            Err(e) => {
-                Response::failed(ProviderDiagnostic::error("not stored by us", e.to_string()))
-            }
-        })
-    }
-
-    async fn upgrade_resource_identity(
-        &self,
-        request: UpgradeIdentityRequest,
-    ) -> Result<Response<Value>, ProviderError> {
-        let ty = Type::object([("label", Type::String)]);
-        Ok(match values::json::from_json(&request.json, &ty) {
-            Ok(identity) => Response::ok(identity),
-            Err(e) => {
-                Response::failed(ProviderDiagnostic::error("not stored by us", e.to_string()))
-            }
-        })
+    async fn upgrade_identity(self: Arc<Self>, request: UpgradeIdentityRequest) -> Reply<Value> {
+        Ok(decode(&request.json, &Type::object([("label", Type::String)])))
     }
 
     async fn read_resource(
-        &self,
+        self: Arc<Self>,
         request: ReadResourceRequest,
-    ) -> Result<Response<ReadResourceResponse>, ProviderError> {
+    ) -> Reply<ReadResourceResponse> {
         let id = text(&request.current, "id").unwrap_or_default();
         let found = self
             .read_cloud(format!("read {id}"), move |world| {
                 let found = world.things.all.get(&id).map(|thing| thing.at(world.now));
-                found.iter().for_each(|facts| world.things.ownership.seen(facts, world.now));
-                let words = found.as_ref().map_or_else(|| "gone".to_owned(), |f| f.stamp.clone());
+                if let Some(facts) = &found {
+                    world.things.ownership.seen(facts, world.now);
+                }
+                let words =
+                    found.as_ref().map_or_else(|| "gone".to_owned(), |facts| facts.stamp.clone());
                 (found, words)
             })
             .await?;
@@ -290,9 +228,9 @@ impl Provider for SimulatedProvider {
     }
 
     async fn plan_resource(
-        &self,
+        self: Arc<Self>,
         request: PlanResourceRequest,
-    ) -> Result<Response<PlanResourceResponse>, ProviderError> {
+    ) -> Reply<PlanResourceResponse> {
         let mut requires_replace = Vec::new();
         let mut planned = request.proposed_new_state.clone();
         if !planned.is_null() {
@@ -316,29 +254,31 @@ impl Provider for SimulatedProvider {
                 attributes.insert("stamp".into(), unknown());
             }
             planned = Value::object(attributes);
-            if let Some(facts) = facts(&planned).filter(|_| created && &*request.ty == NAMED) {
+            if created
+                && &*request.ty == NAMED
+                && let Some(facts) = facts(&planned)
+            {
                 self.creates().insert(facts.label.clone(), PlannedCreate { facts, has_key: false });
             }
         }
         Ok(Response::ok(PlanResourceResponse {
-            planned_state: planned,
             requires_replace,
-            planned_private: request.prior_private,
-            legacy_type_system: false,
-            deferred: None,
             planned_identity: request.prior_identity,
+            ..responses::planned(planned, request.prior_private)
         }))
     }
 
     async fn apply_resource(
-        &self,
+        self: Arc<Self>,
         request: ApplyResourceRequest,
-    ) -> Result<Response<ApplyResourceResponse>, ProviderError> {
+    ) -> Reply<ApplyResourceResponse> {
         let meta = request.provider_meta.as_ref();
         let creates = request.prior_state.is_null();
-        let label =
-            text(&request.planned_state, "label").filter(|_| creates && &*request.ty == NAMED);
-        let planned_create = label.and_then(|label| self.creates().remove(&label));
+        let planned_create = if creates && &*request.ty == NAMED {
+            text(&request.planned_state, "label").and_then(|label| self.creates().remove(&label))
+        } else {
+            None
+        };
         let change = Change {
             has_key: planned_create.is_some_and(|create| create.has_key),
             plan: self.plan,
@@ -353,15 +293,14 @@ impl Provider for SimulatedProvider {
             (Some(prior), None) => format!("DELETE {} ({})", prior.id, prior.label),
             (None, None) => "nothing".to_owned(),
         };
-        let null = self.null(&request.ty);
-        let ty = request.ty.clone();
-        let private = request.planned_private.clone();
-        let deletes = change.planned.is_none();
-        let prior = request.prior_state.clone();
-        let process = self.process;
-        let hides_creation_time = self.hides_creation_time;
+        let pending = PendingApply {
+            null: self.null(&request.ty),
+            request,
+            process: self.process,
+            hides_creation_time: self.hides_creation_time,
+        };
         if creates {
-            self.scheduler.lock().world.invocation(process).create_sent.notify_one();
+            self.scheduler.lock().world.invocation(self.process).create_sent.notify_one();
         }
         let sent = self.scheduler.now();
         let perform = move |world: &mut World| {
@@ -373,39 +312,7 @@ impl Provider for SimulatedProvider {
             };
             (outcome, words)
         };
-        let answer = move |outcome: Outcome, world: &mut World| {
-            let thing = outcome.id.as_ref().and_then(|id| world.things.all.get(id));
-            let unfinished = |until: &(Duration, _)| world.now < until.0;
-            let stopped = thing.and_then(|t| t.unfinished.as_ref()).is_some_and(unfinished);
-            let refused = if stopped { Some("stopped before its end") } else { outcome.refused };
-            let mut now = thing.map(|thing| thing.at(world.now));
-            if creates && stopped && !world.returns_id_when_cancelled() {
-                world.things.reached.insert(Situation::CancelledWithoutId);
-                now = None;
-            }
-            if let Some(facts) = now.as_ref().filter(|_| creates) {
-                world.things.ownership.reported(&facts.id);
-                if refused.is_none() && world.invocation(process).stop_requests == 1 {
-                    world.things.reached.insert(Situation::FinishedAfterStopRequest);
-                }
-            }
-            let new_state = match (&now, refused) {
-                (Some(facts), _) if !deletes || refused.is_some() => {
-                    Some(value(facts, hides_creation_time))
-                }
-                // The call failed and found no object, so return the prior state.
-                (_, Some(_)) if !prior.is_null() => Some(prior),
-                _ => Some(null),
-            };
-            let response = ApplyResourceResponse {
-                identity: now.as_ref().and_then(|facts| identity(&ty, facts)),
-                new_state,
-                private,
-                legacy_type_system: false,
-            };
-            let diagnostic = refused.map(|why| ProviderDiagnostic::error(why, ""));
-            Ok(Response::with(response, diagnostic.into_iter().collect()))
-        };
+        let answer = move |outcome, world: &mut World| Ok(pending.respond(outcome, world));
         let lost = Err(self.died("ApplyResourceChange"));
         let answered =
             self.scheduler.ask(self.process, Kind::Call, what, perform, answer, lost).await;
@@ -418,9 +325,9 @@ impl Provider for SimulatedProvider {
     }
 
     async fn import_resource(
-        &self,
+        self: Arc<Self>,
         request: ImportResourceRequest,
-    ) -> Result<Response<ImportResourceResponse>, ProviderError> {
+    ) -> Reply<ImportResourceResponse> {
         let token = request.id.strip_prefix(TOKEN).and_then(|rest| rest.strip_prefix('='));
         let token = token.map(str::to_owned);
         let label = request.identity.as_ref().and_then(|identity| text(identity, "label"));
@@ -449,7 +356,8 @@ impl Provider for SimulatedProvider {
                     }
                     (None, None) => {}
                 }
-                let words = found.as_ref().map_or_else(|| "none".to_owned(), |f| f.id.clone());
+                let words =
+                    found.as_ref().map_or_else(|| "none".to_owned(), |facts| facts.id.clone());
                 (found, words)
             })
             .await?;
@@ -469,18 +377,52 @@ impl Provider for SimulatedProvider {
         let imported = imported.collect();
         Ok(Response::ok(ImportResourceResponse { imported, deferred: None }))
     }
+}
 
-    async fn read_data_source(
-        &self,
-        request: ReadDataSourceRequest,
-    ) -> Result<Response<ReadDataSourceResponse>, ProviderError> {
-        Ok(Response::ok(ReadDataSourceResponse { state: request.config, deferred: None }))
+/// An apply that was sent to the cloud, with what is needed to respond to it.
+struct PendingApply {
+    request: ApplyResourceRequest,
+    /// The null of the resource's type.
+    null: Value,
+    process: ProcessId,
+    hides_creation_time: bool,
+}
+
+impl PendingApply {
+    fn respond(self, outcome: Outcome, world: &mut World) -> Response<ApplyResourceResponse> {
+        let PendingApply { request, null, process, hides_creation_time } = self;
+        let creates = request.prior_state.is_null();
+        let deletes = request.planned_state.is_null();
+        let thing = outcome.id.as_ref().and_then(|id| world.things.all.get(id));
+        let unfinished = |until: &(Duration, _)| world.now < until.0;
+        let stopped = thing.and_then(|thing| thing.unfinished.as_ref()).is_some_and(unfinished);
+        let refused = if stopped { Some("stopped before its end") } else { outcome.refused };
+        let mut now = thing.map(|thing| thing.at(world.now));
+        if creates && stopped && !world.returns_id_when_cancelled() {
+            world.things.reached.insert(Situation::CancelledWithoutId);
+            now = None;
+        }
+        if creates && let Some(facts) = &now {
+            world.things.ownership.reported(&facts.id);
+            if refused.is_none() && world.invocation(process).stop_requests == 1 {
+                world.things.reached.insert(Situation::FinishedAfterStopRequest);
+            }
+        }
+        let new_state = match (&now, refused) {
+            (Some(facts), _) if !deletes || refused.is_some() => {
+                Some(value(facts, hides_creation_time))
+            }
+            // The call failed and found no object, so return the prior state.
+            (_, Some(_)) if !creates => Some(request.prior_state),
+            _ => Some(null),
+        };
+        let response = ApplyResourceResponse {
+            identity: now.as_ref().and_then(|facts| identity(&request.ty, facts)),
+            new_state,
+            private: request.planned_private,
+            legacy_type_system: false,
+        };
+        let diagnostic = refused.map(|why| ProviderDiagnostic::error(why, ""));
+        Response::with(response, diagnostic.into_iter().collect())
     }
-
-    async fn stop(&self) -> Result<(), ProviderError> {
-        self.scheduler.hurry(self.process);
-        Ok(())
-    }
-
-    async fn close(&self) {}
 }

@@ -3,6 +3,7 @@
 use crate::process_id::ProcessId;
 use crate::request::Kind;
 use crate::scheduler::Scheduler;
+use crate::world::World;
 use async_trait::async_trait;
 use bytes::Bytes;
 use records::{
@@ -27,14 +28,14 @@ impl SimulatedStore {
     async fn read<T: Send + 'static>(
         &self,
         what: String,
-        read: impl Fn(&mut crate::world::World) -> (T, String) + Send + 'static,
+        read: impl Fn(&mut World) -> (T, String) + Send + 'static,
     ) -> Result<T, StoreError> {
         let lost = StoreError::Service {
             service: "simulated store".into(),
             operation: what.clone(),
             source: "503 Slow Down".into(),
         };
-        let answer = |found, _: &mut crate::world::World| Ok(found);
+        let answer = |found, _: &mut World| Ok(found);
         self.scheduler.ask(self.process, Kind::Read, what, read, answer, Err(lost)).await
     }
 }
@@ -106,7 +107,7 @@ impl RecordStore for SimulatedStore {
         let lost = StoreError::Unanswered { key: key.clone(), source: None };
         let key = key.clone();
         let expected = expected.clone();
-        let put = move |world: &mut crate::world::World| {
+        let put = move |world: &mut World| {
             let put = world.storage.put(&key, &body, &expected, world.now);
             let words = match &put {
                 Ok(version) => version.as_str().to_owned(),
@@ -126,7 +127,7 @@ impl RecordStore for SimulatedStore {
         let lost = StoreError::Unanswered { key: key.clone(), source: None };
         let key = key.clone();
         let expected = expected.clone();
-        let delete = move |world: &mut crate::world::World| {
+        let delete = move |world: &mut World| {
             let deleted = world.storage.delete(&key, &expected, world.now);
             let words = if deleted.is_ok() { "done" } else { "conflict" };
             (deleted, words.to_owned())
@@ -183,7 +184,7 @@ impl ArtifactStore for SimulatedStore {
         let what = format!("put artifact {key}");
         let lost = StoreError::Unanswered { key: key.clone(), source: None };
         let key = key.clone();
-        let put = move |world: &mut crate::world::World| {
+        let put = move |world: &mut World| {
             world.storage.artifacts.insert(key.clone(), content.clone());
             ((), "done".to_owned())
         };

@@ -1,19 +1,19 @@
 //! A cloud with one network interface, whose groups can only be read and written as a whole.
 
-use async_trait::async_trait;
 use engine_model::environment::clock::Clock;
 use providers::{
-    ApplyResourceRequest, ApplyResourceResponse, ConfigureRequest, PlanResourceRequest,
-    PlanResourceResponse, Provider, ProviderError, ProviderSchema, Providers, ReadResourceRequest,
-    ReadResourceResponse, Response, TypedSchema, UpgradeResourceStateRequest,
+    ApplyResourceRequest, ApplyResourceResponse, PlanResourceRequest, PlanResourceResponse,
+    ProviderError, ProviderSchema, ReadResourceRequest, ReadResourceResponse, Response,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
+use test_kit::schema::flat;
+use test_kit::{Reply, TestProvider, TestProviders, responses, text};
 use tokio::sync::oneshot;
 use values::address::ProviderAddress;
-use values::schema::{Attribute, Block, Schema};
+use values::schema::Attribute;
 use values::{Path, Type, Value};
 
 pub(super) const INTERFACE: &str = "aws_network_interface";
@@ -48,6 +48,11 @@ impl Cloud {
 
     pub(super) fn groups(&self) -> String {
         Vec::from_iter(self.state().groups.clone()).join(" ")
+    }
+
+    pub(super) fn providers(&self) -> TestProviders {
+        let cloud = self.clone();
+        TestProviders::new(move |address| Process::start(address, cloud.clone()))
     }
 
     /// Runs a test. Time advances only when no task can run.
@@ -100,15 +105,6 @@ impl Clock for Cloud {
     }
 }
 
-#[async_trait]
-impl Providers for Cloud {
-    async fn start(&self, address: &ProviderAddress) -> Result<Arc<dyn Provider>, ProviderError> {
-        let address = address.clone();
-        let cloud = self.clone();
-        Ok(Arc::new(Process { address, cloud, mutex: tokio::sync::Mutex::default() }))
-    }
-}
-
 struct Process {
     address: ProviderAddress,
     cloud: Cloud,
@@ -116,21 +112,19 @@ struct Process {
     mutex: tokio::sync::Mutex<()>,
 }
 
-/// The schema of all types. An object's `id` is its first name, and is unknown until it exists.
-fn schema() -> TypedSchema {
+/// All types have the same schema. An object's `id` is its first name, and is unknown until it
+/// exists.
+fn schema() -> ProviderSchema {
     let string = || Attribute::plain(Type::String);
-    let attributes = [
-        ("id".into(), string().computed()),
-        ("name".into(), string().required()),
-        ("network_interface_id".into(), string().optional()),
-        ("security_groups".into(), string().optional().computed()),
-    ];
-    let block = Block { attributes: attributes.into(), ..Block::default() };
-    TypedSchema::from(Schema { version: 0, block })
-}
-
-fn text(object: &Value, name: &str) -> Option<String> {
-    object.attribute(name)?.as_str().map(str::to_owned)
+    let object = flat([
+        ("id", string().computed()),
+        ("name", string().required()),
+        ("network_interface_id", string().optional()),
+        ("security_groups", string().optional().computed()),
+    ]);
+    let types = [INTERFACE, ATTACHMENT, UNLISTED, UNLISTED_PARENT, THING];
+    let resources = types.map(|ty| (Arc::from(ty), object.clone())).into();
+    ProviderSchema { resources, ..ProviderSchema::default() }
 }
 
 fn with(object: &Value, name: &str, value: Value) -> Value {
@@ -139,67 +133,54 @@ fn with(object: &Value, name: &str, value: Value) -> Value {
     Value::object(attributes)
 }
 
-type Answer<T> = Result<Response<T>, ProviderError>;
-
-#[async_trait]
-impl Provider for Process {
-    fn address(&self) -> &ProviderAddress {
-        &self.address
+impl Process {
+    fn start(address: &ProviderAddress, cloud: Cloud) -> TestProvider<Arc<Process>> {
+        let process = Process { address: address.clone(), cloud, mutex: Default::default() };
+        TestProvider::new(address, Arc::new(process))
+            .with_schema(schema())
+            .on_read(Process::read_resource)
+            .on_plan(Process::plan_resource)
+            .on_apply(Process::apply_resource)
     }
 
-    async fn schema(&self) -> Answer<Arc<ProviderSchema>> {
-        let types = [INTERFACE, ATTACHMENT, UNLISTED, UNLISTED_PARENT, THING]
-            .map(|ty| (Arc::from(ty), schema()));
-        Ok(Response::ok(Arc::new(ProviderSchema { resources: types.into(), ..Default::default() })))
+    fn connection_reset(&self, call: &'static str) -> ProviderError {
+        let detail = "connection reset".to_owned();
+        ProviderError::Transport { provider: self.address.clone(), call, detail }
     }
 
-    async fn validate_provider_config(&self, config: &Value) -> Answer<Value> {
-        Ok(Response::ok(config.clone()))
-    }
-
-    async fn validate_resource_config(&self, _: &str, _: &Value, _: bool) -> Answer<()> {
-        Ok(Response::ok(()))
-    }
-
-    async fn configure(&self, _: ConfigureRequest) -> Answer<()> {
-        Ok(Response::ok(()))
-    }
-
-    async fn upgrade_resource_state(&self, request: UpgradeResourceStateRequest) -> Answer<Value> {
-        Ok(Response::ok(values::json::from_json(&request.json, schema().ty()).unwrap()))
-    }
-
-    async fn read_resource(&self, request: ReadResourceRequest) -> Answer<ReadResourceResponse> {
+    async fn read_resource(
+        self: Arc<Self>,
+        request: ReadResourceRequest,
+    ) -> Reply<ReadResourceResponse> {
         if self.cloud.state().fails_reads {
-            let provider = self.address.clone();
-            let detail = "connection reset".to_owned();
-            return Err(ProviderError::Transport { provider, call: "ReadResource", detail });
+            return Err(self.connection_reset("ReadResource"));
         }
         let mut state = request.current;
-        let private = request.private;
         if matches!(&*request.ty, INTERFACE | UNLISTED_PARENT) {
             state = with(&state, "security_groups", Value::string(self.cloud.groups().as_str()));
         }
-        Ok(Response::ok(ReadResourceResponse { state, private, deferred: None, identity: None }))
+        Ok(Response::ok(responses::read(state, request.private)))
     }
 
-    async fn plan_resource(&self, request: PlanResourceRequest) -> Answer<PlanResourceResponse> {
+    async fn plan_resource(
+        self: Arc<Self>,
+        request: PlanResourceRequest,
+    ) -> Reply<PlanResourceResponse> {
         let mut planned_state = request.proposed_new_state;
         if request.prior_state.is_null() {
             planned_state = with(&planned_state, "id", Value::unknown(Type::String));
         }
         let replacing = (&*request.ty == ATTACHMENT).then(|| Path::attribute("name"));
         Ok(Response::ok(PlanResourceResponse {
-            planned_state,
             requires_replace: replacing.into_iter().collect(),
-            planned_private: request.prior_private,
-            legacy_type_system: false,
-            deferred: None,
-            planned_identity: None,
+            ..responses::planned(planned_state, request.prior_private)
         }))
     }
 
-    async fn apply_resource(&self, request: ApplyResourceRequest) -> Answer<ApplyResourceResponse> {
+    async fn apply_resource(
+        self: Arc<Self>,
+        request: ApplyResourceRequest,
+    ) -> Reply<ApplyResourceResponse> {
         let prior = request.prior_state;
         let mut state = request.planned_state;
         let object = if state.is_null() { &prior } else { &state };
@@ -213,29 +194,17 @@ impl Provider for Process {
             Some(groups)
         } else {
             // An update of the interface sends the whole object.
-            text(&state, "security_groups").map(|it| it.split(' ').map(str::to_owned).collect())
+            let groups = text(&state, "security_groups");
+            groups.map(|groups| groups.split(' ').map(str::to_owned).collect())
         };
         let sent = self.cloud.send(&name, groups);
         if self.cloud.state().unanswered == Some(&*name) {
-            let provider = self.address.clone();
-            let detail = "connection reset".to_owned();
-            return Err(ProviderError::Transport { provider, call: "ApplyResourceChange", detail });
+            return Err(self.connection_reset("ApplyResourceChange"));
         }
         sent.await.unwrap();
         if prior.is_null() {
             state = with(&state, "id", Value::string(&name));
         }
-        Ok(Response::ok(ApplyResourceResponse {
-            new_state: Some(state),
-            private: request.planned_private,
-            legacy_type_system: false,
-            identity: None,
-        }))
+        Ok(Response::ok(responses::applied(state, request.planned_private)))
     }
-
-    async fn stop(&self) -> Result<(), ProviderError> {
-        Ok(())
-    }
-
-    async fn close(&self) {}
 }

@@ -1,8 +1,6 @@
 //! An estate in memory, and the processes that apply plans to it through the handlers.
 
 use super::cloud::{ATTACHMENT, Cloud, THING};
-use async_trait::async_trait;
-use bytes::Bytes;
 use engine_apply::context::Variables;
 use engine_model::applied::Ending;
 use engine_model::durations::DurationSettings;
@@ -23,12 +21,14 @@ use handlers::plan::PlanRequest;
 use handlers::refresh::{RefreshSettings, SuspectedDrift};
 use handlers::source::{self, Modules};
 use language::files::Memory;
-use records::{BulkRead, Entry, Key, MemoryStore, Record, RecordStore, StoreError, Version};
+use records::{Key, MemoryStore, Method, Record, RecordStore, StoreError};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
+use std::future::ready;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
+use test_kit::{HookedStore, StoreCall};
 use values::address::ResourceInstance;
 
 const TURNS: &str = "default/u/";
@@ -36,7 +36,7 @@ const TURNS: &str = "default/u/";
 /// The store, the source of randomness and the observer of all processes.
 #[derive(Default)]
 pub(super) struct Shared {
-    records: MemoryStore,
+    records: Arc<MemoryStore>,
     counter: AtomicU64,
     /// The methods of the requests for turns.
     pub(super) requests: Mutex<Vec<&'static str>>,
@@ -46,9 +46,28 @@ pub(super) struct Shared {
 }
 
 impl Shared {
-    fn request(&self, method: &'static str, key: &str) -> &MemoryStore {
-        self.requests.lock().unwrap().extend(key.starts_with(TURNS).then_some(method));
-        &self.records
+    fn store(self: &Arc<Self>) -> HookedStore<Arc<MemoryStore>> {
+        let shared = self.clone();
+        HookedStore::new(self.records.clone()).before(move |call| ready(shared.admit(&call)))
+    }
+
+    /// Logs a request for a turn, unless it is one of the deletes that fail.
+    fn admit(&self, call: &StoreCall) -> Result<(), StoreError> {
+        if !call.target.starts_with(TURNS) {
+            return Ok(());
+        }
+        if call.method == Method::Delete && self.failing_deletes.load(Ordering::SeqCst) > 0 {
+            self.failing_deletes.fetch_sub(1, Ordering::SeqCst);
+            return Err(call.unanswered());
+        }
+        let method = match call.method {
+            Method::Get => "get",
+            Method::List | Method::GetAll => "list",
+            Method::Put | Method::PutIfAbsent | Method::PutIfVersion => "put",
+            Method::Delete => "delete",
+        };
+        self.requests.lock().unwrap().push(method);
+        Ok(())
     }
 
     pub(super) async fn turns(&self) -> Vec<(Key, Record)> {
@@ -69,54 +88,6 @@ impl Hook for Shared {
     }
 }
 
-#[async_trait]
-impl RecordStore for Shared {
-    async fn get(&self, key: &Key) -> Result<Option<Record>, StoreError> {
-        self.request("get", key.as_str()).get(key).await
-    }
-
-    async fn put_if_version(
-        &self,
-        key: &Key,
-        body: Bytes,
-        expected: &Version,
-    ) -> Result<Version, StoreError> {
-        self.request("put", key.as_str()).put_if_version(key, body, expected).await
-    }
-
-    async fn put_if_absent(&self, key: &Key, body: Bytes) -> Result<Version, StoreError> {
-        self.put_if_version(key, body, &Version::absent()).await
-    }
-
-    async fn delete(&self, key: &Key, expected: &Version) -> Result<(), StoreError> {
-        if key.as_str().starts_with(TURNS) && self.failing_deletes.load(Ordering::SeqCst) > 0 {
-            self.failing_deletes.fetch_sub(1, Ordering::SeqCst);
-            return Err(StoreError::Unanswered { key: key.clone(), source: None });
-        }
-        self.request("delete", key.as_str()).delete(key, expected).await
-    }
-
-    async fn list(&self, prefix: &str) -> Result<Vec<Entry>, StoreError> {
-        self.request("list", prefix).list(prefix).await
-    }
-
-    async fn get_all(&self, prefix: &str) -> Result<Vec<(Key, Record)>, StoreError> {
-        self.request("list", prefix).get_all(prefix).await
-    }
-
-    fn location(&self) -> String {
-        self.records.location()
-    }
-
-    fn bulk_read(&self) -> BulkRead {
-        self.records.bulk_read()
-    }
-
-    fn max_body_size(&self) -> Option<u64> {
-        None
-    }
-}
-
 #[derive(Default)]
 pub(super) struct Scene {
     pub(super) cloud: Cloud,
@@ -129,7 +100,8 @@ impl Scene {
         let cloud = Arc::new(self.cloud.clone());
         let shared = &self.shared;
         let name = EstateName::new("default").unwrap();
-        let estate = Estate::open(shared.clone(), "", name, cloud.clone(), shared.clone()).unwrap();
+        let store = Arc::new(shared.store());
+        let estate = Estate::open(store, "", name, cloud.clone(), shared.clone()).unwrap();
         let files: Memory = [("main.tf", &*blocks.concat())].into_iter().collect();
         let context = OperationContext {
             estate: estate.taking_turns(self.takes_turns),
@@ -140,7 +112,7 @@ impl Scene {
                 home_directory: None,
                 clock: cloud.clone(),
                 random: shared.clone(),
-                providers: cloud,
+                providers: Arc::new(cloud.providers()),
                 hooks: vec![shared.clone()],
                 parallelism: 2,
                 workspace: "default".into(),

@@ -1,19 +1,20 @@
 //! A cloud in memory. Its provider poses as hashicorp/aws, so that the engine's tables apply.
 
 use super::commit::Kind;
-use async_trait::async_trait;
 use providers::{
-    ApplyResourceRequest, ApplyResourceResponse, ConfigureRequest, ImportResourceRequest,
-    ImportResourceResponse, ImportedResource, PlanResourceRequest, PlanResourceResponse, Provider,
-    ProviderDiagnostic, ProviderError, ProviderSchema, Providers, ReadDataSourceRequest,
-    ReadDataSourceResponse, ReadResourceRequest, ReadResourceResponse, Response, TypedSchema,
-    UpgradeResourceStateRequest,
+    ApplyResourceRequest, ApplyResourceResponse, ImportResourceRequest, ImportResourceResponse,
+    ImportedResource, PlanResourceRequest, PlanResourceResponse, ProviderDiagnostic,
+    ProviderSchema, ReadDataSourceRequest, ReadDataSourceResponse, ReadResourceRequest,
+    ReadResourceResponse, Response, TypedSchema,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock, Mutex};
-use values::address::ProviderAddress;
-use values::schema::{Attribute, Block, Schema};
+use test_kit::schema::flat;
+use test_kit::{Reply, TestProvider, TestProviders, responses};
+use values::schema::Attribute;
 use values::{Path, Type, Value};
+
+pub(super) use test_kit::text;
 
 pub(super) const PARENT: &str = "network_interface_id";
 pub(super) const ID_PREFIX: &str = "object-";
@@ -47,11 +48,6 @@ pub(super) enum NextChange {
     Fails,
 }
 
-/// `None` if the attribute is null or unknown, or there is no object.
-pub(super) fn text(object: &Value, name: &str) -> Option<String> {
-    object.attribute(name)?.as_str().map(str::to_owned)
-}
-
 pub(super) fn with(object: &Value, name: &str, value: Value) -> Value {
     let mut attributes = object.as_map().unwrap().clone();
     attributes.insert(name.into(), value);
@@ -60,10 +56,9 @@ pub(super) fn with(object: &Value, name: &str, value: Value) -> Value {
 
 fn schema(arguments: &[&str], computed: &[&str]) -> TypedSchema {
     let string = || Attribute::plain(Type::String);
-    let arguments = arguments.iter().map(|name| (Arc::from(*name), string().optional()));
-    let computed = computed.iter().map(|name| (Arc::from(*name), string().computed()));
-    let block = Block { attributes: arguments.chain(computed).collect(), ..Block::default() };
-    TypedSchema::from(Schema { version: 0, block })
+    let arguments = arguments.iter().map(|name| (*name, string().optional()));
+    let computed = computed.iter().map(|name| (*name, string().computed()));
+    flat(arguments.chain(computed))
 }
 
 static SCHEMA: LazyLock<Arc<ProviderSchema>> = LazyLock::new(|| {
@@ -87,19 +82,20 @@ static SCHEMA: LazyLock<Arc<ProviderSchema>> = LazyLock::new(|| {
     })
 });
 
-pub(super) struct CloudProviders(pub(super) Arc<Mutex<Cloud>>);
-
-#[async_trait]
-impl Providers for CloudProviders {
-    async fn start(&self, address: &ProviderAddress) -> Result<Arc<dyn Provider>, ProviderError> {
-        let address = address.clone();
-        let cloud = self.0.clone();
-        Ok(Arc::new(Process { address, cloud, editing: tokio::sync::Mutex::default() }))
-    }
+pub(super) fn cloud_providers(cloud: Arc<Mutex<Cloud>>) -> TestProviders {
+    TestProviders::new(move |address| {
+        let process = Process { cloud: cloud.clone(), editing: tokio::sync::Mutex::default() };
+        TestProvider::new(address, Arc::new(process))
+            .with_schema(SCHEMA.clone())
+            .on_read(Process::read_resource)
+            .on_plan(Process::plan_resource)
+            .on_apply(Process::apply_resource)
+            .on_import(Process::import_resource)
+            .on_read_data_source(Process::read_data_source)
+    })
 }
 
 struct Process {
-    address: ProviderAddress,
     cloud: Arc<Mutex<Cloud>>,
     /// Like a real provider's mutex, it does not exclude other processes.
     editing: tokio::sync::Mutex<()>,
@@ -126,7 +122,7 @@ impl Process {
         if let Some(id) = text(planned, "id") {
             *cloud.updates.entry(id).or_default() += 1;
         }
-        let name = text(planned, "name").filter(|_| ty == Kind::Named.ty());
+        let name = if ty == Kind::Named.ty() { text(planned, "name") } else { None };
         let new = name.unwrap_or_else(|| format!("{:04}", cloud.created));
         let id = text(planned, "id").unwrap_or_else(|| format!("{ID_PREFIX}{new}"));
         let object = with(planned, "id", Value::string(&id));
@@ -146,55 +142,25 @@ impl Process {
             tokio::task::yield_now().await;
         }
         list.remove(&id);
-        list.extend(self.find(&id).map(|_| id));
+        if self.find(&id).is_some() {
+            list.insert(id);
+        }
         self.cloud.lock().unwrap().attached.insert(parent, list);
     }
-}
 
-type Reply<T> = Result<Response<T>, ProviderError>;
-
-#[async_trait]
-impl Provider for Process {
-    fn address(&self) -> &ProviderAddress {
-        &self.address
-    }
-
-    async fn schema(&self) -> Reply<Arc<ProviderSchema>> {
-        Ok(Response::ok(SCHEMA.clone()))
-    }
-
-    async fn validate_provider_config(&self, config: &Value) -> Reply<Value> {
-        Ok(Response::ok(config.clone()))
-    }
-
-    async fn validate_resource_config(&self, _: &str, _: &Value, _: bool) -> Reply<()> {
-        Ok(Response::ok(()))
-    }
-
-    async fn validate_data_config(&self, _: &str, _: &Value) -> Reply<()> {
-        Ok(Response::ok(()))
-    }
-
-    async fn configure(&self, _: ConfigureRequest) -> Reply<()> {
-        Ok(Response::ok(()))
-    }
-
-    async fn upgrade_resource_state(&self, request: UpgradeResourceStateRequest) -> Reply<Value> {
-        let ty = SCHEMA.resources[&request.ty].ty();
-        Ok(Response::ok(values::json::from_json(&request.json, ty).unwrap()))
-    }
-
-    async fn read_resource(&self, request: ReadResourceRequest) -> Reply<ReadResourceResponse> {
+    async fn read_resource(
+        self: Arc<Self>,
+        request: ReadResourceRequest,
+    ) -> Reply<ReadResourceResponse> {
         let found = self.find(&text(&request.current, "id").unwrap());
-        Ok(Response::ok(ReadResourceResponse {
-            state: found.unwrap_or_else(|| SCHEMA.resources[&request.ty].null()),
-            identity: None,
-            private: request.private,
-            deferred: None,
-        }))
+        let state = found.unwrap_or_else(|| SCHEMA.resources[&request.ty].null());
+        Ok(Response::ok(responses::read(state, request.private)))
     }
 
-    async fn plan_resource(&self, request: PlanResourceRequest) -> Reply<PlanResourceResponse> {
+    async fn plan_resource(
+        self: Arc<Self>,
+        request: PlanResourceRequest,
+    ) -> Reply<PlanResourceResponse> {
         let prior = request.prior_state;
         let mut planned = request.proposed_new_state;
         let mut fixed = vec!["generation", "name", PARENT];
@@ -204,16 +170,15 @@ impl Provider for Process {
             planned = with(&planned, "id", Value::unknown(Type::String));
         }
         Ok(Response::ok(PlanResourceResponse {
-            planned_state: planned,
             requires_replace: fixed.into_iter().map(Path::attribute).collect(),
-            planned_private: request.prior_private,
-            legacy_type_system: false,
-            deferred: None,
-            planned_identity: None,
+            ..responses::planned(planned, request.prior_private)
         }))
     }
 
-    async fn apply_resource(&self, request: ApplyResourceRequest) -> Reply<ApplyResourceResponse> {
+    async fn apply_resource(
+        self: Arc<Self>,
+        request: ApplyResourceRequest,
+    ) -> Reply<ApplyResourceResponse> {
         let prior = request.prior_state;
         let mut state = request.planned_state;
         self.wait_if_asked().await;
@@ -228,17 +193,11 @@ impl Provider for Process {
             state = self.put(&request.ty, &state);
             self.edit_parent(&state).await;
         }
-        let value = Some(ApplyResourceResponse {
-            new_state: Some(state),
-            identity: None,
-            private: request.planned_private,
-            legacy_type_system: false,
-        });
-        Ok(Response { value, diagnostics })
+        Ok(Response::with(responses::applied(state, request.planned_private), diagnostics))
     }
 
     async fn import_resource(
-        &self,
+        self: Arc<Self>,
         request: ImportResourceRequest,
     ) -> Reply<ImportResourceResponse> {
         let found = self.find(&format!("{ID_PREFIX}{}", request.id)).map(|state| {
@@ -248,7 +207,7 @@ impl Provider for Process {
     }
 
     async fn read_data_source(
-        &self,
+        self: Arc<Self>,
         request: ReadDataSourceRequest,
     ) -> Reply<ReadDataSourceResponse> {
         let result = ["a", "b"].map(|name| text(&request.config, name).unwrap_or_default());
@@ -257,10 +216,4 @@ impl Provider for Process {
         let state = with(&state, "version", Value::string(version));
         Ok(Response::ok(ReadDataSourceResponse { state, deferred: None }))
     }
-
-    async fn stop(&self) -> Result<(), ProviderError> {
-        Ok(())
-    }
-
-    async fn close(&self) {}
 }

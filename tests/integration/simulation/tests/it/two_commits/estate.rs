@@ -1,9 +1,7 @@
 //! An estate and its cloud in memory. Plans are made and applied through the handlers.
 
-use super::cloud::{Cloud, CloudProviders, NextChange};
+use super::cloud::{Cloud, NextChange, cloud_providers};
 use super::files::Files;
-use async_trait::async_trait;
-use bytes::Bytes;
 use engine_apply::context::Variables;
 use engine_model::environment::Environment;
 use engine_model::environment::clock::Clock;
@@ -26,13 +24,15 @@ use handlers::refresh::{RefreshSettings, SuspectedDrift};
 use handlers::source::{self, Modules};
 use handlers::state_edits::edit::Editor;
 use language::files::Memory;
-use records::{BulkRead, Entry, Key, MemoryStore, Record, RecordStore, StoreError, Version};
+use records::{Key, MemoryStore, RecordStore};
 use simulation::dice::Dice;
 use std::collections::BTreeMap;
+use std::future::ready;
 use std::pin::Pin;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
+use test_kit::{HookedStore, StoreCall};
 
 struct Seeded(Mutex<Dice>);
 
@@ -73,69 +73,43 @@ impl Clock for StoppedClock {
 /// Delays each request for a random number of turns, so that those of concurrent applies
 /// interleave.
 struct Interleaving {
-    records: MemoryStore,
+    records: Arc<MemoryStore>,
     random: Arc<Seeded>,
     /// Every delay is shorter than this.
     delay: AtomicUsize,
     /// The successful writes, in order. A delete has no body.
-    writes: Mutex<Vec<(Key, Option<Bytes>, Version)>>,
+    writes: Mutex<Vec<StoreCall>>,
 }
 
 impl Interleaving {
-    async fn turn(&self) -> &MemoryStore {
+    async fn turn(&self) {
         let turns = self.random.0.lock().unwrap().below(self.delay.load(Ordering::Relaxed));
         for _ in 0..turns {
             tokio::task::yield_now().await;
         }
-        &self.records
-    }
-}
-
-#[async_trait]
-impl RecordStore for Interleaving {
-    async fn get(&self, key: &Key) -> Result<Option<Record>, StoreError> {
-        self.turn().await.get(key).await
     }
 
-    async fn put_if_version(
-        &self,
-        key: &Key,
-        body: Bytes,
-        expected: &Version,
-    ) -> Result<Version, StoreError> {
-        let version = self.turn().await.put_if_version(key, body.clone(), expected).await?;
-        self.writes.lock().unwrap().push((key.clone(), Some(body), expected.clone()));
-        Ok(version)
+    fn log(&self, call: StoreCall) {
+        if call.method.is_write() {
+            self.writes.lock().unwrap().push(call);
+        }
     }
 
-    async fn put_if_absent(&self, key: &Key, body: Bytes) -> Result<Version, StoreError> {
-        self.put_if_version(key, body, &Version::absent()).await
-    }
-
-    async fn delete(&self, key: &Key, expected: &Version) -> Result<(), StoreError> {
-        self.turn().await.delete(key, expected).await?;
-        self.writes.lock().unwrap().push((key.clone(), None, expected.clone()));
-        Ok(())
-    }
-
-    async fn list(&self, prefix: &str) -> Result<Vec<Entry>, StoreError> {
-        self.turn().await.list(prefix).await
-    }
-
-    async fn get_all(&self, prefix: &str) -> Result<Vec<(Key, Record)>, StoreError> {
-        self.turn().await.get_all(prefix).await
-    }
-
-    fn location(&self) -> String {
-        self.records.location()
-    }
-
-    fn bulk_read(&self) -> BulkRead {
-        self.records.bulk_read()
-    }
-
-    fn max_body_size(&self) -> Option<u64> {
-        None
+    fn hooked(self: &Arc<Self>) -> HookedStore<Arc<MemoryStore>> {
+        let for_delays = self.clone();
+        let for_log = self.clone();
+        HookedStore::new(self.records.clone())
+            .before(move |_| {
+                let interleaving = for_delays.clone();
+                async move {
+                    interleaving.turn().await;
+                    Ok(())
+                }
+            })
+            .after(move |call, _| {
+                for_log.log(call);
+                ready(())
+            })
     }
 }
 
@@ -147,7 +121,7 @@ pub(super) struct MemoryEstate {
 impl MemoryEstate {
     pub(super) fn new(dice: Dice) -> MemoryEstate {
         let random = Arc::new(Seeded(Mutex::new(dice)));
-        let records = MemoryStore::new();
+        let records = Arc::default();
         let writes = Mutex::default();
         let store = Arc::new(Interleaving { records, random, delay: AtomicUsize::new(1), writes });
         MemoryEstate { store, cloud: Arc::default() }
@@ -157,11 +131,14 @@ impl MemoryEstate {
     pub(super) async fn copy(&self, dice: Dice) -> MemoryEstate {
         let copy = MemoryEstate::new(dice);
         let writes = self.store.writes.lock().unwrap().clone();
-        for (key, body, expected) in writes {
-            let records = &copy.store.records;
-            match body {
-                Some(body) => drop(records.put_if_version(&key, body, &expected).await.unwrap()),
-                None => records.delete(&key, &expected).await.unwrap(),
+        let records = &copy.store.records;
+        for write in writes {
+            let key = write.key();
+            let expected = write.expected.unwrap();
+            if let Some(body) = write.body {
+                records.put_if_version(&key, body, &expected).await.unwrap();
+            } else {
+                records.delete(&key, &expected).await.unwrap();
             }
         }
         *copy.cloud.lock().unwrap() = self.cloud();
@@ -212,29 +189,29 @@ impl MemoryEstate {
         let OperationContext { estate, terms, .. } = self.context(Memory::default());
         let principal = Principal::from_stored("ada");
         let editor = Editor { estate: &estate, contract: None, terms, principal };
-        let [from, to] = [from, to].map(|it| Target::Instance(it.parse().unwrap()));
+        let [from, to] = [from, to].map(|address| Target::Instance(address.parse().unwrap()));
         let decide = |reading: &EstateReading| relocate(reading, &from, &to);
         Box::pin(editor.edit(decide)).await.unwrap();
     }
 
     /// The keys of the successful writes, in the order in which they ended.
     pub(super) fn written(&self) -> Vec<Key> {
-        self.store.writes.lock().unwrap().iter().map(|(key, ..)| key.clone()).collect()
+        self.store.writes.lock().unwrap().iter().map(StoreCall::key).collect()
     }
 
     fn context(&self, files: Memory) -> OperationContext {
         let clock = Arc::new(StoppedClock::default());
         let random = self.store.random.clone();
         let name = EstateName::new("default").unwrap();
-        let estate =
-            Estate::open(self.store.clone(), "", name, clock.clone(), random.clone()).unwrap();
+        let store = Arc::new(self.store.hooked());
+        let estate = Estate::open(store, "", name, clock.clone(), random.clone()).unwrap();
         let environment = Environment {
             files: Arc::new(files),
             working_directory: "/".into(),
             home_directory: None,
             clock,
             random,
-            providers: Arc::new(CloudProviders(self.cloud.clone())),
+            providers: Arc::new(cloud_providers(self.cloud.clone())),
             hooks: Vec::new(),
             parallelism: 10,
             workspace: "default".into(),
